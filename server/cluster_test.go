@@ -21,8 +21,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// This file has the cluster of the servers in these tests. It is a real cluster.Node behind the same adapter as in production, with its
-// log in a temporary directory and its cluster port on a network in memory. A testCluster passes everything on to it, unless a test has
+// This file contains the cluster of the servers in these tests. It is a real cluster.Node behind the same adapter as in production, with
+// its log in a temporary directory and its cluster port on a network in memory. A testCluster passes everything on to it, unless a test has
 // injected a fault.
 
 // A testCluster is a real node whose answers a test can delay or change.
@@ -135,7 +135,7 @@ func (c *testCluster) join(t testing.TB, srv *Server, dir string) *testCluster {
 	return openCluster(t, srv, o, c.network)
 }
 
-// openCluster starts a node, and waits until it has caught up. The caller has to call abort.
+// openCluster starts a node, and waits until it has caught up. The caller must call abort.
 func openCluster(t testing.TB, srv *Server, o cluster.Options, network *memnet.Network) *testCluster {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), redistest.Timeout)
@@ -188,7 +188,7 @@ func (c *testCluster) set(change func(f *faults)) {
 	change(&c.faults)
 }
 
-// injected returns the present faults.
+// injected returns the current faults.
 func (c *testCluster) injected() faults {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -22,7 +22,7 @@ func (c Console) Serve(l net.Listener, maxReply int64) {
 	c.server.listeners.Add(listen.Listener{Listener: l, Endpoint: listen.Endpoint{Plain: true, MaxReply: maxReply}})
 }
 
-// TLS returns the present configuration for HTTPS. It is nil without http-tls, and before Server.Listen.
+// TLS returns the current configuration for HTTPS. It is nil without http-tls, and before Server.Listen.
 func (c Console) TLS() *tls.Config {
 	if now := c.server.node.Settings.TLS.Current(); now != nil {
 		return now.HTTP

@@ -46,7 +46,7 @@ type (
 	MigrationFigures = info.MigrationFigures
 	// CommandFigures are the counters of one command or subcommand.
 	CommandFigures = info.CommandFigures
-	// SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
+	// SpreadFigures describe the groups and the moves of a sharded cluster, as one node sees them.
 	SpreadFigures = info.SpreadFigures
 	// GroupFigures describe one group.
 	GroupFigures = info.GroupFigures
@@ -72,7 +72,7 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 //
 // Topology does not block. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
 //
-// In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
+// In a sharded cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
@@ -90,7 +90,7 @@ func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
 // CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed. Otherwise
 // the error says why not, in a sentence for an operator. The sentence does not name any key or address.
 //
-// In a spread cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. After that
+// In a sharded cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. After that
 // only group 0 counts: a node that loses one data group still serves the slots of the others.
 //
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
@@ -118,13 +118,13 @@ func (s *Server) MachineFigures() MachineFigures {
 	return s.families.info.MachineFigures()
 }
 
-// Figures returns the present figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
+// Figures returns the current figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
 // lock the machine.
 func (s *Server) Figures(machine MachineFigures) Figures {
 	return s.families.info.Figures(machine)
 }
 
-// MigrationOf returns the present figures of a server's live migration. It does not lock the machine.
+// MigrationOf returns the current figures of a server's live migration. It does not lock the machine.
 func MigrationOf(s *Server) MigrationFigures {
 	return s.families.info.MigrationFigures()
 }

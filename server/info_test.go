@@ -315,7 +315,7 @@ func (c lateSnapshots) TakeSnapshotUnless(ctx context.Context, group int, cancel
 	return c.testCluster.TakeSnapshotUnless(ctx, group, cancelled)
 }
 
-// TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup
+// TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, even if the cluster has not begun it yet. Backup
 // scripts take the first 0 for its end.
 func TestSnapshotInProgress(t *testing.T) {
 	t.Parallel()

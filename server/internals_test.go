@@ -15,7 +15,8 @@ import (
 	"github.com/redraftdb/redraft/server/sentinel"
 )
 
-// This file has all that tests with a running server need of its unexported parts. Use the wire or the exported API where they suffice.
+// This file contains all that tests with a running server need of its unexported parts. Use the wire or the exported API where they
+// suffice.
 
 // setStartWait sets for how long after the start new connections wait for Ready.
 func setStartWait(s *Server, d time.Duration) { s.sessions.StartWait.Store(int64(d)) }
@@ -109,7 +110,7 @@ func sessionsAtRest(s *Server) bool {
 // watchReplyPeak returns a function that reads rbp of CLIENT LIST for the oldest client, even after it is disconnected.
 func watchReplyPeak(s *Server) func() int64 { return s.sessions.Probes()[0].ReplyPeak }
 
-// countFreedSessions returns a counter of the present sessions that the garbage collector has freed.
+// countFreedSessions returns a counter of the current sessions that the garbage collector has freed.
 func countFreedSessions(s *Server) *atomic.Int64 {
 	freed := new(atomic.Int64)
 	for _, p := range s.sessions.Probes() {

@@ -188,7 +188,7 @@ func requests(lines ...string) (all string) {
 	return all
 }
 
-// waitingWrites returns pipelines that create the key foo, which is in group 2 of a spread cluster.
+// waitingWrites returns pipelines that create the key foo, which is in group 2 of a sharded cluster.
 func waitingWrites(t *testing.T) map[string]string {
 	return map[string]string{
 		"write":           requests("INCR foo"),

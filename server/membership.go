@@ -34,7 +34,7 @@ func (s *Server) noteRemoval(since *int) {
 	}
 }
 
-// IsStandby reports whether a non-voting member of group 0 is a full node of a spread cluster, and not a read-only replica.
+// IsStandby reports whether a non-voting member of group 0 is a full node of a sharded cluster, and not a read-only replica.
 func (s *Server) IsStandby(id string) bool {
 	m := s.node.ClusterMap()
 	return m.IsSpread() && controller.IsPlaced(m, id)

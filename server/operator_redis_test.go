@@ -53,8 +53,8 @@ func (d *dialogue) run(t *testing.T, addr string, settle func()) []string {
 	return said
 }
 
-// settle waits until no session is working any more, but not longer than five seconds. A client can receive a reply shortly before
-// its session has finished the command, and CLIENT LIST would show that.
+// settle waits until no session is working anymore, but not longer than five seconds. A client can receive a reply shortly before its
+// session has finished the command, and CLIENT LIST would show that.
 func (n *node) settle() {
 	_ = redistest.Poll(5*time.Second, func() bool { return sessionsAtRest(n.srv) })
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// loadSpread gives a node that is loading the state of a spread cluster, as a snapshot of group 0 does. The node has no data group yet.
+// loadSpread gives a node that is loading the state of a sharded cluster, as a snapshot of group 0 does. The node has no data group yet.
 // Group 1 has the key bar, and group 2 the key foo.
 func loadSpread(n *node) *threeGroups {
 	c := &threeGroups{testCluster: n.cluster, srv: n.srv}
@@ -77,7 +77,7 @@ type phase struct {
 	enter func()
 }
 
-// phasesOf returns the phases of a node that is loading, in their order. In a spread cluster the node gets a copy of group 1 only.
+// phasesOf returns the phases of a node that is loading, in their order. In a sharded cluster the node gets a copy of group 1 only.
 func phasesOf(n *node, spread bool) []phase {
 	var cluster Cluster = n.cluster
 	openGroup, dropGroup := func() {}, func() {}

@@ -42,7 +42,7 @@ func TestReadyDuringMigration(t *testing.T) {
 		c.expect("replicaof "+source, "+OK")
 		n.finishLoad()
 		expectReason("")
-		stop() // the data stay, and clients can read them
+		stop() // the data is kept, and clients can read it
 		expectReason("")
 	})
 }

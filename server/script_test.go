@@ -125,7 +125,7 @@ func TestScriptExceedsLimit(t *testing.T) {
 	slow, other := n.dial(), n.dial()
 	other.expect("config set lua-max-steps 60000000", "+OK")
 	slow.send(`eval "redis.call('set','x',1) while true do end" 0`)
-	// Until its first write, the script runs outside of the log and can be killed. On a busy machine that may exceed the threshold.
+	// Until its first write, the script runs outside the log and can be killed. On a busy machine that may exceed the threshold.
 	redistest.Eventually(t, "the script to run in the log", func() bool {
 		s := runningScripts(n.srv).Overdue(10 * time.Millisecond)
 		return s != nil && s.Logged

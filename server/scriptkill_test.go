@@ -78,7 +78,8 @@ func TestKilledScriptDoesNotWrite(t *testing.T) {
 	})
 }
 
-// TestKillWithOverdueScriptInLog: the oldest script only waits for one that is part of an entry. That one goes on, so the answer is not OK.
+// TestKillWithOverdueScriptInLog: the oldest script only waits for one that is part of an entry. That one continues, so the answer is not
+// OK.
 func TestKillWithOverdueScriptInLog(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {

@@ -39,7 +39,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 	})
 }
 
-// sourceSettings returns the present parameters for a connection to a source.
+// sourceSettings returns the current parameters for a connection to a source.
 func (s *Server) sourceSettings() migrator.Settings {
 	current := func(name string) string {
 		if value, ok := s.node.Machine.Setting(name); ok {

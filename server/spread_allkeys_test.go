@@ -221,7 +221,7 @@ func TestAllKeysWaitForElection(t *testing.T) {
 	})
 }
 
-// A node that replays its log may have a cluster map from before the cluster was spread, in which one node is the master of all slots.
+// A node that replays its log may have a cluster map from before the cluster was sharded, in which one node is the master of all slots.
 func TestNoListOfMastersBeforeReady(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {

@@ -54,7 +54,7 @@ func startThreeGroups(t testing.TB, settings ...string) *threeGroups {
 	return c
 }
 
-// startBeforeSpread returns an empty cluster that is not spread, and the function that spreads it.
+// startBeforeSpread returns an empty cluster that is not sharded, and the function that spreads it.
 func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread func()) {
 	return attachThreeGroups(startLoading(t, append(settings, "enable-debug-command", "yes")...))
 }

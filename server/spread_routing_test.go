@@ -164,7 +164,7 @@ func (c slowNotice) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// The node closes its cluster port after Close. An origin that has got no notice by then must report its last write as uncertain.
+// The node closes its cluster port after Close. An origin that has not received a notice by then must report its last write as uncertain.
 func TestCloseWaitsForOrigins(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {

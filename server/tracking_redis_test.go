@@ -114,7 +114,7 @@ func compareTracking(t *testing.T, n *node, theirs string) {
 	us.control, them.control = us.dial(), them.dial()
 	them.control.do("FLUSHALL")
 	for _, p := range []*trackingPeers{us, them} {
-		p.control.do("CLIENT TRACKING ON") // redraft clears its table when no client tracks any more
+		p.control.do("CLIENT TRACKING ON") // redraft clears its table when no client tracks anymore
 	}
 	ids := make([]int, trackingConns)
 	for i := range ids {

@@ -329,8 +329,7 @@ func TestTrackingTableLimit(t *testing.T) {
 	})
 }
 
-// TestTrackingForgets: sessions that end must leave nothing in the tracking table. When no client tracks any more, the table must
-// be empty.
+// TestTrackingForgets: sessions that end must leave nothing in the tracking table. When no client tracks anymore, the table must be empty.
 func TestTrackingForgets(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {

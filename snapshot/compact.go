@@ -23,7 +23,7 @@ func (e Element) AppendTo(dst []byte) []byte {
 	return bigcopy.Append(dst, e.Text)
 }
 
-// compactError returns the error for an invalid compact form, such as a listpack. at is the offset in it.
+// compactError returns the error for an invalid compact form, such as a listpack. at is the offset within the form.
 func compactError(form string, at int, what string) error {
 	return fmt.Errorf("%w: byte %d of a %s: %s", ErrFormat, at, form, what)
 }
@@ -47,7 +47,7 @@ func integer(b []byte, width int) (e Element, size int) {
 	return Element{Int: littleInt(b[1 : 1+width]), IsInt: true}, 1 + width
 }
 
-// pairing receives elements and combines them to pairs: a field and its value.
+// pairing receives elements and combines them into pairs: a field and its value.
 type pairing struct {
 	visit  func(field, value []byte) error
 	first  Element
@@ -64,7 +64,7 @@ func (p *pairing) add(e Element) error {
 	return p.visit(p.first.view(&p.digits[0]), e.view(&p.digits[1]))
 }
 
-// view returns the string that the element represents. It writes integers to digits, and does not copy texts.
+// view returns the string that the element represents. It writes integers to digits, and does not copy strings.
 func (e Element) view(digits *[maxDigits]byte) []byte {
 	if e.IsInt {
 		return strconv.AppendInt(digits[:0], e.Int, 10)

@@ -31,7 +31,7 @@ func (r *Reader) decompress(h []byte) error {
 	return err
 }
 
-// endCompressed reads the end of the frame. That has a checksum of its own, which may be the only one.
+// endCompressed reads the end of the frame. The frame has its own checksum, which may be the only one.
 func (r *Reader) endCompressed() error {
 	if r.pos == r.input.end {
 		switch _, err := io.ReadFull(r.r, r.small[:1]); {
@@ -52,7 +52,7 @@ type decompressor struct {
 	err   error
 }
 
-// newDecompressor returns the content of a compressed file. h has its first headerLen bytes, and rest the others.
+// newDecompressor returns the content of a compressed file. h holds its first headerLen bytes, and rest provides the remainder.
 func newDecompressor(h []byte, rest io.Reader) (io.Reader, error) {
 	begin, ok := bytes.CutPrefix(h, []byte(lz4Envelope))
 	if !ok {
@@ -79,7 +79,7 @@ func (d *decompressor) Read(p []byte) (n int, err error) {
 	return n, d.err
 }
 
-// watchedReader remembers an error of a reader, other than its end.
+// watchedReader remembers an error of a reader, other than io.EOF.
 type watchedReader struct {
 	r   io.Reader
 	err error

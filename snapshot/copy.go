@@ -1,8 +1,8 @@
 package snapshot
 
-// CopyKey writes the key that Next has just returned to w, with its deadline and its value. If w is nil, it only passes over the value.
-// It does not keep the value in memory, and does not check its content. It knows only the types that Raft's snapshots have, and w must
-// write their version.
+// CopyKey writes the key that Next has just returned to w, with its expiry time and its value. If w is nil, it only skips the value. It
+// does not keep the value in memory, and does not check its content. It knows only the types that Raft's snapshots have, and w must write
+// their version.
 func (r *Reader) CopyKey(e Entry, w *Writer) error {
 	if w != nil {
 		if e.ExpireMS != NoExpiry {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// This file reads and writes the hashes that came after version 10: those with deadlines of fields, and those with templates.
+// This file reads and writes the hashes that came after version 10: those with field deadlines, and those with templates.
 
 // latestRedisDeadline is the latest deadline of a field that Redis accepts in a file.
 const latestRedisDeadline = 1<<48 - 1
@@ -14,7 +14,7 @@ const latestRedisDeadline = 1<<48 - 1
 // The rules are those of the visitor of Reader.Hash.
 type FieldVisitor func(field, value []byte, deadline int64) error
 
-// Fields reads the value of a hash of a type that came after version 10, and calls visit for its fields in the order of the file.
+// Fields reads the value of a hash of a type that came after version 10, and calls visit for its fields in file order.
 func (r *Reader) Fields(t Type, visit FieldVisitor) error {
 	var earliest int64
 	if t == TypeHashMetadata || t == TypeHashListpackEx {
@@ -90,7 +90,7 @@ func (r *Reader) valkeyField(visit FieldVisitor) error {
 	case deadline == NoExpiry:
 		return r.visited(visit(field, value, 0))
 	default:
-		return r.visited(visit(field, value, max(deadline, 1))) // 0 has passed, too
+		return r.visited(visit(field, value, max(deadline, 1))) // a deadline of 0 has passed too
 	}
 }
 
@@ -144,7 +144,7 @@ func (f fieldNames) cut() (first []byte, rest fieldNames) {
 	return f[head:end:end], f[end:]
 }
 
-// template reads the operands of opTemplate: an id and names. The Reader keeps them for the hashes that refer to the id.
+// template reads the operands of opTemplate: an id and field names. The Reader keeps them for the hashes that refer to the id.
 func (r *Reader) template() error {
 	var id uint64
 	if err := r.numbers(&id); err != nil {
@@ -164,7 +164,7 @@ func (r *Reader) template() error {
 	return nil
 }
 
-// plainNames reads a number of names, and the names.
+// plainNames reads a count, followed by that many names.
 func (r *Reader) plainNames() (names fieldNames, err error) {
 	err = r.repeat(func() error {
 		name, _, err := r.scratch(&r.field)
@@ -194,7 +194,7 @@ func (r *Reader) ownNames() (names fieldNames, err error) {
 	return names, err
 }
 
-// namesOf returns the names of a template that the file has had before.
+// namesOf returns the names of a template that appeared earlier in the file.
 func (r *Reader) namesOf(id uint64) (fieldNames, error) {
 	names, ok := r.templates[id]
 	if !ok {
@@ -203,7 +203,7 @@ func (r *Reader) namesOf(id uint64) (fieldNames, error) {
 	return names, nil
 }
 
-// templateFields is Fields for the types with templates.
+// templateFields implements Fields for the types with templates.
 func (r *Reader) templateFields(t Type, visit FieldVisitor) (err error) {
 	var names fieldNames
 	switch t {
@@ -258,16 +258,16 @@ func (r *Reader) packedValues(t Type, names fieldNames, visit FieldVisitor) erro
 	return nil
 }
 
-// ExpiringHash describes a hash with deadlines of fields for Writer.ExpiringHash.
+// ExpiringHash describes a hash with field deadlines for Writer.ExpiringHash.
 type ExpiringHash struct {
 	Fields    int   // all fields
 	Deadlines int   // those that have a deadline; at least 1
 	Earliest  int64 // the earliest deadline, in ms since the epoch
 }
 
-// ExpiringHash writes the key and the beginning of a hash with deadlines of fields. The caller has to call ExpiringField for each
-// field next. If the version has no place for deadlines, ExpiringHash counts them as left out, writes nothing and returns false.
-// Then the caller writes the hash without them.
+// ExpiringHash writes the key and the beginning of a hash with field deadlines. The caller must call ExpiringField for each field next. If
+// the version has no place for deadlines, ExpiringHash counts them as left out, writes nothing and returns false. The caller then writes
+// the hash without them.
 //
 // Small hashes get the same type as large ones. TypeHashListpackEx would change the order of their fields: it is sorted by deadline.
 func (w *Writer) ExpiringHash(key []byte, h ExpiringHash) bool {

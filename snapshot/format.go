@@ -1,19 +1,19 @@
-// Package snapshot reads and writes the RDB format: the dump files of Redis. The snapshots of redraft are such files.
+// Package snapshot reads and writes the RDB format: Redis' dump files. redraft's snapshots are RDB files too.
 //
-// A file consists of a header, entries and an end. The header is "REDIS" and a version of four digits, or "VALKEY" and one of
-// three. An entry is an opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that
-// type. The end is an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are not:
-// their first two bits tell their size.
+// A file consists of a header, entries and an end. The header is "REDIS" and a four-digit version, or "VALKEY" and a three-digit version.
+// An entry is an opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that type. The end is
+// an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are not: their first two bits give
+// their size.
 //
 // # Versions
 //
-// Reader reads the versions 1 to 17 of Redis and 80 to 82 of Valkey, and Valkey's compressed files. The two servers give
-// different meanings to some types and opcodes. The version says which one applies. Content that redraft has no place for, such as
-// time series, is an [UnsupportedError], or is skipped: see [Reader.SkipUnsupported]. The caller says which values of modules it can
-// read: see [Reader.AcceptModules].
+// Reader reads versions 1 to 17 of Redis and 80 to 82 of Valkey, and Valkey's compressed files. The two servers give different meanings to
+// some types and opcodes. The version says which one applies. Content that redraft cannot store, such as time series, is an
+// [UnsupportedError], or is skipped: see [Reader.SkipUnsupported]. The caller says which values of modules it can read: see
+// [Reader.AcceptModules].
 //
-// NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in the versions 9 to 12
-// and 80. Neither a Reader nor a Writer has more than one value of a file in memory.
+// NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in versions 9 to 12 and 80.
+// Neither a Reader nor a Writer holds more than one value of a file in memory.
 //
 // # Forms of strings
 //
@@ -24,14 +24,14 @@
 //	a short string (embstr)                Writer.String      FormShort, a length of 6 bits
 //	a short string after an APPEND (raw)   Writer.WideString  FormWide, a length of 14 bits
 //
-// All readers of RDB get the same bytes from each. Files that Redis has written do not contain this information, except for
-// integers of up to 32 bits: their short strings are FormShort or FormLZF.
+// Every RDB reader gets the same bytes from each form. Files written by Redis do not contain this information, except for integers of up to
+// 32 bits: their short strings are FormShort or FormLZF.
 //
 // # Untrusted files
 //
-// A Reader trusts nothing in the file. It allocates memory only as bytes arrive to fill it, checks every length inside a value
-// against the end of the value, and does not panic on any input. The checksum finds accidental damage, and it is at the end of
-// the file. So what was read must not replace anything before Reader.Next has returned OpEOF.
+// A Reader trusts nothing in the file. It allocates memory only as bytes arrive to fill it, checks every length inside a value against the
+// end of the value, and does not panic on any input. The checksum finds accidental damage, and it is at the end of the file. So the data
+// that was read must not replace anything until Reader.Next has returned OpEOF.
 package snapshot
 
 import (
@@ -59,14 +59,14 @@ var (
 
 	// ErrVersion means that the file has a version that this package does not know.
 	ErrVersion = errors.New("can't handle RDB format version")
-	// ErrUnsupported means that the file is valid, but contains something that redraft has no place for. See UnsupportedError.
+	// ErrUnsupported means that the file is valid, but contains something that redraft cannot store. See UnsupportedError.
 	ErrUnsupported = errors.New("unsupported RDB content")
 	// ErrLimit means that a length exceeds the Limits.
 	ErrLimit = errors.New("RDB length over the limit")
 )
 
-// readError returns the error to report for an error of the underlying reader at an offset. Its end is an error, too, because
-// readers stop at the end that the file contains.
+// readError returns the error to report for an error of the underlying reader at an offset. io.EOF is an error too, because a Reader stops
+// at the file's own end marker.
 func readError(offset int64, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w at byte %d: %w", ErrFormat, offset, io.ErrUnexpectedEOF)
@@ -89,7 +89,7 @@ const (
 	OpKey           Op = 0
 	OpCommand       Op = 242 // Valkey: a command that ran while the file was written, in RESP
 	OpFunction2     Op = 245 // a library of functions: its source
-	OpFunctionPreGA Op = 246 // the same in the format of the release candidates of 7.0
+	OpFunctionPreGA Op = 246 // the same, in the format of the 7.0 release candidates
 	OpModuleAux     Op = 247 // a module's data outside the keyspace
 	OpIdle          Op = 248 // the next key's idle time in seconds, a length
 	OpFreq          Op = 249 // the next key's access frequency, one byte
@@ -105,7 +105,7 @@ const (
 const (
 	opRAMUse     Op = 107 // Redis Enterprise: when the next key was last used in memory, a length
 	opSlotNumber Op = 121 // Redis Enterprise: a hash slot, a length
-	opNoEvict    Op = 241 // Redis: the next key is not to be evicted
+	opNoEvict    Op = 241 // Redis: the next key must not be evicted
 	opTemplate   Op = 242 // Redis: the names of fields that several hashes share
 	opKeyMeta    Op = 243 // Redis: data that modules have attached to the next key
 	opSlotImport Op = 243 // Valkey: hash slots that the server is importing
@@ -131,7 +131,7 @@ const (
 	specialLZF   = 3
 )
 
-// Form tells how a string was written in the file; see the package comment.
+// Form says how a string was written in the file; see the package comment.
 type Form uint8
 
 const (

@@ -6,9 +6,8 @@ import (
 	"slices"
 )
 
-// Hash reads the value of a hash of any type up to version 10 and calls visit for its pairs, in the order of the file. The
-// slices are valid only until visit returns. If visit returns an error, reading stops, and the Reader keeps
-// returning that error, wrapped.
+// Hash reads the value of a hash of any type up to version 10 and calls visit for its pairs, in file order. The slices are valid only until
+// visit returns. If visit returns an error, reading stops, and the Reader keeps returning that error, wrapped.
 //
 // A file may contain a field more than once; visit has to detect that. For an empty hash visit is not called. An
 // error may follow valid pairs.
@@ -45,7 +44,7 @@ func (r *Reader) PairListpack() ([]byte, error) {
 // is much faster than comparing the fields. Nobody can create fields with equal hashes on purpose, because the key is random.
 type pairCheck struct {
 	seed maphash.Seed
-	sums []uint64 // a buffer that is reused
+	sums []uint64 // a reusable buffer
 }
 
 func (c *pairCheck) check(lp []byte) error {
@@ -88,7 +87,7 @@ func checkFields(lp []byte) error {
 	})
 }
 
-// plainHash is Hash for TypeHash.
+// plainHash implements Hash for TypeHash.
 func (r *Reader) plainHash(visit func(field, value []byte) error) error {
 	n, err := r.Length()
 	if err != nil {
@@ -110,7 +109,7 @@ func (r *Reader) plainHash(visit func(field, value []byte) error) error {
 	return nil
 }
 
-// compactHash is Hash for a zipmap, ziplist or listpack.
+// compactHash implements Hash for a zipmap, ziplist or listpack.
 func compactHash(t Type, b []byte, visit func(field, value []byte) error) (err error) {
 	pairs := pairing{visit: visit}
 	switch t {

@@ -18,7 +18,7 @@ type input struct {
 	base     int64  // the offset of buf[0] in the file
 	err      error
 
-	// consumed, if not nil, gets the bytes that checksum adds. It does not get those of direct.
+	// consumed, if not nil, gets the bytes that checksum adds. It does not get the bytes that direct reads.
 	consumed func([]byte)
 }
 
@@ -41,7 +41,7 @@ func (in *input) checksum() uint64 {
 	return in.crc
 }
 
-// fail sets the error that all methods return from now on, unless there is one already. It returns that error.
+// fail sets the error that all methods return from now on, unless an error is already set. It returns that error.
 func (in *input) fail(err error) error {
 	if in.err == nil {
 		in.err = err
@@ -138,8 +138,8 @@ func (in *input) direct(p []byte) error {
 	return nil
 }
 
-// append consumes n bytes and appends them to dst. It allocates memory in steps: a chunk first, and then as much as has arrived.
-// When a sixteenth has arrived, it allocates all the rest. So a false length costs little memory, and a long string leaves little garbage.
+// append consumes n bytes and appends them to dst. It allocates memory in steps: a chunk first, and then as much as has arrived. When a
+// sixteenth has arrived, it allocates all the rest. So a bogus length costs little memory, and a long string leaves little garbage.
 func (in *input) append(dst []byte, n uint64) ([]byte, error) {
 	begin := len(dst)
 	for n > 0 {

@@ -10,7 +10,7 @@ type ListNode struct {
 	Bytes []byte
 	// Elements is the number of elements. It is at least 1.
 	Elements int
-	// Whole is set if the node is all of a list that has the encoding listpack; see Writer.WideLength.
+	// Whole is set if the node is an entire list that has the listpack encoding; see Writer.WideLength.
 	Whole bool
 }
 
@@ -76,8 +76,8 @@ func (r *Reader) ListNodes(visit func(n ListNode) error) error {
 	return nil
 }
 
-// List reads the value of a list of one of the older types and calls visit for its elements, in order. It does
-// what ListNodes does otherwise, but an element is valid only until visit returns.
+// List reads the value of a list of one of the older types and calls visit for its elements, in order. Otherwise it behaves like ListNodes,
+// but an element is valid only until visit returns.
 func (r *Reader) List(t Type, visit func(element []byte) error) error {
 	pieces := uint64(1)
 	var err error

@@ -2,14 +2,14 @@ package snapshot
 
 import "encoding/binary"
 
-// This file checks listpacks of which nothing is known. Package fsm/value/listpack, which describes
-// the format, reads and changes those that have passed.
+// This file validates untrusted listpacks. Package fsm/value/listpack, which describes the format, reads and modifies listpacks that have
+// passed validation.
 
 const (
 	listpackHeader = 6
 	// compactEnd is the last byte of every compact form.
 	compactEnd = 0xff
-	// uncounted is the number of elements in the header if the real one does not fit into two bytes.
+	// uncounted is the element count in the header when the real count does not fit into two bytes.
 	uncounted = 0xffff
 )
 

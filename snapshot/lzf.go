@@ -1,7 +1,7 @@
 package snapshot
 
-// A string that is compressed by LZF is a sequence of items. An item is either a number of literal bytes, or a reference to bytes
-// that have been expanded already:
+// A string that is compressed by LZF is a sequence of items. An item is either a number of literal bytes, or a reference to bytes that have
+// already been expanded:
 //
 //	000nnnnn, n+1 bytes           these bytes
 //	cccddddd dddddddd             a copy of c+2 bytes, from d+1 bytes before

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A ModuleID says which type of a Redis module a value has, and in which version it is encoded.
+// A ModuleID says which Redis module type a value has, and in which version it is encoded.
 type ModuleID struct {
 	Name    string // 9 letters, digits, hyphens and underscores, such as "ReJSON-RL"
 	Version int    // 0 to 1023
@@ -33,7 +33,7 @@ func (r *Reader) moduleID() (ModuleID, error) {
 	return ModuleID{string(name[:]), int(n & 1023)}, err
 }
 
-// What a module has written is a sequence of items. Each begins with its kind.
+// A module's data is a sequence of items. Each begins with its kind.
 const (
 	itemEnd = iota
 	itemSigned
@@ -51,7 +51,7 @@ type moduleState struct {
 	accepts func(ModuleID) bool // see AcceptModules
 	onData  func(module string) // see SkipModuleData
 	spend   func(units int64)   // see CountModuleWork
-	next    ModuleID            // of the accepted value that is to be read next; zero if there is none
+	next    ModuleID            // the ID of the accepted value to read next; zero if there is none
 
 	acceptsData func(ModuleID) bool // see ReadModuleData
 	readData    func(*ModuleReader) ([]string, error)
@@ -60,10 +60,10 @@ type moduleState struct {
 // AcceptModules makes Next and CheckType accept the values of TypeModule2 for which accepts returns true. ReadModule reads them.
 func (r *Reader) AcceptModules(accepts func(ModuleID) bool) { r.modules.accepts = accepts }
 
-// CountModuleWork sets the function that ModuleReader.Spend calls. It may panic, like that of Progress.
+// CountModuleWork sets the function that ModuleReader.Spend calls. It may panic, like the function passed to Progress.
 func (r *Reader) CountModuleWork(spend func(units int64)) { r.modules.spend = spend }
 
-// ReadModule reads an accepted value of TypeModule2. read must read all of its items. An error of read means that the value is corrupt.
+// ReadModule reads an accepted value of TypeModule2. read must read all of its items. An error from read means that the value is corrupt.
 func (r *Reader) ReadModule(read func(*ModuleReader) error) error {
 	m := &ModuleReader{r: r, id: r.modules.next}
 	r.modules.next = ModuleID{}
@@ -97,7 +97,7 @@ func (m *ModuleReader) Spend(units int64) {
 	}
 }
 
-// begin reads the kind of the next item, and reports whether it is in a range.
+// begin reads the kind of the next item, and reports whether it is within the given range.
 func (m *ModuleReader) begin(least, most uint64) bool {
 	if m.err != nil {
 		return false
@@ -126,10 +126,10 @@ func (m *ModuleReader) Unsigned() (n uint64) {
 // Signed reads an integer that may be negative.
 func (m *ModuleReader) Signed() int64 { return int64(m.Unsigned()) }
 
-// Float reads a floating-point number of 32 bits.
+// Float reads a 32-bit floating-point number.
 func (m *ModuleReader) Float() float32 { return math.Float32frombits(uint32(m.fixed(itemFloat, 4))) }
 
-// Double reads a floating-point number of 64 bits.
+// Double reads a 64-bit floating-point number.
 func (m *ModuleReader) Double() float64 { return math.Float64frombits(m.fixed(itemDouble, 8)) }
 
 func (m *ModuleReader) fixed(kind uint64, size int) uint64 {
@@ -176,13 +176,13 @@ func (m *ModuleWriter) Unsigned(n uint64) {
 // Signed writes an integer that may be negative. As in Redis, it has the same kind as an unsigned one.
 func (m *ModuleWriter) Signed(n int64) { m.Unsigned(uint64(n)) }
 
-// Float writes a floating-point number of 32 bits.
+// Float writes a 32-bit floating-point number.
 func (m *ModuleWriter) Float(f float32) {
 	m.w.room(5)
 	m.w.buf = binary.LittleEndian.AppendUint32(append(m.w.buf, itemFloat), math.Float32bits(f))
 }
 
-// Double writes a floating-point number of 64 bits.
+// Double writes a 64-bit floating-point number.
 func (m *ModuleWriter) Double(f float64) {
 	m.w.room(9)
 	m.w.buf = binary.LittleEndian.AppendUint64(append(m.w.buf, itemDouble), math.Float64bits(f))
@@ -194,7 +194,7 @@ func (m *ModuleWriter) String(b []byte) {
 	m.w.String(b)
 }
 
-// StringPieces is String for a string of size bytes that comes in pieces.
+// StringPieces is like String, but for a string of size bytes that comes in pieces.
 func (m *ModuleWriter) StringPieces(size int, pieces iter.Seq[[]byte]) {
 	m.w.Length(itemString)
 	m.w.StringPieces(size, pieces)

@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// errLayout says that the items of a module's data are sound, but not those that the caller expects.
+// errLayout means that the items of a module's data is well formed, but are not the items that the caller expects.
 var errLayout = errors.New("the layout is not the expected one")
 
-// ReadModuleData makes Next call read for data outside of keys, if accepts returns true for them. This takes precedence over
-// SkipModuleData. read must end with ModuleReader.End. It returns a description of each part that redraft has no place for. After an error,
-// that is all of the data. Next treats these like keys of unsupported types; see SkipUnsupported.
+// ReadModuleData makes Next call read for data outside keys, if accepts returns true for it. This takes precedence over SkipModuleData.
+// read must end with ModuleReader.End. It returns a description of each piece that redraft cannot store. After an error, that is all of the
+// data. Next treats these like keys of unsupported types; see SkipUnsupported.
 func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, read func(*ModuleReader) (unsupported []string, err error)) {
 	r.modules.acceptsData = accepts
 	r.modules.readData = read
 }
 
-// readModuleData reads accepted data. at is the offset of their opcode.
+// readModuleData reads accepted data. at is the offset of its opcode.
 func (r *Reader) readModuleData(at int64, id ModuleID) error {
 	m := &ModuleReader{r: r, id: id, tolerant: true}
 	unsupported, err := r.modules.readData(m)
@@ -45,7 +45,7 @@ func (m *ModuleReader) End() error {
 	return m.err
 }
 
-// unexpected returns the error for an item of the wrong kind. A tolerant reader passes over the item, so that the others can be skipped.
+// unexpected returns the error for an item of the wrong kind. A tolerant reader skips the item, so that the others can be skipped.
 func (m *ModuleReader) unexpected(kind, want uint64) error {
 	if !m.tolerant {
 		return m.r.corrupt("a value of the module type %s has an item of kind %d where %d belongs", m.id.Name, kind, want)

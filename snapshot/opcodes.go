@@ -8,7 +8,7 @@ import (
 // slots is the number of hash slots of a Redis Cluster.
 const slots = 16384
 
-// laterOperands is operands for the opcodes that came after version 10.
+// laterOperands is the variant of operands for the opcodes that came after version 10.
 func (r *Reader) laterOperands(e *Entry) (wanted bool, err error) {
 	valkey := r.version >= VersionValkey
 	switch {
@@ -95,7 +95,7 @@ func (r *Reader) respLength(mark byte, limit uint64) (n uint64, err error) {
 	}
 }
 
-// expect consumes a text of at most 8 bytes that belongs to a command.
+// expect consumes a string of at most 8 bytes that belongs to a command.
 func (r *Reader) expect(text string) error {
 	b, err := r.take(len(text))
 	if err == nil && string(b) != text {
@@ -104,8 +104,8 @@ func (r *Reader) expect(text string) error {
 	return err
 }
 
-// earlyFunction reads a library in the format of the first release candidates of Redis 7.0, and returns its source in today's
-// format. The file has the name, the engine, whether a description follows, the description, and the source without a first line.
+// earlyFunction reads a library in the format of the first Redis 7.0 release candidates, and returns its source in today's format. The file
+// has the name, the engine, whether a description follows, the description, and the source without a first line.
 func (r *Reader) earlyFunction() ([]byte, error) {
 	name, _, err := r.scratch(&r.field)
 	if err != nil {

@@ -6,12 +6,11 @@ import (
 	"errors"
 )
 
-// payloadTail is the number of bytes after the value in a payload of DUMP: 2 for the version, and 8 for the checksum of
-// everything before it.
+// payloadTail is the number of bytes after the value in a DUMP payload: 2 for the version, and 8 for the checksum of everything before it.
 const payloadTail = 2 + 8
 
-// AppendPayload appends a payload of DUMP: the type byte and the parts of a value, the version of the format, and a checksum.
-// write must write a key and its value as in a file. The key is left out. The version is one that NewWriterFor takes.
+// AppendPayload appends a DUMP payload: the type byte and the body of a value, the version of the format, and a checksum. write must write
+// a key and its value as in a file. The key is left out. The version is one that NewWriterFor accepts.
 func AppendPayload(dst []byte, version int, write func(*Writer)) []byte {
 	w := Writer{buf: dst, version: version, payload: true}
 	write(&w)
@@ -36,7 +35,7 @@ func (emit emitter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// PayloadVersion returns the version that a payload of DUMP claims to have, or 0 if it is too short to have one.
+// PayloadVersion returns the version that a DUMP payload claims to have, or 0 if it is too short to have one.
 func PayloadVersion(b []byte) int {
 	if len(b) < payloadTail {
 		return 0
@@ -44,12 +43,12 @@ func PayloadVersion(b []byte) int {
 	return int(binary.LittleEndian.Uint16(b[len(b)-payloadTail:]))
 }
 
-// OpenPayload opens a payload of DUMP, from this server or from another. It returns the type of the value and a
-// Reader that is positioned at its parts. ok is false if the payload has an unknown version or was damaged. It does
-// not check the type and the parts: Reader.CheckType and reading them do.
+// OpenPayload opens a DUMP payload, from this server or from another. It returns the type of the value and a Reader that is positioned at
+// the value's body. ok is false if the payload has an unknown version or was damaged. It does not check the type or the body:
+// Reader.CheckType checks the type, and reading checks the body.
 func OpenPayload(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, false) }
 
-// OpenPayloadOptionalSum is OpenPayload, but takes a checksum of 0 to mean that there is none, as Redis 8.6 does.
+// OpenPayloadOptionalSum is like OpenPayload, but takes a checksum of 0 to mean that there is none, as Redis 8.6 does.
 func OpenPayloadOptionalSum(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, true) }
 
 func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
@@ -77,7 +76,7 @@ func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	if len(b) < payloadTail || version != 0 && !readable(version) {
 		return nil, false
 	}
-	// Since it has templates, Redis sends payloads without a checksum to its replicas.
+	// Versions of Redis that have templates send payloads without a checksum to their replicas.
 	sum := binary.LittleEndian.Uint64(b[len(b)-8:])
 	hasTemplates := version >= versionTemplates && version < VersionValkey
 	omitted := sum == 0 && (optionalSum || hasTemplates)
@@ -110,9 +109,8 @@ var (
 	ErrNoFunction = errors.New("payload holds no function")
 )
 
-// EachFunction calls use for the source of each library in a payload of FUNCTION DUMP, from this server or from Redis. The source
-// is valid during the call. An error of use ends EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and
-// those of a Reader.
+// EachFunction calls use for the source of each library in a FUNCTION DUMP payload, from this server or from Redis. The source is valid
+// during the call. An error from use stops EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and those of a Reader.
 func EachFunction(b []byte, use func(source []byte) error) error {
 	r, ok := openPayload(b, false)
 	if !ok {

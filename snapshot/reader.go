@@ -14,11 +14,11 @@ const NoExpiry = -1
 // allocated only as bytes arrive. For a compressed string it is allocated after the Reader has checked that the bytes expand to
 // the given length, which is at most 88 times as much.
 type Limits struct {
-	// String is the maximum size of any string, in bytes: a key, a value, an element, a compact form such as a listpack, or an
-	// auxiliary field. 0 means 512 MiB, the default of Redis.
+	// String is the maximum size of any string, in bytes: a key, a value, an element, a compact form such as a listpack, or an auxiliary
+	// field. 0 means 512 MiB, Redis' default.
 	String uint64
-	// Elements is the largest count that Reader.Length returns. 0 means 2^32 - 1. A caller must not allocate memory according to
-	// a count without a limit of its own.
+	// Elements is the largest count that Reader.Length returns. 0 means 2^32 - 1. A caller must not allocate memory based on a count
+	// without applying its own limit.
 	Elements uint64
 }
 
@@ -30,11 +30,11 @@ type Entry struct {
 	Key []byte
 	// Value is the value of OpAux and the source of OpFunction2.
 	Value []byte
-	// Args are the name and the arguments of OpCommand. The caller has to run the command in the selected database, on the keys
-	// that it has read so far.
+	// Args are the name and the arguments of OpCommand. The caller must run the command in the selected database, on the keys that it has
+	// read so far.
 	Args [][]byte
 
-	// Type is the type of OpKey. The caller has to read the value next.
+	// Type is the type of OpKey. The caller must read the value next.
 	Type Type
 	// ExpireMS is the deadline of OpKey in milliseconds since the epoch, or NoExpiry.
 	ExpireMS int64
@@ -60,7 +60,7 @@ type Reader struct {
 	version int // 0 before the header has been read
 	small   [8]byte
 
-	// Buffers that are reused. None is longer than a chunk: longer strings get memory of their own.
+	// Reusable buffers. None is longer than a chunk: longer strings get their own memory.
 	key, field, value, packed []byte
 	pairs                     pairCheck
 
@@ -79,10 +79,10 @@ type Reader struct {
 // function may panic to stop reading. The Reader must not be used after that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
 
-// AllowStrings raises Limits.String to at least a number of bytes. It is for the Reader of a payload, which has the default.
+// AllowStrings raises Limits.String to at least the given number of bytes. It is for the Reader of a payload, which has the default.
 func (r *Reader) AllowStrings(bytes uint64) { r.limits.String = max(r.limits.String, bytes) }
 
-// countElement reports an element with a length of 0: its bytes have been reported already, or are skipped.
+// countElement reports an element with a length of 0: its bytes have already been reported, or are skipped.
 func (r *Reader) countElement() {
 	if r.progress != nil {
 		r.progress(0)

@@ -2,14 +2,14 @@ package snapshot
 
 import "encoding/binary"
 
-// Set reads the value of a set of type TypeSet and calls visit for its members, in the order of the file. The rules for visit are
-// those of Hash. In particular, a file may contain a member more than once.
+// Set reads the value of a set of type TypeSet and calls visit for its members, in file order. The rules for visit are those of Hash. In
+// particular, a file may contain a member more than once.
 func (r *Reader) Set(visit func(member []byte) error) error {
 	return r.CountedSet(func(uint64, bool) {}, visit)
 }
 
-// CountedSet is Set, but first calls begin with the number of members that the file announces. listpack says that Writer.WideLength has
-// written the number.
+// CountedSet is like Set, but first calls begin with the number of members that the file announces. listpack is set if Writer.WideLength
+// wrote the number.
 func (r *Reader) CountedSet(begin func(members uint64, listpack bool), visit func(member []byte) error) error {
 	n, wide, err := r.wideLength()
 	if err != nil {
@@ -31,7 +31,7 @@ func (r *Reader) CountedSet(begin func(members uint64, listpack bool), visit fun
 // HasListpackSets reports whether the Writer's version has TypeSetListpack.
 func (w *Writer) HasListpackSets() bool { return w.version >= versionRedis72 }
 
-// ListpackSet is Set for a set of type TypeSetListpack.
+// ListpackSet is like Set, but for a set of type TypeSetListpack.
 func (r *Reader) ListpackSet(visit func(member []byte) error) error {
 	lp, _, err := r.scratch(&r.value)
 	if err != nil {

@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// UnsupportedError describes content that is valid, but that redraft has no place for. It wraps ErrUnsupported.
+// UnsupportedError describes content that is valid, but that redraft cannot store. It wraps ErrUnsupported.
 type UnsupportedError struct {
 	// Offset is the position of the type byte or opcode in the file.
 	Offset int64
-	// IsKey is set for a key, whose name is Key. Otherwise the content is a module's data outside of keys.
+	// IsKey is set for a key, whose name is Key. Otherwise the content is a module's data outside keys.
 	IsKey bool
 	Key   []byte
 	// What describes the content, for example "a value of the module type ReJSON-RL (type 7)".
 	What string
-	// Skippable is set if SkipUnsupported lets a Reader go on after the content. It is false if the layout is unknown.
+	// Skippable is set if SkipUnsupported lets a Reader continue after the content. It is false if the layout is unknown.
 	Skippable bool
 }
 
@@ -34,29 +34,29 @@ func (e *UnsupportedError) Error() string {
 // Unwrap returns ErrUnsupported.
 func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
 
-// Skipped counts what a Reader has passed over.
+// Skipped counts what a Reader has skipped.
 type Skipped struct {
-	// Keys is the number of keys of unsupported types, and ModuleData that of entries with a module's data outside of keys. They
-	// are 0 unless SkipUnsupported or SkipModuleData was called.
+	// Keys is the number of keys of unsupported types, and ModuleData is the number of entries with a module's data outside keys. They are
+	// 0 unless SkipUnsupported or SkipModuleData was called.
 	Keys, ModuleData int64
-	// Attributes is the number of properties that were dropped from keys which were read: a mark against eviction, data that
-	// modules have attached to the key, or the idempotent producers of a stream.
+	// Attributes is the number of properties that were dropped from keys that were read: a mark against eviction, data that modules have
+	// attached to the key, or the idempotent producers of a stream.
 	Attributes int64
 }
 
-// SkipUnsupported makes Next pass over keys of unsupported types and over data of modules, instead of failing. Next calls report,
-// which may be nil, for each of them. It still fails for a type whose layout is unknown, because it cannot find the value's end.
+// SkipUnsupported makes Next skip keys of unsupported types and module data, instead of failing. Next calls report, which may be nil, for
+// each of them. It still fails for a type whose layout is unknown, because it cannot find the value's end.
 func (r *Reader) SkipUnsupported(report func(*UnsupportedError)) { r.skips, r.onSkip = true, report }
 
-// SkipModuleData makes Next pass over the data that modules keep outside of keys, and call report with the name of the module's type.
-// A server writes such data even if its modules are never used. Only keys of the module's types need them, and those stay unsupported.
+// SkipModuleData makes Next skip the data that modules keep outside keys, and call report with the name of the module's type. A server
+// writes such data even if its modules are never used. Only keys of the module's types need that data, and those keys remain unsupported.
 func (r *Reader) SkipModuleData(report func(module string)) { r.modules.onData = report }
 
-// Skipped returns what the Reader has passed over so far.
+// Skipped returns what the Reader has skipped so far.
 func (r *Reader) Skipped() Skipped { return r.skipped }
 
-// CheckType returns an error unless a value of a type that OpenPayload or Next has returned can be read. For a type that redraft
-// does not have, it is an *UnsupportedError with the given key.
+// CheckType returns an error unless a value can be read whose type OpenPayload or Next returned. For a type that redraft does not have, it
+// is an *UnsupportedError with the given key.
 func (r *Reader) CheckType(t Type, key []byte) error {
 	knownModule := t == TypeModule2 && r.modules.next.Name != ""
 	if r.err != nil || t.Kind() != KindUnsupported || knownModule {
@@ -90,7 +90,7 @@ func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, e
 	return problem, nil
 }
 
-// moduleAux reads or skips a module's data outside of keys, or fails. After the module's id they have the form of a module's value.
+// moduleAux reads or skips a module's data outside keys, or fails. After the module's id the data has the form of a module's value.
 func (r *Reader) moduleAux() error {
 	at := r.offset() - 1
 	id, err := r.moduleID()
@@ -157,7 +157,7 @@ func (r *Reader) skipper(t Type) func() error {
 	return nil
 }
 
-// skipLayout skips one part for each letter: l is a length, s a string, and a digit that many bytes.
+// skipLayout skips one item per letter: l is a length, s a string, and a digit that many bytes.
 func (r *Reader) skipLayout(layout string) (err error) {
 	var unused uint64
 	for i := 0; i < len(layout) && err == nil; i++ {
@@ -173,7 +173,7 @@ func (r *Reader) skipLayout(layout string) (err error) {
 	return err
 }
 
-// repeat reads a number of elements, and calls element that often. element must consume at least one byte.
+// repeat reads an element count, and calls element that many times. element must consume at least one byte.
 func (r *Reader) repeat(element func() error) error {
 	n, err := r.Length()
 	for ; err == nil && n > 0; n-- {
@@ -203,8 +203,8 @@ func (r *Reader) skipString() error {
 	return r.discard(n)
 }
 
-// skipModuleParts skips what a module has written. Each part begins with its kind: 1 and 2 are integers, 3 is a float, 4 a double
-// and 5 a string. 0 is the end.
+// skipModuleParts skips a module's data. Each item begins with its kind: 1 and 2 are integers, 3 is a float, 4 a double and 5 a string. 0
+// is the end.
 func (r *Reader) skipModuleParts() error {
 	for {
 		var kind uint64
@@ -217,7 +217,7 @@ func (r *Reader) skipModuleParts() error {
 	}
 }
 
-// skipTagged skips one part, whose layout is the letter at index tag.
+// skipTagged skips one item, whose layout is the letter at index tag.
 func (r *Reader) skipTagged(layouts string, tag uint64) error {
 	if tag >= uint64(len(layouts)) {
 		return r.corrupt("a part of an unknown kind")
@@ -241,14 +241,14 @@ func (r *Reader) skipArray() error {
 	return err
 }
 
-// isAttribute reports whether an opcode is a property of the next key that redraft has no place for.
+// isAttribute reports whether an opcode is a property of the next key that redraft cannot store.
 func (r *Reader) isAttribute(op Op) bool {
 	hasAttributes := r.version >= versionRedis86 && r.version < VersionValkey
 	return hasAttributes && (op == opNoEvict || op == opKeyMeta)
 }
 
-// skipAttribute skips the operands of such an opcode. Those of opKeyMeta are a list of classes, each with 4 bytes that name it and
-// the parts that its module has written.
+// skipAttribute skips the operands of such an opcode. Those of opKeyMeta are a list of classes, each with 4 bytes that name it and the
+// items that its module wrote.
 func (r *Reader) skipAttribute(op Op) error {
 	r.skipped.Attributes++
 	if op == opNoEvict {

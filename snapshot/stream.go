@@ -31,7 +31,7 @@ func streamIDOf(b []byte) StreamID {
 	return StreamID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}
 }
 
-// StreamTotals contains the numbers that a file has for a whole stream.
+// StreamTotals contains the totals that a file records for a whole stream.
 type StreamTotals struct {
 	Length            uint64   // entries
 	Last              StreamID // the highest id that an entry has ever had
@@ -42,7 +42,7 @@ type StreamTotals struct {
 	Old bool
 }
 
-// StreamParts receives the parts of a stream in the order of the file:
+// StreamParts receives the parts of a stream in file order:
 //
 //	Node …
 //	Totals
@@ -78,7 +78,7 @@ type StreamParts interface {
 //   - the length and the last id of the totals agree with the nodes
 //
 // It does not check whether the parts of a group agree. Unless to is a LaterStreamParts, it leaves out what streams of Redis 7.0 do not
-// have: the time at which a consumer last got an entry, and what the stream remembers of idempotent producers.
+// have: the time at which a consumer last got an entry, and what the stream remembers about idempotent producers.
 func (r *Reader) Stream(t Type, to StreamParts) error {
 	if t.Kind() != KindStream {
 		return r.corrupt("a %s where a stream is wanted", t)
@@ -100,7 +100,7 @@ func (r *Reader) Stream(t Type, to StreamParts) error {
 	return r.skipProducers()
 }
 
-// skipProducers skips what a stream remembers of idempotent producers:
+// skipProducers skips what a stream remembers about idempotent producers:
 //
 //	duration | maximum | number of producers | producer … | entries added | duplicates
 //	producer:  name | number of entries | for each: the producer's id of the entry as a string, ms, seq
@@ -277,7 +277,7 @@ func (r *Reader) streamConsumer(t Type, to StreamParts) error {
 	return r.ids(to.Owned)
 }
 
-// ids reads a number of ids, and calls visit for each. They must be in ascending order.
+// ids reads a count and that many ids, and calls visit for each id. They must be in ascending order.
 func (r *Reader) ids(visit func(id StreamID) error) error {
 	n, err := r.Length()
 	if err != nil {

@@ -14,12 +14,12 @@ const (
 //	entry:  flags | ms | seq | number of fields | field | value | … | n
 //	entry:  flags with streamSame | ms | seq | value … | n
 //
-// The number of entries is without the deleted ones. The fields of the head are those of the first entry. ms and seq are
-// differences to the id of the node. n is the number of the entry's elements before n.
+// The number of entries excludes deleted entries. The fields of the head are those of the first entry. ms and seq are deltas from the id of
+// the node. n is the number of the entry's elements before n.
 type streamCheck struct {
 	any  bool     // there was a node
-	key  StreamID // of the last node
-	last StreamID // of the last entry that is not deleted
+	key  StreamID // the id of the last node
+	last StreamID // the id of the last entry that is not deleted
 	live uint64   // the number of entries that are not deleted
 }
 

@@ -11,12 +11,12 @@ import (
 // maxDigits is the length of the longest decimal number that is an int64.
 const maxDigits = len("-9223372036854775808")
 
-// Length reads a number of elements. If it exceeds Limits.Elements, the error is ErrLimit.
+// Length reads an element count. If it exceeds Limits.Elements, the error is ErrLimit.
 func (r *Reader) Length() (uint64, error) {
 	return r.number(r.limits.Elements)
 }
 
-// wideLength is Length, and also reports whether the number has the form of Writer.WideLength.
+// wideLength is like Length, but also reports whether the number has the form of Writer.WideLength.
 func (r *Reader) wideLength() (n uint64, wide bool, err error) {
 	begin := r.offset()
 	n, err = r.Length()
@@ -72,8 +72,8 @@ func (r *Reader) length() (n uint64, kind int, err error) {
 	return n, kind, err
 }
 
-// String reads a string. The bytes are valid until the next call of any method of the Reader. String does not overwrite
-// Entry.Key. Use AppendString to get a copy. A string of more than 1 MiB has memory of its own, which the caller may keep.
+// String reads a string. The bytes are valid until the next call of any method of the Reader. String does not overwrite Entry.Key. Use
+// AppendString to get a copy. A string of more than 1 MiB has its own memory, which the caller may keep.
 func (r *Reader) String() ([]byte, Form, error) {
 	return r.scratch(&r.value)
 }
@@ -117,7 +117,7 @@ func (r *Reader) appendString(dst []byte) ([]byte, Form, error) {
 	return dst, formOf(kind, dst[begin:]), err
 }
 
-// formOf returns the form of a string whose length is of a kind; see length.
+// formOf returns the form of a string whose length is of the given kind; see length.
 func formOf(kind int, b []byte) Form {
 	switch kind {
 	case length6Bit:
@@ -163,7 +163,7 @@ func littleInt(b []byte) int64 {
 	return int64(n<<unused) >> unused
 }
 
-// appendLZF reads a compressed string, and appends it without compression.
+// appendLZF reads a compressed string, and appends it decompressed.
 func (r *Reader) appendLZF(dst []byte) ([]byte, error) {
 	packed, err := r.number(r.limits.String)
 	if err != nil {

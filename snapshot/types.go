@@ -33,7 +33,7 @@ const (
 	TypeSetListpack         Type = 20
 	TypeStreamListpacks3    Type = 21 // with the active times of consumers
 	TypeHashMetadataPreGA   Type = 22 // 24 as the release candidates of 7.4 wrote it
-	TypeHashListpackExPreGA Type = 23 // 25 as they wrote it
+	TypeHashListpackExPreGA Type = 23 // 25 as those release candidates wrote it
 	TypeHashMetadata        Type = 24 // deadlines, fields and values
 	TypeHashListpackEx      Type = 25 // a listpack of fields, values and deadlines
 	TypeStreamListpacks4    Type = 26 // with idempotent producers
@@ -53,13 +53,13 @@ const (
 const (
 	TypeValkeyHash     = valkeyType | 22 // fields, values and deadlines
 	TypeValkeyPathHash = valkeyType | 23
-	TypeValkeySet      = valkeyType | 24 // with deadlines of members
+	TypeValkeySet      = valkeyType | 24 // with member deadlines
 
 	valkeyType Type = 1 << 8
 	noType     Type = 255 // stands for a byte that is not a type
 )
 
-// typeIn returns the type that a byte means in a version. ok is false if it means none.
+// typeIn returns the type that a byte means in a version. ok is false if the byte is not a type.
 func typeIn(version int, b byte) (t Type, ok bool) {
 	t = Type(b)
 	switch {
@@ -76,12 +76,12 @@ func typeIn(version int, b byte) (t Type, ok bool) {
 	return t, version >= versionRedis86 && t <= TypeRateLimiter
 }
 
-// Kind is a data type of redraft.
+// Kind is one of redraft's data types.
 type Kind uint8
 
 // The data types.
 const (
-	KindUnsupported Kind = iota // redraft has no place for the value, unless Reader.AcceptModules says so
+	KindUnsupported Kind = iota // redraft cannot store the value, unless Reader.AcceptModules says so
 	KindString
 	KindList
 	KindSet
@@ -138,7 +138,7 @@ func (t Type) String() string {
 	return name + " (type " + strconv.Itoa(int(byte(t))) + ")"
 }
 
-// inVersion9 returns the type that version 9 has in the place of a type of version 10.
+// inVersion9 returns the type that version 9 has in place of a type of version 10.
 func (t Type) inVersion9() Type {
 	switch t {
 	case TypeHashListpack:

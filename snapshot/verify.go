@@ -7,14 +7,14 @@ import (
 	"io"
 )
 
-// Verify reads a whole snapshot and checks that its version is at most Version, that its checksum is right, and that nothing
-// follows the end. It does not look at the entries, so it takes only the time of calculating the checksum. Files of version 4 or
-// less, and those with a checksum of 0, have no checksum. Of these, Verify only checks that they end with the right opcode.
+// Verify reads a whole snapshot and checks that its version is at most Version, that its checksum is correct, and that nothing follows the
+// end. It does not look at the entries, so it takes only as long as it takes to calculate the checksum. Files of version 4 or less, and
+// those with a checksum of 0, have no checksum. For these, Verify only checks that they end with the right opcode.
 //
 // An error wraps ErrFormat, ErrVersion, ErrChecksum or the error of r.
 func Verify(r io.Reader) error { return verify(r, false) }
 
-// VerifyAny is Verify for a file of any version that a Reader reads. The file may be compressed.
+// VerifyAny is like Verify, but for a file of any version that a Reader reads. The file may be compressed.
 func VerifyAny(r io.Reader) error { return verify(r, true) }
 
 func verify(r io.Reader, anyVersion bool) error {

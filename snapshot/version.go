@@ -6,17 +6,17 @@ import (
 	"strconv"
 )
 
-// Versions of the format. Up to 11, Redis and Valkey have the same ones. Then Redis went on with 12, and Valkey with 80.
+// Versions of the format. Up to 11, Redis and Valkey have the same ones. Then Redis continued with 12, and Valkey with 80.
 const (
-	// Version is the version of Raft's snapshots, and that of Redis 7.0.
+	// Version is the version of Raft's snapshots, and the version that Redis 7.0 writes.
 	Version = 10
-	// VersionActiveTimes is the first version with the active times of a stream's consumers. All higher ones have them.
+	// VersionActiveTimes is the first version with the active times of a stream's consumers. All later versions have them.
 	VersionActiveTimes = versionRedis72
-	// VersionFieldDeadlines is the first version with deadlines of hash fields, that of Redis 7.4. All higher ones have them.
+	// VersionFieldDeadlines is the first version with hash field deadlines, which Redis 7.4 introduced. All later versions have them.
 	VersionFieldDeadlines = 12
 	// VersionProducers is the first version with the idempotent producers of streams; see HasProducers.
 	VersionProducers = versionRedis86
-	// VersionValkey is the first version that only Valkey has, that of Valkey 9.0.
+	// VersionValkey is the first version that only Valkey has. Valkey 9.0 introduced it.
 	VersionValkey = 80
 
 	oldestWritten    = 9  // Redis 5 and 6

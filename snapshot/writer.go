@@ -19,8 +19,8 @@ import (
 //
 // The caller uses the types of version 10. For version 9, Key, Listpack and ListNode write the older forms in their place.
 //
-// After an error of the underlying writer, a Writer discards what is written, and Flush and Close return the error. Only one
-// goroutine may use it at a time.
+// After an error from the underlying writer, a Writer discards what is written, and Flush and Close return the error. Only one goroutine
+// may use it at a time.
 type Writer struct {
 	w       io.Writer
 	buf     []byte // not written to w yet, and not included in crc
@@ -32,7 +32,7 @@ type Writer struct {
 	snapshot bool // see IsSnapshot
 	payload  bool // Key writes only the type. Without a w, buf grows instead
 	leftOut  LeftOut
-	ziplist  []byte // a buffer that is reused
+	ziplist  []byte // a reusable buffer
 }
 
 // LeftOut counts what a Writer has left out because its version has no place for it.
@@ -49,8 +49,8 @@ func NewWriter(w io.Writer) *Writer {
 	return out
 }
 
-// NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 13, or
-// 80; with any other one, Flush and Close fail with ErrVersion.
+// NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 13, or 80;
+// with any other version, Flush and Close fail with ErrVersion.
 func NewWriterFor(w io.Writer, version int) *Writer {
 	out := &Writer{w: w, buf: make([]byte, 0, chunk), version: version}
 	if !writable(version) {
@@ -165,8 +165,8 @@ func (w *Writer) Length(n uint64) {
 	}
 }
 
-// WideLength writes a count in a form that Length never gives it. Redis reads the same number. For redraft it marks a list or a set
-// that has the encoding listpack, for which version 10 has no type.
+// WideLength writes a count in a form that Length never uses. Redis reads the same number. For redraft it marks a list or a set that has
+// the listpack encoding, for which version 10 has no type.
 func (w *Writer) WideLength(n uint16) {
 	if n < 1<<6 {
 		w.length14(uint64(n))
@@ -182,7 +182,7 @@ func (w *Writer) String(b []byte) {
 	w.bytes(b)
 }
 
-// StringPieces is String for a string of size bytes that comes in pieces.
+// StringPieces is like String, but for a string of size bytes that comes in pieces.
 func (w *Writer) StringPieces(size int, pieces iter.Seq[[]byte]) {
 	w.Length(uint64(size))
 	if w.w == nil {
@@ -193,7 +193,7 @@ func (w *Writer) StringPieces(size int, pieces iter.Seq[[]byte]) {
 	}
 }
 
-// Text is String for a Go string.
+// Text is like String, but for a Go string.
 func (w *Writer) Text(s string) {
 	w.Length(uint64(len(s)))
 	if len(s) > chunk {
@@ -204,7 +204,7 @@ func (w *Writer) Text(s string) {
 	w.buf = append(w.buf, s...)
 }
 
-// WideString is String, except that a short string has a length of 14 bits. A Reader returns FormWide for it.
+// WideString is like String, except that a short string has a length of 14 bits. A Reader returns FormWide for it.
 func (w *Writer) WideString(b []byte) {
 	if len(b) >= 1<<6 {
 		w.String(b)

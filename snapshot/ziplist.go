@@ -19,7 +19,7 @@ const (
 	fourBytes = 0xfe
 )
 
-// walkZiplist is WalkListpack for ziplists.
+// walkZiplist is like WalkListpack, but for ziplists.
 func walkZiplist(zl []byte, visit func(Element) error) error {
 	const form = "ziplist"
 	last := len(zl) - 1
@@ -57,8 +57,8 @@ func walkZiplist(zl []byte, visit func(Element) error) error {
 	return nil
 }
 
-// compactLength returns the length at the beginning of b, and the number of bytes that the length takes: 1 or 5. That is 0 if
-// there is no valid length.
+// compactLength returns the length at the beginning of b, and the number of bytes that the length takes: 1 or 5. The size is 0 if there is
+// no valid length.
 func compactLength(b []byte) (n uint64, size int) {
 	switch {
 	case len(b) > 0 && b[0] < fourBytes:

@@ -1,6 +1,7 @@
 package snapshot
 
-// walkZipmap is WalkListpack for a zipmap, which small hashes were before Redis 2.6. It visits pairs. The slices refer to zm.
+// walkZipmap is like WalkListpack, but for a zipmap, the encoding of small hashes before Redis 2.6. It visits pairs. The slices refer to
+// zm.
 //
 // A zipmap consists of the number of pairs in one byte, where 254 means 254 or more, the pairs, and 0xFF. A pair consists of the
 // length of the field, the field, the length of the value, the number of unused bytes in one byte, the value, and the unused

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// In a sorted set of TypeZSet, scores are texts after a length of one byte. These lengths have a special meaning.
+// In a sorted set of TypeZSet, each score is a string with a one-byte length. These lengths have a special meaning.
 const (
 	scoreNaN      = 253
 	scoreInfinite = 254
@@ -21,8 +21,8 @@ func (w *Writer) Double(f float64) {
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, math.Float64bits(f))
 }
 
-// ZSet reads the value of a sorted set of any of its types. It calls visit for each member, in the order of the file, which need
-// not be that of the scores. No score is NaN. The rules for visit are those of Hash.
+// ZSet reads the value of a sorted set of any of its types. It calls visit for each member, in file order, which need not be score order.
+// No score is NaN. The rules for visit are those of Hash.
 func (r *Reader) ZSet(t Type, visit func(member []byte, score float64) error) error {
 	var score func() (float64, error)
 	switch t {
@@ -95,7 +95,7 @@ func parseScore(text []byte) (float64, error) {
 	return strconv.ParseFloat(string(text), 64)
 }
 
-// compactZSet is ZSet for ziplists and listpacks.
+// compactZSet implements ZSet for ziplists and listpacks.
 func (r *Reader) compactZSet(t Type, visit func(member []byte, score float64) error) error {
 	b, _, err := r.scratch(&r.value)
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package commandinfo describes commands to clients: in the replies to COMMAND, and in the errors for commands that do not exist. The
-// port for clients and the Sentinel port share it.
+// client port and the Sentinel port share it.
 package commandinfo
 
 import (
@@ -8,17 +8,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A Style says how commands are described. The zero value is the way of Redis 7.0.
+// A Style says how commands are described. The zero value describes them as Redis 7.0 does.
 type Style struct {
-	DisplayText bool // arguments without parts have the field display_text
+	DisplayText bool // arguments without nested arguments have the display_text field
 	// Words, if not nil, returns the flags and the tips to show in place of the declared ones.
 	Words func(spec *command.Spec) (flags, tips []string)
 }
 
-// WriteSpec writes the reply of Redis 7.0 to COMMAND INFO for one command.
+// WriteSpec writes Redis 7.0's reply to COMMAND INFO for one command.
 func WriteSpec(out reply.Sink, spec *command.Spec) { Style{}.WriteSpec(out, spec) }
 
-// WriteDocs writes the reply of Redis 7.0 to COMMAND DOCS for one command.
+// WriteDocs writes Redis 7.0's reply to COMMAND DOCS for one command.
 func WriteDocs(out reply.Sink, spec *command.Spec) { Style{}.WriteDocs(out, spec) }
 
 // WriteSpec writes the reply to COMMAND INFO for one command.
@@ -142,7 +142,7 @@ func writeFields(out reply.Sink, fields []docsField) {
 	}
 }
 
-// textField appends a field that is a text, unless it is empty.
+// textField appends a text field, unless it is empty.
 func textField(fields []docsField, out reply.Sink, name, text string) []docsField {
 	if text == "" {
 		return fields

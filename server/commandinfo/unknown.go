@@ -2,10 +2,10 @@ package commandinfo
 
 import "strings"
 
-// QuotedBytes is how many bytes of a client's arguments an error repeats.
+// QuotedBytes is how many bytes of a client's arguments an error quotes.
 const QuotedBytes = 128
 
-// UnknownCommand returns the error for a command that does not exist. It quotes the command and the first of its arguments.
+// UnknownCommand returns the error for a command that does not exist. It quotes the command and its first few arguments.
 func UnknownCommand(args [][]byte) string {
 	var b strings.Builder
 	b.WriteString("ERR unknown command '")
@@ -24,7 +24,7 @@ func UnknownSubcommand(container string, word []byte) string {
 	return "ERR unknown subcommand '" + CText(word, QuotedBytes) + "'. Try " + strings.ToUpper(container) + " HELP."
 }
 
-// CText returns at most n bytes of b, and nothing from the first NUL on, like the format %.*s of C.
+// CText returns at most n bytes of b, and nothing from the first NUL on, like C's %.*s format.
 func CText(b []byte, n int) string {
 	if len(b) > n {
 		b = b[:n]

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// Advice says what to do about an error of the operating system, as a text to append. flags are the flags that avoid it.
+// Advice says what to do about an operating system error, as a text to append. flags are the flags that avoid it.
 func Advice(err error, flags string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

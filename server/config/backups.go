@@ -30,7 +30,7 @@ func backupParameters() []*parameter.Spec {
 	}
 }
 
-// checkFileName checks dbfilename. The names of the data directory's own files are refused.
+// checkFileName checks dbfilename. The names of the data directory's own files are rejected.
 func checkFileName(value string) (string, error) {
 	if strings.ContainsAny(value, `/\`) || value == "." || value == ".." {
 		return "", errors.New("dbfilename can't be a path, just a filename")
@@ -43,7 +43,7 @@ func checkFileName(value string) (string, error) {
 	return value, nil
 }
 
-// Schedule says when something is due: at each multiple of an interval, or at some times of each day. The zero value means never.
+// Schedule says when something is due: at each multiple of an interval, or at given times of day. The zero value means never.
 type Schedule struct {
 	interval time.Duration
 	times    []time.Duration // since midnight in UTC

@@ -9,14 +9,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// Class says what a node does with a line of its file or with a flag. docs/internals/decisions/redis-conf.md has the reasons.
+// Class says what a node does with a line of its configuration file or with a flag. docs/internals/decisions/redis-conf.md has the reasons.
 type Class int
 
 // The classes. A node does not start with a directive that is Refused or Invalid.
 const (
 	InForce    Class = iota // the node does what the directive says
 	Overridden              // a later line or a flag sets the same parameter
-	NoEffect                // the node ignores the directive, and says so at the start
+	NoEffect                // the node ignores the directive, and says so at startup
 	Refused                 // ignoring the directive would lose data or lift a restriction
 	Invalid                 // the name is unknown, or the value is wrong
 )
@@ -32,7 +32,7 @@ const commandLine = "command line"
 // Directive is a line of a file, or a flag.
 type Directive struct {
 	Source    string          // file:line, or "command line"
-	Name      string          // as it was written; that of a flag has its dashes
+	Name      string          // as it was written; a flag's name includes its dashes
 	Parameter *parameter.Spec // nil if the name is unknown
 	Class     Class
 	Note      string // the reason for the class, or what to write instead; may be empty for InForce
@@ -43,7 +43,7 @@ type Directive struct {
 	err       error  // why the directive is Invalid
 }
 
-// markInvalid puts the directive into the class Invalid, unless err is nil.
+// markInvalid puts the directive into the Invalid class, unless err is nil.
 func (d *Directive) markInvalid(err error) {
 	if err != nil {
 		d.Class = Invalid
@@ -72,7 +72,7 @@ func (d *Directive) problem() error {
 	return fmt.Errorf("%s: %s: %w", d.Source, d, err)
 }
 
-// Report is the classified directives of a file and of flags, in the order in which they were read.
+// Report lists the classified directives from a file and from flags, in the order in which they were read.
 type Report []*Directive
 
 // Classify returns what r has read so far. The class of a directive can depend on other parameters, so call it after all are set.
@@ -107,7 +107,7 @@ func (r *Reader) classify(d *Directive) {
 		d.Class, d.Note = NoEffect, p.Reason
 	case p.Is(parameter.Replicated):
 		d.Note = "for a new cluster; later, the value of the cluster counts"
-	case p.Accepted == nil: // an ordinary parameter, which is in force
+	case p.Accepted == nil: // an ordinary parameter, which takes effect
 	case d.value == c.Get(p.Name) && !p.Is(parameter.Secret):
 		c.store(p, d.value)
 	case p.Refusal != nil && (p.Refusal.Applies == nil || p.Refusal.Applies(d.value, c)):
@@ -141,7 +141,7 @@ func (r Report) last(name string) *Directive {
 	return nil
 }
 
-// Ignored returns the names of the directives of the class NoEffect, each once.
+// Ignored returns the names of the NoEffect directives, without duplicates.
 func (r Report) Ignored() []string {
 	var names []string
 	for _, d := range r {
@@ -152,7 +152,7 @@ func (r Report) Ignored() []string {
 	return names
 }
 
-// Problems has an error for each directive with which a node does not start. Each begins with the source of the directive.
+// Problems holds an error for each directive that prevents a node from starting. Each error starts with the source of the directive.
 type Problems []error
 
 // Error returns a line for each problem.

@@ -228,7 +228,7 @@ func TestReplicaReadOnly(t *testing.T) {
 	}
 }
 
-// TestSetConstants: CONFIG SET must accept the present value of every parameter, and no other value of a constant.
+// TestSetConstants: CONFIG SET must accept the current value of every parameter, and no other value of a constant.
 func TestSetConstants(t *testing.T) {
 	t.Parallel()
 	c := New()

@@ -1,21 +1,21 @@
 // Package config holds the configuration of a node.
 //
-// [Parameters] is the table of all parameters, each described by a parameter.Spec. A [Config] has their values. It starts
-// with the defaults and is changed in three ways, each of which overrides the one before:
+// [Parameters] is the table of all parameters, each described by a parameter.Spec. A [Config] holds their values. It starts with the
+// defaults and is changed in three ways, each of which overrides the one before:
 //
 //  1. [Reader.File] reads a file in the syntax of redis.conf.
 //  2. [Reader.Flags] takes the flags of the command line.
-//  3. Changes and Apply execute CONFIG SET while the server runs.
+//  3. Changes and Apply execute CONFIG SET at runtime.
 //
-// The table has every directive of Redis 5 to 8.6, and of Valkey up to 9.1. [Reader.Classify] puts each line and flag into a [Class]:
+// The table includes every directive of Redis 5 to 8.6, and of Valkey up to 9.1. [Reader.Classify] puts each line and flag into a [Class]:
 // in force, without effect, or refused.
 //
-// Most parameters belong to one node. A replicated parameter belongs to the cluster: its value in a Config only counts for a
-// new cluster (InitialSettings), and Current returns the value in force.
+// Most parameters belong to one node. A replicated parameter belongs to the cluster: its value in a Config applies only to a new cluster
+// (InitialSettings), and Current returns the value that is in effect.
 //
-// The package does not know the server. Most code reads a value whenever it needs it (Get, Int, Bool). Code that has to act
-// on a change registers a function with OnChange or OnChangeTogether. Values that are more than a word or a number have a
-// parser here, such as ParseSavePoints.
+// The package does not depend on the server. Most code reads a value whenever it needs it (Get, Int, Bool). Code that has to act on a
+// change registers a function with OnChange or OnChangeTogether. Values that are more than a word or a number have a parser here, such as
+// ParseSavePoints.
 package config
 
 import (
@@ -30,7 +30,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// ErrUnknownParameter says that there is no parameter of a name. The text is Redis'.
+// ErrUnknownParameter means that there is no parameter with the given name. The text is the same as in Redis.
 var ErrUnknownParameter = errors.New("Bad directive or wrong number of arguments")
 
 // Config holds the value of every parameter. New returns one. Its methods may be called from any goroutine, except those that
@@ -39,7 +39,7 @@ type Config struct {
 	table     []*parameter.Spec
 	byName    map[string]*parameter.Spec // by name and alias
 	callbacks map[string]*callback       // by name; see OnChange
-	cluster   Cluster                    // see ReplicatedFrom; nil before
+	cluster   Cluster                    // nil until ReplicatedFrom is called
 
 	mu       sync.RWMutex
 	values   map[string]string     // by name, in canonical form
@@ -47,7 +47,7 @@ type Config struct {
 	adjusted map[string]adjustment // by name; see Adjust
 }
 
-// An adjustment has the values of a parameter before and after Adjust.
+// An adjustment holds the values of a parameter before and after Adjust.
 type adjustment struct{ from, to string }
 
 // New returns a Config in which every parameter has its default.
@@ -66,14 +66,14 @@ func New() *Config {
 // Parameters returns the table of parameters, in the order of help and documentation.
 func (c *Config) Parameters() []*parameter.Spec { return c.table }
 
-// Lookup finds a parameter by its name or an alias, in any case.
+// Lookup finds a parameter by its name or an alias, ignoring case.
 func (c *Config) Lookup(name string) (*parameter.Spec, bool) {
 	p, ok := c.byName[strings.ToLower(name)]
 	return p, ok
 }
 
-// Set sets a parameter, immutable ones included. It refuses a value that would have no effect. It calls no registered function. The error
-// names the parameter.
+// Set sets a parameter, even an immutable one. It rejects a value that would have no effect. It does not call the registered functions. The
+// error names the parameter.
 func (c *Config) Set(name, value string) error {
 	p, ok := c.Lookup(name)
 	if !ok {
@@ -94,7 +94,7 @@ func (c *Config) store(p *parameter.Spec, value string) {
 	c.given[p.Name] = true
 }
 
-// Adjust sets a parameter to a value that follows from something else, such as another parameter. It does not count as given.
+// Adjust sets a parameter to a value that is derived from something else, such as another parameter. The value does not count as given.
 func (c *Config) Adjust(name, value string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,8 +110,8 @@ func (c *Config) unadjusted(name string) string {
 	return c.values[name]
 }
 
-// Get returns the value of the parameter name, which must not be an alias. It panics if there is none: the name is part of the
-// program.
+// Get returns the value of the parameter name, which must not be an alias. It panics if there is no such parameter, because that is a
+// programming error.
 func (c *Config) Get(name string) string {
 	if p := c.byName[name]; p != nil && p.Derive != nil {
 		return p.Derive(c)
@@ -125,7 +125,7 @@ func (c *Config) Get(name string) string {
 	return v
 }
 
-// Int is Get for a parameter of kind Int, Memory or Octal.
+// Int is like Get, but for a parameter of kind Int, Memory or Octal.
 func (c *Config) Int(name string) int64 {
 	base := 10
 	if c.byName[name].Kind == parameter.Octal {
@@ -138,7 +138,7 @@ func (c *Config) Int(name string) int64 {
 	return n
 }
 
-// Bool is Get for a parameter of kind Bool.
+// Bool is like Get, but for a parameter of kind Bool.
 func (c *Config) Bool(name string) bool { return c.Get(name) == "yes" }
 
 // Given reports whether a file, a flag or CONFIG SET has set a parameter, even to its default.
@@ -163,7 +163,7 @@ func (c *Config) InitialSettings() []fsm.Setting {
 	return seeds
 }
 
-// Cluster has the values of the replicated parameters. *fsm.Machine implements it.
+// Cluster provides the values of the replicated parameters. *fsm.Machine implements it.
 type Cluster interface {
 	// Setting returns a value. ok is false if the cluster has none, and each node uses its own (parameter.OwnFirst).
 	Setting(name string) (value string, ok bool)
@@ -173,7 +173,7 @@ type Cluster interface {
 // ReplicatedFrom makes Current take the values of replicated parameters from cl. It is called once, before other goroutines use c.
 func (c *Config) ReplicatedFrom(cl Cluster) { c.cluster = cl }
 
-// Current returns the value in force: of a replicated parameter the cluster's, of any other this node's.
+// Current returns the value that is in effect: the cluster's value for a replicated parameter, and this node's value for any other.
 func (c *Config) Current(p *parameter.Spec) string {
 	if p.Is(parameter.Replicated) && c.cluster != nil {
 		if value, ok := c.cluster.Setting(p.Name); ok {
@@ -183,7 +183,7 @@ func (c *Config) Current(p *parameter.Spec) string {
 	return c.Get(p.Name)
 }
 
-// wasSet reports whether the value in force of a parameter with the flag parameter.Explicit was set, and is not just the default.
+// wasSet reports whether the current value of a parameter with the parameter.Explicit flag was set explicitly, and is not just the default.
 func (c *Config) wasSet(p *parameter.Spec) bool {
 	if cl, ok := c.cluster.(interface{ WasSet(name string) bool }); ok {
 		return cl.WasSet(p.Name)

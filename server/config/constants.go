@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// constants lists parameters of Redis whose value follows from how redraft works. CONFIG GET shows that value, and CONFIG SET
-// refuses any other with the reason. In a file or a flag another value has no effect, or is refused; see Class.
+// constants lists the Redis parameters whose value follows from how redraft works. CONFIG GET shows that value, and CONFIG SET rejects any
+// other value, giving the reason. In a file or a flag, any other value is ignored or rejected; see Class.
 func constants() []*parameter.Spec {
 	list := []*parameter.Spec{
 		constant("replica-ignore-maxmemory", parameter.Bool, "yes", "the leader evicts for all nodes, by its own memory", "slave-ignore-maxmemory"),
@@ -111,7 +111,7 @@ func replicationConstants() []*parameter.Spec {
 	}
 }
 
-// tlsConstants lists settings that crypto/tls does not leave open.
+// tlsConstants lists settings that crypto/tls does not make configurable.
 func tlsConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("tls-session-cache-size", parameter.Int, "0", "clients keep the sessions, in tickets"),

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// SecretVariable is the environment variable from which the command redraft takes the cluster secret, if no parameter gives one.
+// SecretVariable is the environment variable from which the redraft command takes the cluster secret, if no parameter gives one.
 const SecretVariable = "REDRAFT_CLUSTER_SECRET"
 
-// FromMap returns a Config with values for some parameters, by name, as Set takes them. The error names each value that is refused.
+// FromMap returns a Config with values for some parameters, by name, as Set takes them. The error names each value that is rejected.
 func FromMap(values map[string]string) (*Config, error) {
 	c := New()
 	var problems []error

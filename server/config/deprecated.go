@@ -5,7 +5,7 @@ package config
 // Deprecated: Use [Config.AdjustTimeouts].
 func (c *Config) FitTimeouts() error { return c.AdjustTimeouts() }
 
-// Seeds returns the names and values, in turn, of the replicated parameters for a new cluster.
+// Seeds returns alternating names and values of the replicated parameters for a new cluster.
 //
 // Deprecated: Use [Config.InitialSettings].
 func (c *Config) Seeds() []string {

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// ErrNotText says that a file has a zero byte, or is too large for a configuration file.
+// ErrNotText means that a file contains a zero byte, or is too large to be a configuration file.
 var ErrNotText = errors.New("it is not a configuration file")
 
 var (
@@ -30,10 +30,10 @@ const maxFileBytes = 64 << 20
 // maxSuggestions limits the directives that may get a suggestion. Finding one is slow, and a wrong file may have millions of lines.
 const maxSuggestions = 1000
 
-// Reader sets the parameters of a Config from a file and from flags, and remembers each directive. It goes on after a mistake, so
-// that Classify can name all of them. One goroutine uses it, before the server runs.
+// Reader sets the parameters of a Config from a file and from flags, and remembers each directive. It continues after a mistake, so that
+// Classify can report all mistakes. One goroutine uses it, before the server runs.
 type Reader struct {
-	// Suggest, if not nil, returns advice about an unknown name, or "". The name of a flag has its dashes.
+	// Suggest, if not nil, returns advice about an unknown name, or "". The name of a flag includes its dashes.
 	Suggest func(name string) string
 
 	config     *Config
@@ -46,7 +46,7 @@ type Reader struct {
 // NewReader returns a Reader that changes c.
 func (c *Config) NewReader() *Reader { return &Reader{config: c, seen: map[string]bool{}} }
 
-// Load reads a configuration file without flags. Its error is that of Reader.File, or else of Report.Err.
+// Load reads a configuration file without flags. It returns the error of Reader.File, or else the error of Report.Err.
 func (c *Config) Load(path string) error {
 	r := c.NewReader()
 	if err := r.File(path); err != nil {
@@ -63,7 +63,7 @@ func (r *Reader) File(path string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // the file was only read
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -130,8 +130,8 @@ type Flag struct {
 	Value string // several words are separated by spaces
 }
 
-// Flags sets parameters from flags, which override the file. Repeated flags add up as repeated lines do. They do not add to the
-// lines of the file, unless the parameter is parameter.Partial.
+// Flags sets parameters from flags, which override the file. Repeated flags accumulate, as repeated lines do. They do not add to the lines
+// of the file, unless the parameter is parameter.Partial.
 func (r *Reader) Flags(flags []Flag) {
 	clear(r.seen)
 	for _, f := range flags {
@@ -188,7 +188,7 @@ func (r *Reader) set(d *Directive, words []string) {
 	}
 }
 
-// addsUp reports whether the words of several lines make one list.
+// addsUp reports whether the words of several lines form one list.
 func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.LastWins) }
 
 // include reads a file, or all files that match a pattern, in the order of their names. A pattern need not match anything.
@@ -209,8 +209,8 @@ func (r *Reader) include(d *Directive, pattern string) {
 	d.markInvalid(err)
 }
 
-// matchingFiles expands a pattern as glob(3) does for Redis: [! begins a negated class, and a wildcard matches no leading dot.
-// A directory that cannot be read is an error, because a file in it may set a password.
+// matchingFiles expands a pattern as glob(3) does for Redis: [! begins a negated class, and a wildcard does not match a leading dot. A
+// directory that cannot be read is an error, because a file in it may set a password.
 func matchingFiles(pattern string) ([]string, error) {
 	if _, err := os.ReadDir(filepath.Dir(pattern)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

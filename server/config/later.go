@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// laterConstants lists the constants that Redis 7.2 to 8.6 and Valkey 8.0 to 9.1 have added.
+// laterConstants lists the constants that Redis 7.2 to 8.6 and Valkey 8.0 to 9.1 added.
 func laterConstants() []*parameter.Spec {
 	hidden := laterHiddenConstants()
 	for _, p := range hidden {
@@ -87,7 +87,7 @@ func laterClusterConstants() []*parameter.Spec {
 	}
 }
 
-// laterHiddenConstants lists those that CONFIG GET * of these servers does not show.
+// laterHiddenConstants lists the constants that CONFIG GET * on those servers does not show.
 func laterHiddenConstants() []*parameter.Spec {
 	const forTests = "it serves the tests of Valkey"
 	const copies = "the node decides when it copies a reply"

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// ClientClass is a class of clients with an output limit of its own.
+// ClientClass is a class of clients with its own output limit.
 type ClientClass byte
 
 // The classes of clients, in the order of CONFIG GET.
@@ -20,7 +20,7 @@ const (
 	clientClasses
 )
 
-// ParseClientClass reads the name of a class, in any case.
+// ParseClientClass reads the name of a class, ignoring case.
 func ParseClientClass(word string) (ClientClass, bool) {
 	word = strings.ToLower(word)
 	if word == "replica" {
@@ -37,11 +37,11 @@ func ParseClientClass(word string) (ClientClass, bool) {
 // String returns the name of the class in CONFIG GET.
 func (c ClientClass) String() string { return [clientClasses]string{"normal", "slave", "pubsub"}[c] }
 
-// OutputLimit limits the output that waits for a client. The client is disconnected when Hard bytes wait, or when Soft bytes
-// wait for so many Seconds. 0 bytes mean no limit.
+// OutputLimit limits a client's pending output. The client is disconnected when the output reaches Hard bytes, or stays at Soft bytes for
+// the given number of Seconds. 0 bytes means no limit.
 type OutputLimit struct{ Hard, Soft, Seconds int64 }
 
-// OutputLimits has the limit of each class.
+// OutputLimits holds the limit of each class.
 type OutputLimits [clientClasses]OutputLimit
 
 const defaultOutputLimits = "normal 1073741824 268435456 60 slave 268435456 67108864 60 pubsub 33554432 8388608 60"

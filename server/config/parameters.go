@@ -243,7 +243,7 @@ func replicaParameters() []*parameter.Spec {
 	}
 }
 
-// replicatedParameters lists the parameters of package fsm. Valkey's names are added here, because entries never have them.
+// replicatedParameters lists the parameters of package fsm. Valkey's names are added here, because log entries never contain them.
 func replicatedParameters() []*parameter.Spec {
 	inValkey := map[string][]string{fsm.ParamSourceUser: {"primaryuser"}, fsm.ParamSourcePassword: {"primaryauth"}}
 	var list []*parameter.Spec

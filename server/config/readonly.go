@@ -20,7 +20,7 @@ func replicaReadOnly() *parameter.Spec {
 		})
 }
 
-// translateReadOnly turns a CONFIG SET that changes replica-read-only into one of replica-writes. It leaves any other change as it is.
+// translateReadOnly turns a CONFIG SET that changes replica-read-only into a change of replica-writes. It leaves any other change as it is.
 func (c *Config) translateReadOnly(ch *Change) {
 	if ch.Parameter.Name != "replica-read-only" || c.Bool("cluster-enabled") || strings.EqualFold(ch.Value, ch.old) {
 		return

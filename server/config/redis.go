@@ -68,8 +68,8 @@ func systemBacklog(parameter.Settings) string {
 	return strings.TrimSpace(string(text))
 }
 
-// memoryConstants lists constants about the allocator and about work in the background. The limits of defragmentation have Redis'
-// defaults, which mean nothing with activedefrag no.
+// memoryConstants lists constants about the allocator and about background work. The defragmentation limits have Redis' defaults, which
+// mean nothing with activedefrag no.
 func memoryConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("activerehashing", parameter.Bool, "no", "tables grow and shrink as commands change them"),
@@ -115,7 +115,7 @@ func clusterConstants() []*parameter.Spec {
 	}
 }
 
-// hiddenConstants lists the constants that CONFIG GET * of Redis does not show: those for its tests.
+// hiddenConstants lists the constants that CONFIG GET * does not show in Redis, where they exist for tests.
 func hiddenConstants() []*parameter.Spec {
 	const forTests = "it serves the tests of Redis"
 	list := []*parameter.Spec{

@@ -9,15 +9,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// This file has the directives of Redis that a node refuses, at least with some values.
+// This file declares the Redis directives that a node rejects, at least with some values.
 
-// withRefusal adds a parameter.Refusal to a constant. If applies is nil, every value but the actual one is refused.
+// withRefusal adds a parameter.Refusal to a constant. If applies is nil, every value except the actual one is rejected.
 func withRefusal(p *parameter.Spec, when, advice string, applies func(value string, s parameter.Settings) bool) *parameter.Spec {
 	p.Refusal = &parameter.Refusal{When: when, Applies: applies, Advice: advice}
 	return p
 }
 
-// cacheRefusal refuses `appendonly no` together with `save ""`. `appendonly no` alone is the default of Redis, which still writes
+// cacheRefusal refuses `appendonly no` together with `save ""`. `appendonly no` alone is the default in Redis, which still writes
 // snapshots.
 func cacheRefusal() *parameter.Refusal {
 	return &parameter.Refusal{When: "`no`, together with `save \"\"`",
@@ -78,14 +78,14 @@ func announcedPort(name string, aliases ...string) *parameter.Spec {
 		"a node announces the ports that it listens on, so clients and nodes could be sent to another server. "+
 			"Remove the line, and set port, tls-port and raft-port to the numbers that others connect to",
 		func(value string, s parameter.Settings) bool {
-			number := func(text string) int { n, _ := strconv.Atoi(text); return n } // all of these values were checked
+			number := func(text string) int { n, _ := strconv.Atoi(text); return n } // all of these values have been validated
 			port, tlsPort := number(s.Get("port")), number(s.Get("tls-port"))
 			raftPort := cmp.Or(number(s.Get("raft-port")), cmp.Or(port, tlsPort)+ClusterPortOffset)
 			return !slices.Contains([]int{port, tlsPort, raftPort}, number(value))
 		})
 }
 
-// ClusterPortOffset is how far the default port for nodes is from the port for clients, as in Redis Cluster.
+// ClusterPortOffset is the distance between the client port and the default cluster port, as in Redis Cluster.
 const ClusterPortOffset = 10000
 
 func socketMark() *parameter.Spec {

@@ -18,7 +18,7 @@ func sentinelParameters() []*parameter.Spec {
 	}
 }
 
-// checkMasterName refuses names that would break the formats of Sentinel's events and of its INFO.
+// checkMasterName rejects names that would break the formats of Sentinel's events and of its INFO.
 func checkMasterName(name string) (string, error) {
 	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r == 0x7f || r == ',' }) {
 		return "", errors.New("the name must not be empty, and must not contain spaces, commas or control characters")

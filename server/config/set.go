@@ -9,14 +9,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// callback puts a change into force. One of the two functions is set.
+// callback applies a change. Exactly one of the two functions is set.
 type callback struct {
-	one  func(value string) error // of OnChange
-	many func() error             // of OnChangeTogether
+	one  func(value string) error // set by OnChange
+	many func() error             // set by OnChangeTogether
 }
 
-// OnChange registers a function that puts a new value of a parameter into force, before the value is stored. An error refuses
-// the value. ApplyAll calls it once at the start, also for a default. Functions are registered before that.
+// OnChange registers a function that applies a parameter's new value, before the value is stored. An error rejects the value. ApplyAll
+// calls the function once at startup, even for a default value. Functions must be registered before that.
 //
 // A parameter has at most one function, and a replicated one has none, except for the node's own value of a parameter with the flag
 // OwnFirst. OnChange panics otherwise, and if name is not the name of a parameter.
@@ -24,9 +24,8 @@ func (c *Config) OnChange(name string, apply func(value string) error) {
 	c.register(name, &callback{one: apply})
 }
 
-// OnChangeTogether registers a function for parameters that only make sense together, such as a certificate and its key. It
-// runs once after all of the new values are stored, and reads them from c. On an error it must leave the old ones in force.
-// The rules of OnChange apply.
+// OnChangeTogether registers a function for parameters that only make sense together, such as a certificate and its key. It runs once after
+// all of the new values are stored, and reads them from c. On an error it must leave the old values in effect. The rules of OnChange apply.
 func (c *Config) OnChangeTogether(apply func() error, names ...string) {
 	f := &callback{many: apply}
 	for _, name := range names {
@@ -44,7 +43,7 @@ func (c *Config) register(name string, f *callback) {
 	c.callbacks[name] = f
 }
 
-// Change is a new value for one parameter, a part of a CONFIG SET.
+// Change is a new value for one parameter, from a CONFIG SET command.
 type Change struct {
 	Parameter  *parameter.Spec
 	Value      string // in canonical form
@@ -100,8 +99,8 @@ func (ch *Change) check() error {
 	return err
 }
 
-// CheckLevel returns an error if the cluster lacks the feature level for one of the changes. The machine decides whether it takes a value;
-// this explains its refusal.
+// CheckLevel returns an error if the cluster lacks the feature level for one of the changes. The machine decides whether it accepts a
+// value; CheckLevel only explains why it does not.
 func (c *Config) CheckLevel(changes []Change) error {
 	if c.cluster == nil {
 		return nil
@@ -119,8 +118,8 @@ func (ch *Change) failed(err error) error {
 	return fmt.Errorf("CONFIG SET failed (possibly related to argument '%s') - %w", ch.name, err)
 }
 
-// Apply stores the new values of this node's parameters and puts them into force. Changes that are Replicated are left to the caller.
-// If Apply fails, or the caller's part does, the caller calls Revert. Only one goroutine at a time may do all this.
+// Apply stores the new values of this node's parameters and applies them. Changes that are Replicated are left to the caller. If Apply
+// fails, or the caller fails to apply those, the caller must call Revert. Only one goroutine at a time may do all this.
 func (c *Config) Apply(changes []Change) error {
 	for _, ch := range changes {
 		if err := c.applyOne(ch, ch.Value); err != nil {
@@ -136,7 +135,7 @@ func (c *Config) Apply(changes []Change) error {
 	return nil
 }
 
-// Revert restores the values from before Apply, also if Apply failed halfway. It goes on after an error.
+// Revert restores the values from before Apply, even if Apply failed halfway. It continues after an error.
 func (c *Config) Revert(changes []Change) error {
 	var errs []error
 	for _, ch := range slices.Backward(changes) {
@@ -152,7 +151,7 @@ func (c *Config) Revert(changes []Change) error {
 	return errors.Join(errs...)
 }
 
-// ApplyAll puts the values of all parameters into force. It is called once, at the start.
+// ApplyAll applies the values of all parameters. It is called once, at startup.
 func (c *Config) ApplyAll() error {
 	var all []Change
 	for _, p := range c.table {
@@ -171,7 +170,7 @@ func (c *Config) ApplyAll() error {
 	return nil
 }
 
-// applyOne puts the new or the old value of a change into force and stores it.
+// applyOne applies the new or the old value of a change, and stores it.
 func (c *Config) applyOne(ch Change, value string) error {
 	p := ch.Parameter
 	if ch.Replicated {
@@ -186,7 +185,7 @@ func (c *Config) applyOne(ch Change, value string) error {
 	return nil
 }
 
-// together returns the functions of OnChangeTogether that the changes concern, each once.
+// together returns the OnChangeTogether functions that the changes affect, without duplicates.
 func (c *Config) together(changes []Change) []*callback {
 	var list []*callback
 	for _, ch := range changes {

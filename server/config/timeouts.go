@@ -12,8 +12,8 @@ const (
 	profileWAN = "wan" // for round trips of up to about 100 ms
 )
 
-// timeout is a timeout of the cluster, in ms, with its value in each profile. Heartbeats may be late by several round trips,
-// so the profile wan has longer timeouts; its followers also learn of commits less often.
+// timeout is a timeout of the cluster, in ms, with its value in each profile. Heartbeats may be late by several round trips, so the wan
+// profile has longer timeouts; its followers also learn of commits less often.
 type timeout struct {
 	name, lan, wan string
 	least, most    int64
@@ -34,7 +34,7 @@ func timeouts() []timeout {
 	}
 }
 
-// timeoutParameters lists the profile and the timeouts. The defaults are those of the profile lan.
+// timeoutParameters lists the profile and the timeouts. The defaults are those of the lan profile.
 func timeoutParameters() []*parameter.Spec {
 	list := []*parameter.Spec{{Name: "profile", Kind: parameter.Enum, Default: profileLAN, Values: []string{profileLAN, profileWAN},
 		Flags: parameter.Immutable, Help: "preset timeouts for nodes that are close together or far apart; must be the same on all " +
@@ -46,8 +46,8 @@ func timeoutParameters() []*parameter.Spec {
 	return list
 }
 
-// AdjustTimeouts gives the timeouts that are not set the values of the profile, and adjusts them to those that are set. Call it
-// after the file and the flags were read. It returns an error if timeouts that are set contradict each other.
+// AdjustTimeouts fills in the timeouts that were not set from the profile, and adjusts them to fit the timeouts that were set. Call it
+// after reading the file and the flags. It returns an error if the timeouts that were set contradict each other.
 func (c *Config) AdjustTimeouts() error {
 	for _, t := range timeouts() {
 		if !c.Given(t.name) && c.Get("profile") == profileWAN {

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/identity"
 )
 
-// tlsParameters lists Redis' directives for TLS. The files are read again whenever CONFIG SET sets any of them, even to the
-// same name. So a renewed certificate takes effect, for new connections.
+// tlsParameters lists Redis' directives for TLS. The files are read again whenever CONFIG SET sets any of them, even to the same name. That
+// is how a renewed certificate takes effect for new connections.
 func tlsParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "tls-cert-file", Usage: "path",
@@ -58,7 +58,7 @@ func checkedBy[T any](parse func(string) (T, error)) func(string) (string, error
 	}
 }
 
-// TLS holds the configurations for crypto/tls that follow from the parameters.
+// TLS holds the configurations for crypto/tls that are derived from the parameters.
 type TLS struct {
 	Clients   *tls.Config // accepts clients at tls-port
 	Nodes     *tls.Config // accepts other nodes at the cluster port; nil without tls-cluster

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/consistency"
 )
 
-// SavePoint asks for a snapshot when the last one is at least After old and there were at least Changes writes since.
+// SavePoint asks for a snapshot when the last one is at least After old and there have been at least Changes writes since then.
 type SavePoint struct {
 	After   time.Duration
 	Changes uint64
@@ -114,7 +114,7 @@ func checkClientMemory(value string) (string, error) {
 	return strconv.FormatInt(n, 10), nil
 }
 
-// ClientMemory returns the value of maxmemory-clients in bytes, given that of maxmemory; 0 means no limit.
+// ClientMemory returns the value of maxmemory-clients in bytes, given the value of maxmemory; 0 means no limit.
 func (c *Config) ClientMemory(maxmemory int64) int64 {
 	value := c.Get("maxmemory-clients")
 	number, percent := strings.CutSuffix(value, "%")
@@ -133,7 +133,7 @@ func checkLevel(value string) (string, error) {
 	return l.String(), nil
 }
 
-// leastMaxLog is the smallest limit that the log can keep, in bytes.
+// leastMaxLog is the smallest limit that the log can stay within, in bytes.
 const leastMaxLog = 8 << 20
 
 var errMaxLog = fmt.Errorf("argument must be 0, or %d at least", leastMaxLog)
@@ -181,7 +181,7 @@ func userLine(words []string) string {
 	return strings.Join(words, " ")
 }
 
-// checkHost refuses a host that would add fields or lines to INFO, CLUSTER NODES or the events of Sentinel.
+// checkHost rejects a host that would add fields or lines to INFO, CLUSTER NODES or the events of Sentinel.
 func checkHost(host string) (string, error) {
 	if strings.ContainsFunc(host, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == ',' }) {
 		return "", errors.New("the host must not contain spaces, commas or control characters")

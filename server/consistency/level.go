@@ -1,4 +1,4 @@
-// Package consistency names the levels of consistency that a read can have. docs/reads.md says what each level promises.
+// Package consistency names the consistency levels that a read can have. docs/reads.md says what each level promises.
 package consistency
 
 import (
@@ -25,13 +25,13 @@ const (
 	Bounded                        // nothing older than MaxAge
 	Session                        // every write acknowledged through this node, and never older data than an earlier read
 	Linearizable                   // every write that was acknowledged before the read arrived
-	LinearizableStrict             // the same without trust in clocks
+	LinearizableStrict             // like Linearizable, without relying on clocks
 )
 
-// ErrLevel says that a text is not a level.
+// ErrLevel means that a string is not a valid level.
 var ErrLevel = errors.New("argument must be stale, bounded:MS, session, linearizable or linearizable-strict")
 
-// Parse reads a level as read-consistency and RAFT CONSISTENCY spell it, in any case.
+// Parse reads a level as read-consistency and RAFT CONSISTENCY spell it, ignoring case.
 func Parse(s string) (Level, error) {
 	s = strings.ToLower(s)
 	for _, kind := range []Kind{Stale, Session, Linearizable, LinearizableStrict} {

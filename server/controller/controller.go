@@ -2,12 +2,12 @@
 //
 //   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
 //   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
-//     shared state, and removes members that leave (hostedcopy.go, leader.go). It asks for the leadership, or passes it on (leadership.go,
-//     unready.go). Before the node leaves the group, it takes the sessions off the copy (leaving.go).
+//     shared state, and removes members that leave (hostedcopy.go, leader.go). It requests the leadership, or passes it on (leadership.go,
+//     unready.go). Before the node leaves the group, it moves the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement, and logs what they wait for (planner.go, waits.go).
 //
-// The Controller works in rounds. A round compares the map with what is the case, and takes the next step. It remembers nothing that a
-// successor would need, so a node may stop at any moment. In a cluster that is not spread, the Controller has no timer.
+// The Controller works in rounds. A round compares the map with the actual state, and takes the next step. It remembers nothing that a
+// successor would need, so a node may stop at any moment. In a cluster that is not sharded, the Controller has no timer.
 package controller
 
 import (
@@ -27,7 +27,7 @@ import (
 	"github.com/redraftdb/redraft/server/mover"
 )
 
-// Cluster is what the Controller needs of the replicated logs. server.Cluster explains the methods.
+// Cluster is what the Controller needs from the replicated logs. server.Cluster explains the methods.
 type Cluster interface {
 	Leads(group int) bool
 	Removed(group int) bool
@@ -49,7 +49,7 @@ type Cluster interface {
 type GroupOptions struct {
 	Number  int
 	Machine *fsm.Machine
-	// Create allows this node to create the group's log, with InitialItems, if it has no directory of the group.
+	// Create allows this node to create the group's log, with InitialItems, if it has no directory for the group.
 	Create       bool
 	InitialItems func() [][]byte
 	// Members returns the IDs of the nodes to ask when this one joins or recovers.
@@ -62,15 +62,15 @@ type GroupOptions struct {
 type Copy struct {
 	Machine *fsm.Machine // new and empty
 	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
-	// may be called again.
+	// may be called more than once.
 	Serve, Withdraw func()
-	// Vacate makes sessions relay their commands, and ends the waiting of those that wait in the copy. It does not block. It is called until
-	// it returns true, which means that no command runs or waits there. Resume undoes it.
+	// Vacate makes sessions relay their commands, and ends the wait of those that are blocked in the copy. It does not block. It is called
+	// until it returns true, which means that no command is running or waiting there. Resume undoes it.
 	Vacate func() (done bool)
 	Resume func()
 }
 
-// A View is what this node knows of the Raft state of a group.
+// A View is what this node knows about the Raft state of a group.
 type View struct {
 	Term     uint64
 	Leader   string // empty if none is known
@@ -83,11 +83,11 @@ type View struct {
 type Member struct {
 	ID, Host        string
 	Voter, Up, Down bool
-	Lags            bool // it is too far behind to get a vote
-	DiskFull        bool // it has no space for the group's writes
+	Lags            bool // the member is too far behind to become a voter
+	DiskFull        bool // the member has no space for the group's writes
 }
 
-// member returns the member with an ID, or the zero Member.
+// member returns the member with the given ID, or the zero Member.
 func (v View) member(id string) Member {
 	if i := slices.IndexFunc(v.Members, func(m Member) bool { return m.ID == id }); i >= 0 {
 		return v.Members[i]
@@ -99,18 +99,19 @@ func (v View) member(id string) Member {
 type Config struct {
 	NodeID          string
 	Incarnation     uint64 // new at each start, and not 0
-	ReadOnlyReplica bool   // the node was started as one
-	Archives        bool   // Deprecated: it has no effect, because a spread cluster has an archive too.
-	MaxItem         int    // bytes of an item; a longer one goes in parts
+	ReadOnlyReplica bool   // the node was started as a read-only replica
+	Archives        bool   // Deprecated: it has no effect, because a sharded cluster has an archive too.
+	MaxItem         int    // maximum size of an item in bytes; a longer item is sent in parts
 	Cluster         Cluster
 	Root            *fsm.Machine // the machine of group 0
 	Log             *slog.Logger
 
 	// Map returns this node's cluster map.
 	Map func() *clustermap.Map
-	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
+	// Ready reports whether this node has applied everything that group 0 had committed when the node started, serves clients, and is not
+	// shutting down.
 	Ready func() bool
-	// PeerUnready asks another node, and reports whether it answers that it is not Ready. nil stands for no.
+	// PeerUnready asks another node, and reports whether it answers that it is not Ready. A nil function always reports false.
 	PeerUnready func(ctx context.Context, id string) bool
 	// View returns the state of a group that is open.
 	View func(group int) View
@@ -118,11 +119,11 @@ type Config struct {
 	NewCopy func(number int) Copy
 	// Propose is mover.Config.Propose.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
-	// Name returns what the log calls a node.
+	// Name returns a node's name for log messages.
 	Name func(id string) string
-	// ClusterMode reports whether any node of the cluster has cluster-enabled. It may ask the others. nil stands for no.
+	// ClusterMode reports whether any node of the cluster has cluster-enabled. It may ask the others. A nil function always reports false.
 	ClusterMode func(ctx context.Context) bool
-	// Fatal gets a panic of a goroutine that the Controller has started; nil means that the panic goes on.
+	// Fatal receives the panics of goroutines that the Controller has started. If it is nil, the panic propagates.
 	Fatal func(error)
 }
 
@@ -136,13 +137,13 @@ type Controller struct {
 	planning  planning    // only plan uses it
 
 	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
-	promotion   atomic.Pointer[promotion] // nil if there was none, or this node is to stay a master
+	promotion   atomic.Pointer[promotion] // nil if there was none, or this node should remain a master
 }
 
-// copySet has this node's copies of data groups.
+// copySet holds this node's copies of data groups.
 type copySet struct {
 	mu      sync.Mutex          // no other lock is taken under it
-	byGroup map[int]*hostedCopy // only the goroutine of Run changes it
+	byGroup map[int]*hostedCopy // only the Run goroutine changes it
 }
 
 // of returns the copy of a group, or nil.
@@ -159,8 +160,8 @@ func New(config Config) *Controller {
 	return c
 }
 
-// Wake must be called after the result of Config.Map or Config.Ready has changed, or the shared state. It does not block, and may be called
-// under a machine's lock.
+// Wake must be called after the result of Config.Map or Config.Ready, or the shared state, has changed. It does not block, and may be
+// called under a machine's lock.
 func (c *Controller) Wake() {
 	c.wake.raise()
 	c.rootMover.Wake()
@@ -174,8 +175,8 @@ func (c *Controller) Wake() {
 	}
 }
 
-// Mover returns this node's mover of a group, or nil if it has none. The caller has to wake it when the group's ownership has changed.
-// Mover may be called under a machine's lock.
+// Mover returns this node's mover of a group, or nil if it has none. The caller must wake it when the group's ownership has changed. Mover
+// may be called under a machine's lock.
 func (c *Controller) Mover(group int) *mover.Mover {
 	if group == 0 {
 		return c.rootMover
@@ -186,7 +187,7 @@ func (c *Controller) Mover(group int) *mover.Mover {
 	return nil
 }
 
-// CaughtUp reports whether this node has caught up, since its start, with each group that has slots and in which it votes. Once it has
+// CaughtUp reports whether this node has caught up, since it started, with each group that has slots and in which it votes. Once it has
 // returned true, it always does. It must not be called before Config.Ready returns true.
 func (c *Controller) CaughtUp() bool {
 	if c.caughtUp.Load() {
@@ -270,12 +271,12 @@ func withStepTimeout(ctx context.Context, f func(context.Context) error) error {
 	return f(ctx)
 }
 
-// catchUp returns when this node has applied all that a group had committed before the call.
+// catchUp returns when this node has applied everything that a group had committed before the call.
 func (c *Controller) catchUp(ctx context.Context, group int) error {
 	return withStepTimeout(ctx, func(ctx context.Context) error { return c.Cluster.WaitLinearizable(ctx, group, false) })
 }
 
-// apply has an item applied by a group. An error reply is an error.
+// apply proposes an item to a group, and waits until it is applied. An error reply is returned as an error.
 func (c *Controller) apply(ctx context.Context, group int, item []byte) error {
 	return withStepTimeout(ctx, func(ctx context.Context) error {
 		answer, _, err := c.Propose(ctx, group, item)

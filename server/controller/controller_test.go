@@ -119,7 +119,7 @@ func (n *fakeNode) expect(t *testing.T, d time.Duration, want ...string) {
 	n.calls = nil
 }
 
-// spreadMap returns a map that has had group 1, with these data groups.
+// spreadMap returns a map that has had group 1, with this data groups.
 func spreadMap(groups ...clustermap.Group) *clustermap.Map {
 	return &clustermap.Map{Epoch: 1, Mode: clustermap.Spread, LastGroup: 1, Groups: append([]clustermap.Group{{}}, groups...)}
 }

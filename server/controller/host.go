@@ -12,11 +12,11 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// host is the state of the goroutine of Run.
+// host is the state of the Run goroutine.
 type host struct {
 	*Controller
 	running                  sync.WaitGroup // the goroutines of the copies, and that of the mover of group 0
-	moverStarted             bool           // the mover of group 0 runs
+	moverStarted             bool           // the mover of group 0 is running
 	dropping, home, planning problem
 }
 
@@ -35,7 +35,7 @@ func (h *host) round(ctx context.Context) {
 	h.planning.note(h.Log, "the groups cannot be rearranged", h.plan(ctx))
 }
 
-// dropCopies deletes the copies that the map does not give to this node, and those that have to join their group again.
+// dropCopies deletes the copies that the map does not assign to this node, and those that have to join their group again.
 func (h *host) dropCopies(m *clustermap.Map) (err error) {
 	for _, number := range slices.Sorted(maps.Keys(h.copies.byGroup)) {
 		hc, g := h.copies.byGroup[number], m.Group(number)
@@ -46,7 +46,7 @@ func (h *host) dropCopies(m *clustermap.Map) (err error) {
 			hc.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
 				"The copy is kept and not used. If its keys are not needed, stop the node and delete the group's directory")
 		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID),
-			hc.stopped, // an earlier drop has failed
+			hc.stopped, // an earlier drop failed
 			hc.removed.Load() && slices.Contains(g.Members, h.NodeID):
 			err = errors.Join(err, h.drop(hc))
 		}
@@ -61,7 +61,7 @@ func (h *host) drop(hc *hostedCopy) error {
 	<-hc.done
 	hc.withdraw()
 	remove, abandoned := h.Cluster.DropGroup, h.Map().IsAbandoned(hc.number)
-	if abandoned { // this copy may have the only data
+	if abandoned { // this may be the only copy of the data
 		remove = h.Cluster.SetGroupAside
 	}
 	if err := remove(hc.number); err != nil {
@@ -76,7 +76,7 @@ func (h *host) drop(hc *hostedCopy) error {
 	return nil
 }
 
-// UnknownGroups returns the groups of which this node has a copy, although the cluster map had never had them when the node started.
+// UnknownGroups returns the groups of which this node has a copy, although the cluster map had never listed them when the node started.
 func (c *Controller) UnknownGroups() (numbers []int) {
 	c.copies.mu.Lock()
 	defer c.copies.mu.Unlock()
@@ -89,7 +89,7 @@ func (c *Controller) UnknownGroups() (numbers []int) {
 	return numbers
 }
 
-// openCopies creates or joins the groups of which this node is to be a member, and adds its home group to the map.
+// openCopies creates or joins the groups of which this node should be a member, and adds its home group to the map.
 func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	var steps []clustermap.Step
 	for i := range m.Groups {
@@ -115,9 +115,9 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 
 // lost reports whether a group has no slots, and may never have a leader because of this node. There are three such cases:
 //
-//   - An earlier process of this node was to create the group's log.
-//   - This node has lost its copy, and the other voters are no majority.
-//   - Half of the voters were removed from the cluster. The planner cannot see that if one had got its vote after the last report.
+//   - An earlier process of this node was supposed to create the group's log.
+//   - This node has lost its copy, and the other voters do not form a majority.
+//   - Half of the voters were removed from the cluster. The planner cannot see that if one of them became a voter after the last report.
 //
 // Such a group cannot be sealed. It is dropped without a seal (clustermap.Step.DropUnsealed), and its home node adds another one.
 func (h *host) lost(g *clustermap.Group) bool {

@@ -25,24 +25,24 @@ type hostedCopy struct {
 	done   chan struct{} // closed when the goroutine has ended
 
 	stopped bool        // the host has called cancel; only the host uses it
-	unknown atomic.Bool // the map had never had the group when the node became ready
+	unknown atomic.Bool // the map had never listed the group when the node became ready
 	served  atomic.Bool // sessions use the copy
-	removed atomic.Bool // Raft has said that this node is no member; it stays set
+	removed atomic.Bool // Raft has reported that this node is not a member; it stays set
 	mover   atomic.Pointer[mover.Mover]
-	keptIn  atomic.Uint64 // the last term in which this node, as the leader, has decided not to pass the group on
+	keptIn  atomic.Uint64 // the last term in which this node, as the leader, decided not to pass the group on
 
 	// The goroutine owns the rest until done is closed.
 	copy      Copy
-	reported  time.Time // of the last report
+	reported  time.Time // time of the last report
 	claims    claimBackoff
 	election  election
-	vacating  bool // Copy.Vacate is in force
+	vacating  bool // Copy.Vacate is in effect
 	leaveWait leaveWait
 
-	ledUnready time.Time // since when this node has led without being ready; zero if it does not
+	ledUnready time.Time // when this node started leading without being ready; zero otherwise
 }
 
-// run opens the copy, and does its rounds until ctx ends.
+// run opens the copy, and runs its rounds until ctx ends.
 func (hc *hostedCopy) run(ctx context.Context) {
 	if !hc.open(ctx) {
 		return
@@ -80,7 +80,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	}
 }
 
-// group returns the group in the present map, or nil.
+// group returns the group in the current map, or nil.
 func (hc *hostedCopy) group() *clustermap.Group {
 	if hc.unknown.Load() || hc.Map().IsAbandoned(hc.number) {
 		return nil
@@ -88,7 +88,7 @@ func (hc *hostedCopy) group() *clustermap.Group {
 	return hc.Map().Group(hc.number)
 }
 
-// open returns true when Raft runs, or false when ctx ends.
+// open returns true once Raft is running, or false when ctx ends.
 func (hc *hostedCopy) open(ctx context.Context) bool {
 	var opening problem
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, warnAfter) {

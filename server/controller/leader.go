@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// This file has the steps of the leader of a data group.
+// This file contains the steps that the leader of a data group takes.
 
 // copyAndReport copies the shared state into the group, and reports the group's status. The first report waits for the copy, so a group
 // that has made a report has the shared state.
@@ -31,14 +31,14 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 	return hc.Root.ProposeInParts("shared-"+rand.Text(), item, hc.MaxItem, func(part []byte) error { return hc.apply(ctx, hc.number, part) })
 }
 
-// A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is
+// A change in a group's size alone is reported only if it is at least one eighth and at least leastBytes, and the last report is at least
 // bytesInterval old.
 const (
 	leastBytes    = 256 << 10
 	bytesInterval = 3 * time.Second
 )
 
-// report sets the group's status in the map, if that differs.
+// report sets the group's status in the map, if it has changed.
 func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	if v.Leader != hc.NodeID || v.Term < g.Status.Term {
@@ -55,14 +55,14 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
 		return nil
 	}
-	if now.Sealed { // the group is dropped next. After a power failure, no node would replay its log to make the feed again
+	if now.Sealed { // the group is dropped next. After a power failure, no node would replay its log to rebuild the feed
 		fsm.ChangeFeedOf(hc.copy.Machine).Sync()
 	}
 	hc.reported = time.Now()
 	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: now}}))
 }
 
-// worthReporting reports whether the status now is to replace old, the status in the map. age is the time since this node's last report.
+// worthReporting reports whether the status now should replace old, the status in the map. age is the time since this node's last report.
 func worthReporting(old, now clustermap.Status, age time.Duration) bool {
 	if old.Term != now.Term || old.Leader != now.Leader || old.Sealed != now.Sealed || !slices.Equal(old.Voters, now.Voters) {
 		return true
@@ -70,13 +70,13 @@ func worthReporting(old, now clustermap.Status, age time.Duration) bool {
 	return age >= bytesInterval && max(now.Bytes-old.Bytes, old.Bytes-now.Bytes) >= max(leastBytes, old.Bytes/8)
 }
 
-// affectsShares reports whether a change of a group's size is large enough for the leaders of other groups, which divide maxmemory by the
-// reported sizes. limit is maxmemory, and age the time since this node's last report.
+// affectsShares reports whether a change of a group's size is large enough to matter to the leaders of other groups, which divide maxmemory
+// by the reported sizes. limit is maxmemory, and age the time since this node's last report.
 func affectsShares(change, limit int64, age time.Duration) bool {
 	return limit > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, limit/64)
 }
 
-// surplus returns a node that is to be removed from a group now, or an empty string. A voter stays until all members are voters, so that
+// surplus returns a node that should be removed from a group now, or an empty string. A voter stays until all members are voters, so that
 // the group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
 func surplus(g *clustermap.Group, v View) (id string) {
 	complete := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
@@ -102,7 +102,7 @@ func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
 	return steps
 }
 
-// removeOthers removes a node that the map does not have as a member, or tells the map which nodes have left.
+// removeOthers removes a node that the map does not list as a member, or tells the map which nodes have left.
 func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	if surplus(g, v) == "" && departed(g, v) == nil {

@@ -10,19 +10,19 @@ import (
 
 // This file decides which member leads a data group. Without cluster mode that is the home node, whenever it is up.
 //
-// A client for Redis Cluster sends SCAN, FLUSHALL and the like to the masters in its list: the nodes that lead groups with slots. These
-// commands get no MOVED. If the cluster gains a master while those in the list stay masters, the client misses keys and cannot notice.
-// So in cluster mode only an operator adds a master:
+// A Redis Cluster client sends SCAN, FLUSHALL and the like to the masters in its list: the nodes that lead groups with slots. These
+// commands get no MOVED. If the cluster gains a master while those in the list stay masters, the client misses keys and cannot notice. So
+// in cluster mode only an operator adds a master:
 //
 //  1. A node asks for a group with slots only during RAFT SPREAD, or after CLUSTER FAILOVER (requestLeadership).
-//  2. A node that is no master and wins an election passes the group on to a member that is a master, if there is one (passToMaster).
-//  3. In a group with replicas of CLUSTER REPLICATE, one of them or the home takes the place of a master that has failed, as in Redis. It
+//  2. A node that is not a master and wins an election passes the group on to a member that is a master, if there is one (passToMaster).
+//  3. In a group that has replicas from CLUSTER REPLICATE, one of those replicas or the home node replaces a failed master, as in Redis. It
 //     does so before clients learn of the election (Interim).
 //
 // Package server does the rest: these commands wait for step 2 (MayPass). A former master scans all slots, and refuses to count or flush.
 
-// Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
-// Cluster. Other members usually lead a group of their own already.
+// Ranks say which member should lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
+// Cluster. Other members usually already lead a group of their own.
 const (
 	otherRank = iota
 	replicaRank
@@ -39,7 +39,7 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 	return otherRank
 }
 
-// requestLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
+// requestLeadership asks a lower-ranked leader to transfer the leadership to this node. This node asks, because only it knows that it is
 // ready for clients.
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
@@ -50,7 +50,7 @@ func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, 
 		return nil
 	}
 	if !asked && !interim && !g.Slots.IsEmpty() && hc.inClusterMode(ctx) {
-		hc.claims.made(time.Now()) // the question to the other nodes is not repeated in each round either
+		hc.claims.made(time.Now()) // so the query to the other nodes is not repeated in every round either
 		if !hc.election.declined {
 			hc.election.declined = true
 			hc.log.Info("this node leaves a group to its present leader, because of cluster mode: RAFT SPREAD balances the leaders again")
@@ -72,7 +72,7 @@ func (c *Controller) inClusterMode(ctx context.Context) bool {
 // homeClaimTime is how long a call of ClaimHome has an effect.
 const homeClaimTime = 2 * longestPause
 
-// ClaimHome makes this node ask for the leadership of its home group, also in cluster mode. The caller repeats it until the node leads.
+// ClaimHome makes this node ask for the leadership of its home group, even in cluster mode. The caller repeats it until the node leads.
 func (c *Controller) ClaimHome() {
 	if !within(c.homeClaimed.Swap(new(time.Now())), homeClaimTime) {
 		c.Wake()
@@ -84,7 +84,7 @@ func (hc *hostedCopy) asked(m *clustermap.Map, g *clustermap.Group) bool {
 	return g.Home == hc.NodeID && (m.Balancing || within(hc.homeClaimed.Load(), homeClaimTime))
 }
 
-// within reports whether a time is set, and less than d ago.
+// within reports whether t is set and less than d ago.
 func within(t *time.Time, d time.Duration) bool { return t != nil && time.Since(*t) < d }
 
 // hasReplicas reports whether CLUSTER REPLICATE has assigned a node to a group.
@@ -93,7 +93,7 @@ func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
 }
 
 // Interim reports whether the leader of a term may be about to pass a group on to its home or a replica: the group has replicas, or an
-// operator removes its last leader. Clients should not learn of such a leader. It ends when the leader reports to the map, which it
+// operator removes its last leader. Clients should not learn of such a leader. This state ends when the leader reports to the map, which it
 // does after successorTime at the latest.
 func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
 	inherited := m.Role(g.Status.Leader).Draining && g.Home != "" && !m.Role(g.Home).Draining
@@ -101,20 +101,20 @@ func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64)
 	return term > g.Status.Term && hasPreferredLeader && rank(m, g, leader) == otherRank
 }
 
-// An election is the last one that this node has won in a group, and what it has done about the leadership since.
+// An election describes the last election that this node won in a group, and what the node has done about the leadership since.
 type election struct {
 	term      uint64
 	at        time.Time
-	pass      bool   // the group is to be passed on to a master
+	pass      bool   // the group should be passed on to a master
 	claimedIn uint64 // the term in which this node last asked for the leadership
-	declined  bool   // the log says that this node does not ask
+	declined  bool   // a log message has said that this node is not asking
 }
 
 const (
 	// successorTime is how long an interim leader waits for the home or a replica to ask for the leadership.
 	successorTime = time.Second
-	// passPause is the time after which the first member of a group passes it on, and the time between two members. By then the map shows
-	// the other elections that the same failure has caused.
+	// passPause is the delay before the first member of a group passes it on, and the additional delay for each further member. By then the
+	// map shows the other elections that the same failure caused.
 	passPause = 500 * time.Millisecond
 	// newMasterTime is how long a node counts as a new master, and tries to pass its groups on.
 	newMasterTime = 10 * time.Second
@@ -123,7 +123,7 @@ const (
 // A promotion is an election that has given slots to a node that had none.
 type promotion struct {
 	at    time.Time
-	after string // the last leader of that group
+	after string // the group's previous leader
 }
 
 // isRecent reports whether the node is a new master. p may be nil.
@@ -152,7 +152,7 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 		hc.promotion.Store(&promotion{at: e.at, after: last})
 		e.pass = true
 	case p.isRecent() && last != p.after && last < hc.NodeID:
-		// Another new master has passed the group on. The one with the higher ID stays, or the two would exchange groups again and again.
+		// Another new master has passed the group on. The one with the higher ID stays, or the two would keep swapping groups.
 		hc.promotion.Store(nil)
 	default:
 		e.pass = p.isRecent()
@@ -179,7 +179,7 @@ func (hc *hostedCopy) awaitsSuccessor(g *clustermap.Group) bool {
 	return slices.ContainsFunc(g.Members, func(id string) bool { return rank(m, g, id) > otherRank && !v.member(id).Down })
 }
 
-// passToMaster transfers the leadership to a member that is a master, if an election has made this node a new one in cluster mode.
+// passToMaster transfers the leadership to a member that is a master, if an election has made this node a new master in cluster mode.
 func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) error {
 	m, e := hc.Map(), &hc.election
 	e.pass = e.pass && hc.promotion.Load().isRecent() && !m.Balancing
@@ -207,20 +207,20 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 	return hc.transferTo(ctx, g.Members[i])
 }
 
-// MayPass reports whether this node, which has won an election in a group, may yet pass the group on to a master. It also returns true if
-// the group is in a later term already.
+// MayPass reports whether this node, which has won an election in a group, may still pass the group on to a master. It also returns true if
+// the group is already in a later term.
 func (c *Controller) MayPass(group int) bool {
 	hc := c.copies.of(group)
 	return hc != nil && hc.keptIn.Load() < c.View(group).Term
 }
 
-// The pauses between two requests of a node for the leadership.
+// The pauses between a node's requests for the leadership.
 const (
 	shortestClaimPause = time.Second
 	longestClaimPause  = time.Minute
 )
 
-// A claimBackoff spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
+// A claimBackoff spaces out a node's requests for the leadership. The pause doubles with each request, so a node that keeps losing the
 // leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
 type claimBackoff struct {
 	at      time.Time

@@ -26,7 +26,7 @@ func (w *world) masters() []string {
 // oldLists are the lists of masters that clients may have.
 type oldLists [][]string
 
-// check adds the present list. Each earlier one must have all masters, or a node that is no master, which answers with an error.
+// check adds the current list. Each earlier one must have all masters, or a node that is not a master, which answers with an error.
 func (l *oldLists) check(w *world) {
 	w.t.Helper()
 	now := w.masters()

@@ -8,12 +8,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// A node that is to leave a data group first takes its sessions off its copy, and says so in the map. The leader waits for that.
+// A node that is about to leave a data group first moves its sessions off its copy, and says so in the map. The leader waits for that.
 
 // leaveTimeout is how long a leader waits for a leaving node that is up to vacate its copy.
 const leaveTimeout = 15 * time.Second
 
-// vacate takes the sessions off the copy while this node is not a member of g, and lets them return if it becomes one again. It reports
+// vacate moves the sessions off the copy while this node is not a member of g, and lets them return if it becomes one again. It reports
 // whether all sessions are off the copy.
 func (hc *hostedCopy) vacate(g *clustermap.Group) (done bool) {
 	if !slices.Contains(g.Members, hc.NodeID) {
@@ -35,7 +35,7 @@ func (hc *hostedCopy) reportVacated(ctx context.Context, g *clustermap.Group) er
 	return hc.change(ctx, clustermap.Do(clustermap.Step{Vacated: &clustermap.Left{Group: hc.number, Node: hc.NodeID}}))
 }
 
-// A leaveWait is how long a leader has waited for a leaving node.
+// A leaveWait tracks how long a leader has waited for a leaving node.
 type leaveWait struct {
 	node  string
 	since time.Time

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A signal wakes one goroutine. Signals that it has not taken yet count as one.
+// A signal wakes one goroutine. Signals that it has not received yet are merged into one.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -24,11 +24,11 @@ const (
 	longestPause  = time.Second
 )
 
-// A pace sets the pauses between the rounds of one goroutine. Some changes wake nobody, for example that a member has got its vote. Most of
-// them follow an event that does. So the pause is short after an event, and doubles with each round.
+// A pace sets the pauses between the rounds of one goroutine. Some changes wake nobody, such as a member becoming a voter. Most of them
+// follow an event that does. So the pause is short after an event, and doubles with each round.
 type pace struct{ pause time.Duration }
 
-// slowest reports whether the last event is long ago.
+// slowest reports whether the last event was a long time ago.
 func (p *pace) slowest() bool { return p.pause == longestPause }
 
 // wait returns after an event on one of the channels, or when ctx ends. With timed, it also returns after the pause.
@@ -54,7 +54,7 @@ const warnAfter = 15 * time.Second
 
 // A problem is the state of a step that is repeated until it succeeds.
 type problem struct {
-	since  time.Time // of the first failure in a row; zero after a success
+	since  time.Time // time of the first of the consecutive failures; zero after a success
 	warned bool
 }
 

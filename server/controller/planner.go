@@ -80,8 +80,8 @@ func nodes(m *clustermap.Map, v View) []placement.Node {
 	return list
 }
 
-// canTake reports whether slots may move into a group. placement.CanTake knows only the nodes in the map, so it takes a cluster that has
-// just been spread for a small one. A group with few members therefore also waits for the nodes that are about to add their home groups.
+// canTake reports whether slots may move into a group. placement.CanTake knows only the nodes in the map, so it mistakes a cluster that has
+// just been sharded for a small one. A group with few members therefore also waits for the nodes that are about to add their home groups.
 func (c *Controller) canTake(m *clustermap.Map, number int) bool {
 	if !placement.CanTake(m, number) {
 		return false
@@ -110,7 +110,7 @@ var (
 	errFollowing = errors.New("the cluster cannot be spread while it follows a Redis server: finish with REPLICAOF NO ONE first")
 )
 
-// CheckSpread returns why the cluster cannot be spread now, or nil.
+// CheckSpread returns an error if the cluster cannot be sharded now.
 func (c *Controller) CheckSpread() error {
 	switch unknown := c.UnknownGroups(); {
 	case !c.Root.HasLevel(fsm.LevelGroups):
@@ -123,10 +123,10 @@ func (c *Controller) CheckSpread() error {
 	return nil
 }
 
-// CheckRemove returns why a node must not be removed from the cluster now, or nil. It is for the leader of group 0.
+// CheckRemove returns an error if a node must not be removed from the cluster now. It must be called on the leader of group 0.
 //
-// A node that runs has to leave its data groups first. A node that is down may be removed if each of its groups has a majority without it.
-// Otherwise the group needs that node to come back, and a node that was removed cannot.
+// A running node has to leave its data groups first. A node that is down may be removed if each of its groups has a majority without it.
+// Otherwise the group needs that node to come back, and a removed node cannot come back.
 func (c *Controller) CheckRemove(id string) error {
 	m, v := c.Map(), c.View(0)
 	hosted := hostedBy(m, id)

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// spreadWorld returns a cluster that is spread, and stable.
+// spreadWorld returns a cluster that is sharded, and stable.
 func spreadWorld(t *testing.T, seed uint64, nodes int) *world {
 	w := newWorld(t, seed, nodes)
 	w.spread()

@@ -8,16 +8,17 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// successorTimeout is how long slots stay in a group without a home node, for a node that may be about to get its vote.
+// successorTimeout is how long slots stay in a group without a home node, waiting for a node that may be about to become a voter.
 const successorTimeout = 10 * time.Second
 
 // successorWait keeps the slots of a removed node in their group until its replacement can adopt them. With bootstrap-expect, the
-// replacement gets its vote a moment after the removal. Until then it looks like a read-only replica, and the slots would move to the others.
+// replacement becomes a voter a moment after the removal. Until then it looks like a read-only replica, and the slots would move to the
+// others.
 type successorWait struct {
 	since time.Time // zero while there is nothing to wait for
 }
 
-// lasts reports whether moves are to wait. nodes are the members of group 0.
+// lasts reports whether moves must wait. nodes are the members of group 0.
 func (w *successorWait) lasts(m *clustermap.Map, nodes []placement.Node, now time.Time) bool {
 	homeless := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool {
 		return g.Number != 0 && !g.Slots.IsEmpty() && !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == g.Home })

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestSuccessorWait: the home node of a group was removed. Moves wait for a node without a vote, but not for ever.
+// TestSuccessorWait: the home node of a group was removed. Moves wait for a node without a vote, but not forever.
 func TestSuccessorWait(t *testing.T) {
 	t.Parallel()
 	g := groupOf("abc")

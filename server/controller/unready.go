@@ -8,7 +8,7 @@ import (
 // A node votes in its data groups before it is ready, so it can win their elections. But it executes no commands until it has caught up
 // with group 0, which may have no majority. This file keeps the leadership with the nodes that are ready.
 
-// unreadyLeadTime is how long a node leads a group without being ready. In an ordinary start it is ready sooner.
+// unreadyLeadTime is how long a node may lead a group without being ready. In a normal startup it becomes ready sooner.
 const unreadyLeadTime = time.Second
 
 // canLead reports whether the leadership may be transferred to a member. It may ask that member.
@@ -20,7 +20,7 @@ func (c *Controller) canLead(ctx context.Context, m Member) bool {
 }
 
 // passIfUnready transfers the leadership if this node has led for unreadyLeadTime without being ready. It does not use the cluster map,
-// which may be of any age.
+// which may be arbitrarily old.
 func (hc *hostedCopy) passIfUnready(ctx context.Context) error {
 	switch {
 	case hc.Ready() || !hc.Cluster.Leads(hc.number):

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// Waits returns what the unfinished work in the cluster map waits for. It works on any node, and takes a node as up unless it is known
-// to be down.
+// Waits returns what the unfinished work in the cluster map is waiting for. It works on any node, and assumes that a node is up unless it
+// is known to be down.
 func (c *Controller) Waits() []placement.Wait { return c.waits(c.Map(), c.optimisticView()) }
 
 // HasPlans reports whether the leader of group 0 has a step to take now, other than an automatic balance. It works on any node, like Waits.
@@ -32,13 +32,13 @@ func (c *Controller) waits(m *clustermap.Map, v View) []placement.Wait {
 	return placement.Waits(m, nodes(m, v), c.Name)
 }
 
-// A waitLog warns once of each wait that has lasted for warnAfter.
+// A waitLog warns once about each wait that has lasted for warnAfter.
 type waitLog struct {
-	since  map[placement.Wait]time.Time // the present waits
-	warned []placement.Wait             // since the last time without waits
+	since  map[placement.Wait]time.Time // the current waits
+	warned []placement.Wait             // the waits reported since there was last nothing to wait for
 }
 
-// note records the present waits.
+// note records the current waits.
 func (l *waitLog) note(log *slog.Logger, waits []placement.Wait, now time.Time) {
 	if len(waits) == 0 {
 		*l = waitLog{}
@@ -65,14 +65,14 @@ const (
 	longestRetryPause  = 30 * time.Second
 )
 
-// A retryPause spaces the plans for moves that keep failing. The pause doubles, until an operator's request ends the failure.
+// A retryPause spaces out the plans for moves that keep failing. The pause doubles, until an operator's request ends the failure.
 type retryPause struct {
-	failure uint64 // the epoch of the last one
+	failure uint64 // the epoch of the last failure
 	pause   time.Duration
 	until   time.Time
 }
 
-// lasts reports whether moves are to wait because of the failure in the map.
+// lasts reports whether moves must wait because of the failure in the map.
 func (r *retryPause) lasts(f *clustermap.Failure, now time.Time) bool {
 	if f.Slots.IsEmpty() {
 		*r = retryPause{}

@@ -1,4 +1,4 @@
-// Package deadline has a context for many requests in a row.
+// Package deadline provides a reusable context for a sequence of requests.
 package deadline
 
 import (
@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Context provides the contexts for the requests of one session, one after the other. All requests share a timer, and they share a
-// context until one of them times out, because a context of its own for each would cost more than some requests do.
+// Context provides the contexts for the requests of one session, one after the other. All requests share a timer, and they share a context
+// until one of them times out, because a separate context for each request would cost more than some requests do.
 //
-// The session calls Begin and End around each request. Cancel ends the present request and all later ones; any goroutine may call it.
+// The session calls Begin and End around each request. Cancel ends the current request and all later ones; any goroutine may call it.
 //
-// Pass on the result of Begin, never the Context itself. Its Done and Err describe the present request, so its error can return to nil.
+// Pass on the result of Begin, never the Context itself. Its Done and Err describe the current request, so its error can return to nil.
 type Context struct {
 	timer      *time.Timer
 	beforeWait func()
@@ -21,13 +21,13 @@ type Context struct {
 
 	mu       sync.Mutex
 	current  *shared
-	deadline time.Time // of the present request
+	deadline time.Time // deadline of the current request
 	fires    time.Time // when the timer fires; zero if it is not set
 	idle     bool      // there is no request
 	canceled bool
 }
 
-// shared is the context of consecutive requests. Once it has ended, its error stays. Package context relies on that: it watches the
+// shared is the context of consecutive requests. Once it has ended, its error never changes. Package context relies on that: it watches the
 // parent of a derived context on a goroutine, which may outlive the request.
 type shared struct {
 	*Context
@@ -50,7 +50,7 @@ func (c *Context) OnExpiry(f func()) { c.expired = f }
 
 // Begin starts a request with a timeout and returns its context. Later requests may share that context.
 //
-// The timer may still be set for an earlier request. Then it stays as it is: when it fires too early, expire sets it again. So
+// The timer may still be set for an earlier request. In that case Begin leaves it alone: when it fires too early, expire sets it again. So
 // most requests do not touch it.
 func (c *Context) Begin(timeout time.Duration) context.Context {
 	c.mu.Lock()
@@ -99,13 +99,13 @@ func (c *Context) expire() {
 	}
 }
 
-// Cancel ends the present request and all later ones with context.Canceled.
+// Cancel ends the current request and all later ones with context.Canceled.
 func (c *Context) Cancel() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.current.end(context.Canceled)
 	c.canceled = true
-	c.timer.Stop() // it keeps beforeWait, and with that the session, in memory
+	c.timer.Stop() // the timer keeps beforeWait, and therefore the session, in memory
 }
 
 // Deadline implements context.Context.
@@ -149,7 +149,7 @@ func (s *shared) Err() error {
 	return s.err
 }
 
-// end ends the context with err, unless it has ended. The caller holds Context.mu.
+// end ends the context with err, unless it has already ended. The caller holds Context.mu.
 func (s *shared) end(err error) {
 	if s.err == nil {
 		s.err = err

@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// Conn is a connection that a Loop serves, in turns. A turn is one call of the function that Add got.
+// Conn is a connection that a Loop serves, in turns. A turn is one call of the function passed to Add.
 type Conn struct {
 	loop  *Loop
 	id    uint64
@@ -14,18 +14,18 @@ type Conn struct {
 	// The mutex of the loop protects these.
 	state        state
 	next         *Conn         // in the queue
-	disconnected bool          // the client sends nothing more
+	disconnected bool          // the client will send nothing more
 	input        bool          // something may have arrived since the last turn began
 	arrivals     chan struct{} // nil until Arrivals is called
 }
 
-// state says what a connection does.
+// state says what a connection is doing.
 type state int
 
 const (
 	served         state = iota // its turn is not over, or Start has not been called
-	servedNotified              // the same, and something has arrived since
-	queued                      // it waits for its turn
+	servedNotified              // like served, and something has arrived since
+	queued                      // it is waiting for its turn
 	resting                     // nothing has arrived since its last turn
 	removed
 )
@@ -42,7 +42,7 @@ func (l *Loop) Add(serve func(w *Worker)) *Conn {
 
 // A Notifier is a connection that reports arrivals itself, so that it need not be polled.
 type Notifier interface {
-	// OnArrival makes the connection call f at once, and then each time something arrives. ended says that nothing more will.
+	// OnArrival makes the connection call f immediately, and then each time something arrives. ended is set if nothing more will arrive.
 	OnArrival(f func(ended bool)) error
 }
 
@@ -73,7 +73,7 @@ func (c *Conn) arrived(disconnected bool) {
 	c.announce()
 }
 
-// announce finds a worker for a connection that was queued without a poll. The mutex is locked.
+// announce finds a worker for a connection that was queued without a poll. The caller holds the mutex.
 func (c *Conn) announce() {
 	if !c.loop.PollsSockets() {
 		c.loop.beginRound()
@@ -81,12 +81,12 @@ func (c *Conn) announce() {
 	c.loop.wakeWorkerIfNeeded()
 }
 
-// Rearm allows the next turn. There is one when something arrives, or at once if more is true or something has arrived since the turn
-// began. It may begin before serve returns, so serve needs a lock of its own.
+// Rearm allows the next turn. That turn starts when something arrives, or immediately if more is true or something has arrived since the
+// turn began. It may begin before serve returns, so serve needs its own lock.
 func (c *Conn) Rearm(more bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
-	if more || c.disconnected || c.state == servedNotified { // the end of what the client has sent comes without a further event
+	if more || c.disconnected || c.state == servedNotified { // no further event will announce the end of the client's input
 		c.enqueue()
 		c.loop.wakeWorkerIfNeeded()
 	} else {
@@ -94,8 +94,8 @@ func (c *Conn) Rearm(more bool) {
 	}
 }
 
-// Defer puts the rest of the turn off until all connections of the round have had theirs. Then serve is called again, in the same order.
-// Defer returns false, and does nothing, if the connection is alone. The loop does not poll while a turn is deferred.
+// Defer postpones the rest of the turn until all connections of the round have had theirs. Then serve is called again, in the same order.
+// Defer returns false, and does nothing, if this is the only connection in the round. The loop does not poll while a turn is deferred.
 func (c *Conn) Defer() bool {
 	l := c.loop
 	l.mu.Lock()
@@ -107,8 +107,8 @@ func (c *Conn) Defer() bool {
 	return true
 }
 
-// Suspend is Rearm for a connection that waits for something besides its client, and cannot end before that. Only a new event causes the
-// next turn.
+// Suspend is like Rearm, but for a connection that is waiting for something other than its client, and cannot end before that happens. Only
+// a new event triggers the next turn.
 func (c *Conn) Suspend() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
@@ -120,7 +120,7 @@ func (c *Conn) Suspend() {
 	}
 }
 
-// Resume is Wake, but it does not count for Worker.HasInput.
+// Resume is like Wake, but does not count for Worker.HasInput.
 func (c *Conn) Resume() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
@@ -128,7 +128,7 @@ func (c *Conn) Resume() {
 	c.announce()
 }
 
-// Wake causes a turn although nothing may have arrived. Before Start it has no effect, since Start causes one.
+// Wake triggers a turn even if nothing has arrived. Before Start it has no effect, because Start triggers a turn anyway.
 func (c *Conn) Wake() { c.arrived(false) }
 
 // Remove ends the turns of the connection. It is called instead of Rearm or Start.
@@ -139,8 +139,8 @@ func (c *Conn) Remove() {
 	delete(c.loop.conns, c.id)
 }
 
-// Arrivals returns a channel that gets a value when something arrives, or the client disconnects. The
-// channel starts with a value, because data may have arrived before the call.
+// Arrivals returns a channel that receives a value when something arrives, or the client disconnects. The channel starts with a value,
+// because data may have arrived before the call.
 func (c *Conn) Arrivals() <-chan struct{} {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
@@ -151,8 +151,8 @@ func (c *Conn) Arrivals() <-chan struct{} {
 	return c.arrivals
 }
 
-// event queues the connection, because something has arrived or the client has disconnected. During a turn, Rearm does that. The mutex is
-// locked.
+// event queues the connection, because something has arrived or the client has disconnected. During a turn, Rearm does that. The caller
+// holds the mutex.
 func (c *Conn) event(disconnected bool) {
 	c.disconnected = c.disconnected || disconnected
 	c.input = true
@@ -160,7 +160,7 @@ func (c *Conn) event(disconnected bool) {
 	c.schedule()
 }
 
-// schedule causes a turn. The mutex is locked.
+// schedule causes a turn. The caller holds the mutex.
 func (c *Conn) schedule() {
 	switch c.state {
 	case served, servedNotified:
@@ -170,7 +170,7 @@ func (c *Conn) schedule() {
 	}
 }
 
-// enqueue lets the connection wait for its turn. The mutex is locked.
+// enqueue lets the connection wait for its turn. The caller holds the mutex.
 func (c *Conn) enqueue() {
 	c.state = queued
 	c.loop.ready.push(c)
@@ -180,7 +180,7 @@ func (c *Conn) enqueue() {
 func (c *Conn) signal() {
 	select {
 	case c.arrivals <- struct{}{}:
-	default: // there is a value already, or nobody has asked for the channel
+	default: // the channel is already full, or nobody has asked for it
 	}
 }
 

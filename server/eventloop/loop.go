@@ -1,15 +1,14 @@
-// Package eventloop serves connections in the order in which their data arrive.
+// Package eventloop serves connections in the order in which their data arrives.
 //
-// A goroutine for each connection cannot do that. Go's scheduler looks for new data only when it has nothing else to run, so
-// connections that always have work keep the others waiting for milliseconds. And it often wakes goroutines whose data have arrived
-// together in the reverse order.
+// One goroutine per connection cannot do that. Go's scheduler looks for new data only when it has nothing else to run, so connections that
+// always have work keep the others waiting for milliseconds. And it often wakes goroutines whose data arrived together in reverse order.
 //
 // Here, a few goroutines serve all connections: the workers. When there is nothing to do, one of them polls: it waits until the kernel
 // (epoll) says which connections have received something. Then it serves them, one after the other. If many are ready at once, several
 // workers serve them, and the order is not guaranteed.
 //
 // A worker whose connection has to wait for something else, such as the log, first hands the loop off to another worker (Worker.HandOff).
-// If a worker takes long without doing so, Loop.watch notices it within two milliseconds.
+// If a worker takes a long time without doing so, Loop.watch notices it within two milliseconds.
 //
 // A connection that epoll cannot watch reports its arrivals itself (Notifier), and joins the same queue. Among such connections, Go's
 // scheduler decides the order.
@@ -26,7 +25,7 @@ const (
 	watchEvery   = time.Millisecond
 	parallelFrom = 4   // with this many connections ready at once, several workers serve them
 	helpFrom     = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
-	maxIdle      = 256 // workers without work that are kept
+	maxIdle      = 256 // maximum number of idle workers to keep
 )
 
 // Loop polls connections, and serves those that are ready. Any goroutine may use it.
@@ -38,12 +37,12 @@ type Loop struct {
 	conns    map[uint64]*Conn // by their ids
 	lastID   uint64
 	ready    queue
-	deferred queue     // connections that go on with their turns at the end of the round
-	active   []*Worker // those that serve a connection, and have not called HandOff
-	limit    int       // for the length of active: one worker keeps the order, several are faster
+	deferred queue     // connections that continue their turns at the end of the round
+	active   []*Worker // workers that are serving a connection, and have not called HandOff
+	limit    int       // maximum length of active: one worker keeps the order, several are faster
 	idle     []*Worker
 	waking   int         // workers that have been woken, and are going to look for work
-	polling  bool        // a worker polls, or there is no poller
+	polling  bool        // a worker is polling, or there is no poller
 	round    int         // turns until the next poll if connections are ready: as many as there were after the last one
 	timer    *time.Timer // calls watch
 	watching bool        // the timer is set
@@ -60,7 +59,7 @@ func New() (*Loop, error) {
 	return newLoop(p), nil
 }
 
-// NewPortable returns a loop that polls no sockets, and needs nothing from the system. Each of its connections must be a Notifier.
+// NewPortable returns a loop that does not poll sockets, and needs nothing from the system. Each of its connections must be a Notifier.
 func NewPortable() *Loop { return newLoop(nil) }
 
 func newLoop(p *poller) *Loop {
@@ -76,7 +75,7 @@ func newLoop(p *poller) *Loop {
 // PollsSockets reports whether the loop can serve a syscall.Conn that is not a Notifier.
 func (l *Loop) PollsSockets() bool { return l.poller != nil }
 
-// Close ends the workers, and waits until they have served the present connections.
+// Close stops the workers, and waits until they have served the current connections.
 func (l *Loop) Close() {
 	l.mu.Lock()
 	l.closed = true
@@ -92,8 +91,8 @@ func (l *Loop) Close() {
 	l.timer.Stop()
 }
 
-// wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody polls. If one is on its way
-// already, it does nothing. The mutex is locked.
+// wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody is polling. If a worker is
+// already waking up, it does nothing. The caller holds the mutex.
 func (l *Loop) wakeWorkerIfNeeded() {
 	nothingToDo := l.ready.length+l.deferred.length == 0 && l.polling
 	if l.waking > 0 || len(l.active) >= l.limit || nothingToDo || l.closed {
@@ -130,7 +129,7 @@ func (l *Loop) watch() {
 // Worker is a goroutine that serves connections.
 type Worker struct {
 	loop  *Loop
-	wake  chan struct{} // gets a value when the worker is woken
+	wake  chan struct{} // receives a value when the worker is woken
 	input bool          // see HasInput
 
 	// The mutex of the loop protects these.
@@ -138,11 +137,11 @@ type Worker struct {
 	seen uint64 // the value of turn at the last call of watch
 }
 
-// HasInput reports whether something may have arrived on the connection between the beginnings of its last turn and of this one.
+// HasInput reports whether something may have arrived on the connection between the start of its last turn and the start of this one.
 func (w *Worker) HasInput() bool { return w.input }
 
-// HandOff lets another worker go on with the loop, because this one is about to wait for something. It may be called again. A nil Worker
-// does nothing.
+// HandOff lets another worker continue the loop, because this one is about to wait for something. It may be called more than once. A nil
+// Worker does nothing.
 func (w *Worker) HandOff() {
 	if w == nil {
 		return
@@ -153,14 +152,14 @@ func (w *Worker) HandOff() {
 	w.loop.wakeWorkerIfNeeded()
 }
 
-// deactivate takes the worker out of the list of active ones, if it is there. The mutex is locked.
+// deactivate takes the worker out of the list of active ones, if it is there. The caller holds the mutex.
 func (w *Worker) deactivate() {
 	if i := slices.Index(w.loop.active, w); i >= 0 {
 		w.loop.active = slices.Delete(w.loop.active, i, i+1)
 	}
 }
 
-// run serves connections until the worker is not needed any more.
+// run serves connections until the worker is not needed anymore.
 func (w *Worker) run() {
 	l := w.loop
 	l.mu.Lock()
@@ -174,8 +173,8 @@ func (w *Worker) run() {
 	}
 }
 
-// next waits for the next turn, and returns its connection. It returns nil if the worker is not needed any more. The mutex is locked, but
-// not while next waits.
+// next waits for the next turn, and returns its connection. It returns nil if the worker is not needed anymore. The caller holds the mutex,
+// which next releases while it waits.
 func (w *Worker) next() *Conn {
 	l := w.loop
 	for !l.closed {
@@ -202,7 +201,7 @@ func (w *Worker) next() *Conn {
 	return nil
 }
 
-// beginTurn begins the turn of the first connection in the queue. The mutex is locked.
+// beginTurn begins the turn of the first connection in the queue. The caller holds the mutex.
 func (w *Worker) beginTurn() *Conn {
 	l := w.loop
 	c := l.ready.pop()
@@ -214,7 +213,7 @@ func (w *Worker) beginTurn() *Conn {
 	return c
 }
 
-// activate records that the worker begins to serve a connection. The mutex is locked.
+// activate records that the worker begins to serve a connection. The caller holds the mutex.
 func (w *Worker) activate() {
 	l := w.loop
 	w.turn++
@@ -228,7 +227,7 @@ func (w *Worker) activate() {
 	}
 }
 
-// poll gets events, and queues their connections. If no connection is ready, it waits for events. The mutex is not locked meanwhile.
+// poll gets events, and queues their connections. If no connection is ready, it waits for events. It releases the mutex in the meantime.
 func (l *Loop) poll() {
 	l.polling = true
 	wait := l.ready.length == 0
@@ -244,7 +243,7 @@ func (l *Loop) poll() {
 	l.beginRound()
 }
 
-// beginRound decides how many workers serve the connections that are ready now. The mutex is locked.
+// beginRound decides how many workers serve the connections that are ready now. The caller holds the mutex.
 func (l *Loop) beginRound() {
 	l.round = l.ready.length
 	l.limit = 1

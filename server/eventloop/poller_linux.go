@@ -13,13 +13,13 @@ import (
 // event says that a socket has received something.
 type event = syscall.EpollEvent
 
-// poller tells which sockets have received something since the last time. It uses an epoll instance of its own.
+// poller reports which sockets have received something since the last time. It uses its own epoll instance.
 type poller struct {
 	file   *os.File // the epoll instance. Go's scheduler waits until it has events
 	raw    syscall.RawConn
 	events [128]event
 
-	// The state of get. A closure for each call would be allocated.
+	// The state of get, kept here because a closure per call would allocate.
 	read  func(fd uintptr) (done bool)
 	wait  bool
 	count int
@@ -45,11 +45,11 @@ func newPoller() (*poller, error) {
 
 func (p *poller) close() { _ = p.file.Close() }
 
-// edgeTriggered is syscall.EPOLLET, which is negative there. There is an event for each arrival, and none as long as only old data are
-// unread.
+// edgeTriggered is syscall.EPOLLET, which is negative in that package. There is an event for each arrival, and no event while only old data
+// is unread.
 const edgeTriggered = 1 << 31
 
-// add makes the poller return events with this id for a socket, until that is closed.
+// add makes the poller return events with this id for a socket, until the socket is closed.
 func (p *poller) add(socket net.Conn, id uint64) error {
 	s, ok := socket.(syscall.Conn)
 	if !ok {
@@ -77,7 +77,8 @@ func (p *poller) get(wait bool) []event {
 	return p.events[:p.count]
 }
 
-// poll returns the number of events now. It does not tell Go's scheduler of the system call, which returns at once (see package socket).
+// poll returns the current number of events. It does not tell Go's scheduler about the system call, which returns immediately (see package
+// socket).
 func (p *poller) poll(fd uintptr) int {
 	n, _, err := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, fd, uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)
 	if err != 0 {
@@ -89,7 +90,7 @@ func (p *poller) poll(fd uintptr) int {
 // id returns the connection's id from the user data of an event, which package syscall splits into Fd and Pad.
 func id(e *event) uint64 { return uint64(uint32(e.Fd)) | uint64(uint32(e.Pad))<<32 }
 
-// disconnected reports whether an event says that the client sends nothing more.
+// disconnected reports whether an event says that the client will send nothing more.
 func disconnected(e *event) bool {
 	return e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestDefer: all connections of a round have their turns before the first deferred one goes on, and the order stays. The test takes the
+// TestDefer: all connections of a round have their turns before the first deferred one continues, and the order stays. The test takes the
 // place of the only worker.
 func TestDefer(t *testing.T) {
 	p, err := newPoller()

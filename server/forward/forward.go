@@ -1,5 +1,5 @@
-// Package forward has the messages with which a follower passes writes on to the leader. A Frame carries a batch of writes there,
-// and an Answer carries the replies back. docs/internals/formats/forward.md describes the bytes, and how they may change.
+// Package forward defines the messages with which a follower passes writes on to the leader. A Frame carries a batch of writes there, and
+// an Answer carries the replies back. docs/internals/formats/forward.md describes the bytes, and how they may change.
 package forward
 
 import (
@@ -23,11 +23,11 @@ type Frame struct {
 	Group       int    // number of the Raft group
 	Request     uint64 // a number that the session has not used before
 	Node        string // ID of the node that the client is connected to
-	Incarnation uint64 // of that node: a number that is new at each of its starts
+	Incarnation uint64 // that node's incarnation: a number that is new at each start
 	Client      uint64 // ID of the session on that node
 	User        string
-	// ACLIndex is the index of the entry up to which that node knew all changes of ACL users when it authorized the writes. It is
-	// math.MaxUint64 for items of the node itself, which need no authorization.
+	// ACLIndex is the index of the entry up to which that node knew of all changes to the ACL users when it authorized the writes. It is
+	// math.MaxUint64 for the node's own items, which need no authorization.
 	ACLIndex uint64
 	Protocol byte     // RESP version of the replies: 2 or 3
 	Items    [][]byte // log items, at least one
@@ -83,14 +83,14 @@ func (f *Frame) Decode(b []byte) error {
 // Outcome is the result of a proposal. The numbers are part of the format of answers.
 type Outcome byte
 
-// The outcomes. With all except Applied and Uncertain, nothing was applied and nothing will be.
+// The outcomes. For every outcome except Applied and Uncertain, nothing was applied and nothing will be.
 const (
 	Applied         Outcome = 0
 	NotApplied      Outcome = 1 // no node was reached that could apply it
 	Uncertain       Outcome = 2 // it may have been applied, or may be applied later
-	RefusedFull     Outcome = 3 // the leader takes no more proposals at the moment
+	RefusedFull     Outcome = 3 // the leader is not accepting proposals at the moment
 	RefusedLarge    Outcome = 4 // an item is too long
-	StaleACL        Outcome = 5 // ACL users have changed after Frame.ACLIndex
+	StaleACL        Outcome = 5 // the ACL users changed after Frame.ACLIndex
 	RefusedMemory   Outcome = 6 // the leader is out of memory
 	RefusedReplicas Outcome = 7 // the leader has too few followers
 	RefusedDisks    Outcome = 8 // the disks are out of space
@@ -99,8 +99,8 @@ const (
 // Answer is the leader's response to a Frame.
 type Answer struct {
 	Outcome Outcome
-	Request uint64  // that of the frame
-	Index   uint64  // of the entry, if Applied; of the change of ACL users that the sender did not know, if StaleACL
+	Request uint64  // the frame's request number
+	Index   uint64  // index of the entry, if Applied; index of the ACL change that the sender did not know about, if StaleACL
 	Times   []int64 // execution times of the items in ns; empty if they were not measured
 	Replies []byte  // in the frame's protocol, one for each item, if Applied; an error or nothing, if RefusedMemory
 }

@@ -1,5 +1,5 @@
-// Package identity makes configurations for crypto/tls from files: the certificate of a node, its private key, and the
-// authorities that it trusts. It does not watch the files; after a change, call Load again.
+// Package identity builds crypto/tls configurations from files: a node's certificate, its private key, and the CAs that it trusts. It does
+// not watch the files; after a change, call Load again.
 package identity
 
 import (
@@ -20,14 +20,14 @@ type Pair struct {
 	Pass string
 }
 
-// Options are the values of Redis' directives for TLS.
+// Options are the values of Redis' TLS directives.
 type Options struct {
 	// Own is the certificate of the node. A server needs one; a client may do without.
 	Own Pair
-	// Client replaces Own in connections that the node opens itself. Empty for Own.
+	// Client replaces Own in connections that the node opens itself. If it is empty, Own is used.
 	Client Pair
-	// CAFile is a file with the certificates of trusted authorities, in PEM, and CADir a directory of such files.
-	// Without both, the authorities of the system are trusted, and a client checks the name of the server too.
+	// CAFile is a file of trusted CA certificates in PEM format, and CADir is a directory of such files. If neither is set, the system's
+	// CAs are trusted, and a client also checks the server's name.
 	CAFile, CADir string
 	// Protocols restricts the versions of TLS; see ParseProtocols.
 	Protocols string
@@ -42,7 +42,7 @@ type Options struct {
 // Identity is the content of the files that Load has read. It is immutable.
 type Identity struct {
 	own, client *tls.Certificate
-	authorities *x509.CertPool      // nil for those of the system
+	authorities *x509.CertPool      // nil for the system's CAs
 	trusted     []*x509.Certificate // the content of authorities
 	malformed   []string            // see MalformedCAFiles
 	protocols   Protocols
@@ -93,10 +93,10 @@ func (i *Identity) Certificates() (own, client, trusted []*x509.Certificate) {
 	return own, client, i.trusted
 }
 
-// MalformedCAFiles returns the paths of the CA files in which Load has skipped a malformed certificate. The caller must not change the result.
+// MalformedCAFiles returns the paths of the CA files in which Load skipped a malformed certificate. The caller must not change the result.
 func (i *Identity) MalformedCAFiles() []string { return i.malformed }
 
-// ErrPair says that a certificate has no key, or a key no certificate.
+// ErrPair means that a certificate has no key, or a key has no certificate.
 var ErrPair = errors.New("a certificate needs its key and the other way round, but only one of the two files is given")
 
 // load reads the files. It returns nil if none are named.
@@ -133,7 +133,7 @@ type Auth int
 
 // The ways to authenticate clients.
 const (
-	AuthNone     Auth = iota // certificates of clients are ignored
+	AuthNone     Auth = iota // client certificates are ignored
 	AuthOptional             // a client without a certificate is accepted, one with an invalid certificate is not
 	AuthRequired             // every client needs a valid certificate
 )
@@ -157,20 +157,20 @@ func (i *Identity) ServerConfig(auth Auth) *tls.Config {
 
 // ClientConfig returns the configuration for connections to host.
 //
-// As in Redis' own clients, a server is trusted if its certificate is from an authority in CAFile or CADir, whatever its name.
-// The authorities of the system issue certificates to anybody, so with them the name must be host.
+// As in Redis' own clients, a server is trusted if its certificate is from a CA in CAFile or CADir, whatever its name. The system's CAs
+// issue certificates to anybody, so with them the name must be host.
 func (i *Identity) ClientConfig(host string) *tls.Config {
 	c := i.config(i.client)
 	c.ServerName = host
 	if i.authorities != nil {
-		c.InsecureSkipVerify = true // verify checks everything but the name
+		c.InsecureSkipVerify = true // verify checks everything except the name
 		c.VerifyConnection = i.verify
 	}
 	return c
 }
 
-// verify checks the certificate of a server. There is one, or the handshake would have failed.
-// Its error has the same type as that of the check in crypto/tls.
+// verify checks a server's certificate. The server has presented one, or the handshake would have failed. The error has the same type as
+// the error from the check in crypto/tls.
 func (i *Identity) verify(state tls.ConnectionState) error {
 	intermediates := x509.NewCertPool()
 	for _, c := range state.PeerCertificates[1:] {

@@ -95,7 +95,7 @@ func TestAuth(t *testing.T) {
 			t.Errorf("%s: got error %v, want success: %v", c.name, err, c.ok)
 		}
 	}
-	// Without CAFile and CADir, the client must trust only the authorities of the operating system.
+	// Without CAFile and CADir, the client must trust only the operating system's CAs.
 	if _, err := connect(t, load(t, Options{Own: good}).ServerConfig(AuthNone), load(t, Options{}).ClientConfig("localhost")); err == nil {
 		t.Error("the client trusted an authority that the operating system does not know")
 	}

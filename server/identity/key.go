@@ -153,8 +153,8 @@ func schemeByOID(oid string) *scheme {
 	return nil
 }
 
-// decryptPEM decrypts a key in the traditional format of OpenSSL: PEM encryption as in RFC 1421, with a key derivation of its
-// own. dek is the header with the cipher and the initialisation vector.
+// decryptPEM decrypts a key in the traditional format of OpenSSL: PEM encryption as in RFC 1421, with its own key derivation. dek is the
+// header with the cipher and the initialisation vector.
 func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
 	name, text, _ := strings.Cut(dek, ",")
 	iv, err := hex.DecodeString(text)
@@ -173,8 +173,8 @@ func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
 	return nil, errAlgorithm
 }
 
-// decrypt decrypts data and removes the padding. It returns errPass if the padding is wrong or the result is not a single
-// sequence in ASN.1, as every key is: that is how a wrong password shows.
+// decrypt decrypts data and removes the padding. It returns errPass if the padding is wrong or the result is not a single sequence in
+// ASN.1, as every key is: that is how a wrong password shows up.
 func (s *scheme) decrypt(secret, iv, data []byte) ([]byte, error) {
 	block, err := s.block(secret)
 	if err != nil || len(iv) != block.BlockSize() || len(data) == 0 || len(data)%block.BlockSize() != 0 {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// limitTickets refuses session tickets that are older than life; crypto/tls alone accepts them for a week. The time of issue is
-// part of the encrypted ticket.
+// limitTickets rejects session tickets that are older than life; crypto/tls alone accepts them for a week. The time of issue is part of the
+// encrypted ticket.
 func limitTickets(c *tls.Config, life time.Duration) {
 	c.WrapSession = func(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 		session.Extra = append(session.Extra, binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix())))

@@ -29,7 +29,7 @@ func (i *Identity) loadAuthorities(file, dir string) (trusted []*x509.Certificat
 	return append(trusted, more...), err
 }
 
-// readDirectory returns the certificates in the files of a directory. Other files are ignored, but there must be a certificate.
+// readDirectory returns the certificates in the files of a directory. Other files are ignored, but there must be at least one certificate.
 func (i *Identity) readDirectory(dir string) (trusted []*x509.Certificate, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 // Protocols is a range of TLS versions.
 type Protocols struct{ min, max uint16 }
 
-// ParseProtocols reads tls-protocols: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3, separated by spaces, in any order. An empty list means
-// TLSv1.2 and TLSv1.3. A list with a gap is an error, because crypto/tls only has a lowest and a highest version.
+// ParseProtocols reads tls-protocols: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3, separated by spaces, in any order. An empty list means TLSv1.2
+// and TLSv1.3. A list with a gap is an error, because crypto/tls supports only a minimum and a maximum version.
 func ParseProtocols(list string) (Protocols, error) {
 	known := []struct {
 		name    string
@@ -41,10 +41,10 @@ func ParseProtocols(list string) (Protocols, error) {
 	return p, nil
 }
 
-// ParseCiphers reads tls-ciphers: cipher suites of TLS 1.2 and older, separated by colons, commas or spaces. Suites have their
-// standard or OpenSSL's names, and DEFAULT stands for all suites of crypto/tls that are secure. As in OpenSSL, "-" in front of
-// a name removes it from the list, and "!" also keeps later words from adding it again. OpenSSL's classes, such as HIGH, are not
-// supported. An empty list, and DEFAULT alone, return nil: the choice of crypto/tls.
+// ParseCiphers reads tls-ciphers: cipher suites of TLS 1.2 and older, separated by colons, commas or spaces. Suites may be given by their
+// standard names or their OpenSSL names, and DEFAULT stands for all suites of crypto/tls that are secure. As in OpenSSL, "-" in front of a
+// name removes it from the list, and "!" also keeps later words from adding it again. OpenSSL's classes, such as HIGH, are not supported.
+// An empty list, and DEFAULT alone, return nil, which leaves the choice to crypto/tls.
 func ParseCiphers(list string) ([]uint16, error) {
 	words := strings.FieldsFunc(list, func(r rune) bool { return r == ':' || r == ',' || r == ' ' })
 	if len(words) == 0 || len(words) == 1 && words[0] == "DEFAULT" {
@@ -94,7 +94,7 @@ func suites() (known map[string]uint16, usual []uint16) {
 	return known, usual
 }
 
-// opensslName returns OpenSSL's name of a suite.
+// opensslName returns the OpenSSL name of a suite.
 func opensslName(standard string) string {
 	return strings.NewReplacer("TLS_RSA_WITH_", "", "TLS_", "", "_WITH_", "-", "3DES_EDE_CBC", "DES-CBC3",
 		"AES_128", "AES128", "AES_256", "AES256", "_CBC", "", "RC4_128", "RC4",

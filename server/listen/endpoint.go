@@ -18,7 +18,7 @@ type Endpoint struct {
 	Address  string
 	TLS      bool
 	Plain    bool // its clients are not in cluster mode, although the node has cluster-enabled
-	Optional bool // it is no error if this machine does not have the address
+	Optional bool // it is not an error if this machine does not have the address
 
 	MaxReply int64 // bytes; if not 0, it lowers the hard client-output-buffer-limit of its clients
 }
@@ -32,7 +32,7 @@ func Endpoints(c *config.Config) []Endpoint {
 		e.TLS = true
 		list = append(list, e)
 	}
-	if len(list) > 0 { // plain-port uses TLS unless port is open without it
+	if len(list) > 0 { // plain-port uses TLS unless the non-TLS port is open
 		for _, e := range OnPort(c, "plain-port") {
 			e.Plain = true
 			e.TLS = list[0].TLS
@@ -58,7 +58,7 @@ func OnPort(c *config.Config, name string) []Endpoint {
 	return list
 }
 
-// open listens at the endpoint. A Unix socket gets the permissions mode, or those that the umask leaves if mode is 0.
+// open listens at the endpoint. A Unix socket gets the permissions in mode, or those that the umask leaves if mode is 0.
 func (e Endpoint) open(network Network, mode fs.FileMode) (net.Listener, error) {
 	if e.Network == "unix" {
 		return openUnix(e.Address, mode)

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// Listener is a listener and its endpoint. The endpoint has no network if the configuration does not manage the listener.
+// Listener pairs a listener with its endpoint. The endpoint has no network if the configuration does not manage the listener.
 type Listener struct {
 	net.Listener
 	Endpoint
@@ -22,7 +22,7 @@ type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 }
 
-// Set is the set of a server's listeners. Its methods may be called from any goroutine; only one at a time may change the
+// Set is the set of a server's listeners. Its methods may be called from any goroutine; only one goroutine at a time may change the
 // endpoints with Retain and Open.
 type Set struct {
 	network Network
@@ -35,11 +35,11 @@ type Set struct {
 	wait    sync.WaitGroup
 }
 
-// NewSet returns an empty Set. It calls serve for each of its listeners, on a goroutine of its own; serve returns when the
-// listener is closed.
+// NewSet returns an empty Set. It calls serve for each of its listeners, on a separate goroutine; serve returns when the listener is
+// closed.
 func NewSet(serve func(Listener)) *Set { return NewSetOn(nil, serve) }
 
-// NewSetOn is NewSet for a Set that opens its TCP endpoints on a network. nil means that of the system.
+// NewSetOn is like NewSet, but the Set opens its TCP endpoints on the given network. nil means the system's network.
 func NewSetOn(network Network, serve func(Listener)) *Set {
 	if network == nil {
 		network = &net.ListenConfig{}
@@ -86,8 +86,8 @@ func (s *Set) Retain(endpoints []Endpoint) {
 	})
 }
 
-// Open opens those of the endpoints that have no listener yet: all of them, but for optional ones, or none. mode is for a Unix
-// socket; 0 leaves its permissions to the umask.
+// Open opens the endpoints that have no listener yet. It opens either all of them, apart from optional ones that fail, or none. mode
+// applies to a Unix socket; 0 leaves its permissions to the umask.
 func (s *Set) Open(endpoints []Endpoint, mode fs.FileMode) error {
 	missing := slices.DeleteFunc(slices.Clone(endpoints), s.has)
 	opened, err := s.openAll(missing, mode)
@@ -139,7 +139,7 @@ func (s *Set) Addrs() []net.Addr {
 	return addrs
 }
 
-// Close closes all listeners, also those that are added later. It does not wait for serve; see Wait.
+// Close closes all listeners, including those that are added later. It does not wait for serve; see Wait.
 func (s *Set) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,13 +2,12 @@
 //
 //  1. A session that is about to write calls MakeRoom, which chooses victims until enough memory would be free, or until the write
 //     has waited as long as maxmemory-eviction-tenacity allows.
-//  2. The goroutine of Run proposes the deletion of the victims. It becomes part of the same entry of the log as the write, or of an
-//     earlier one.
+//  2. The Run goroutine proposes the deletion of the victims. It becomes part of the same log entry as the write, or of an earlier one.
 //  3. Victims whose deletion has not been applied yet count as deleted. Otherwise concurrent writers would choose too many.
 //
-// Package fsm/eviction decides which keys are the victims. Other nodes than the leader evict nothing by themselves.
+// Package fsm/eviction decides which keys are the victims. Nodes other than the leader never evict on their own.
 //
-// In a spread cluster each group has an Evictor, which keeps it within its Share.
+// In a sharded cluster each group has an Evictor, which keeps it within its Share.
 package maxmemory
 
 import (
@@ -35,7 +34,7 @@ type Machine interface {
 // Config connects an Evictor to its server. Any goroutine may call the functions.
 type Config struct {
 	Machine  Machine
-	Used     func() int64 // used memory, in bytes; in a spread cluster, the limit plus what the group has beyond its Share
+	Used     func() int64 // used memory, in bytes; in a sharded cluster, the limit plus what the group has beyond its Share
 	Leads    func() bool  // reports whether this node leads
 	ClockLag func() int64 // how many ms have passed since the machine's clock last changed
 	// Propose proposes items as one entry of the log, and waits until it has been applied.
@@ -52,8 +51,8 @@ type Evictor struct {
 	queue     []fsm.Victim  // victims whose deletion has not been proposed yet
 	bytes     int64         // size of all victims that have not been deleted yet
 	progress  chan struct{} // closed and replaced when deletions are done, or have failed
-	overSince time.Time     // since when memory has been over the limit; zero if it is not
-	overTotal time.Duration // for how long it was over the limit before that
+	overSince time.Time     // when memory went over the limit; zero if it is not over the limit
+	overTotal time.Duration // how long it was over the limit before that
 }
 
 // New returns an Evictor. It evicts nothing before Run is called.
@@ -61,11 +60,11 @@ func New(c Config) *Evictor {
 	return &Evictor{c: c, wake: make(chan struct{}, 1), progress: make(chan struct{})}
 }
 
-// mostChosen returns how many bytes of victims may wait for their deletion before writers have to wait too. That is about as
-// much as memory may exceed its limit, and enough for several log entries.
+// mostChosen returns how many bytes of victims may wait for their deletion before writers have to wait too. That is roughly the amount by
+// which memory may exceed its limit, and enough for several log entries.
 func (ev *Evictor) mostChosen() int64 { return max(256<<10, ev.c.Machine.MaxMemory()>>8) }
 
-// chooseForWrite calls choose with the time limit of a write. It also returns the fields bytes and progress as they are then.
+// chooseForWrite calls choose with the time limit of a write. It also returns the fields bytes and progress as they are afterwards.
 func (ev *Evictor) chooseForWrite(started time.Time) (enough bool, bytes int64, progress <-chan struct{}) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
@@ -73,8 +72,8 @@ func (ev *Evictor) chooseForWrite(started time.Time) (enough bool, bytes int64, 
 	return enough, ev.bytes, ev.progress
 }
 
-// MakeRoom chooses victims until memory is within its limit again. It returns false if evicting keys cannot achieve that. If it
-// takes longer than a write may wait, it returns true, and the goroutine of Run continues.
+// MakeRoom chooses victims until memory is within its limit again. It returns false if evicting keys cannot achieve that. If it takes
+// longer than a write may wait, it returns true, and the Run goroutine continues.
 func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 	for started := time.Now(); ; {
 		enough, bytes, progress := ev.chooseForWrite(started)
@@ -83,7 +82,7 @@ func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 			return true
 		case bytes == 0:
 			return false
-		case !ev.c.Leads(): // the deletions would fail again and again. So does the write, which then goes to the leader
+		case !ev.c.Leads(): // the deletions would keep failing. So will the write, which then goes to the leader
 			return true
 		}
 		select { // pending deletions may be enough
@@ -94,7 +93,7 @@ func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 	}
 }
 
-// WaitEvicted is MakeRoom, and then waits until the victims have been deleted.
+// WaitEvicted calls MakeRoom, and then waits until the victims have been deleted.
 func (ev *Evictor) WaitEvicted(ctx context.Context) {
 	ev.MakeRoom(ctx)
 	for {
@@ -123,7 +122,7 @@ func (ev *Evictor) timeLimit() time.Duration {
 	return math.MaxInt64
 }
 
-// excess returns how many bytes must be evicted in addition to the present victims. ev.mu is locked.
+// excess returns how many bytes must be evicted in addition to the current victims. The caller holds ev.mu.
 func (ev *Evictor) excess() int64 {
 	limit := ev.c.Machine.MaxMemory()
 	if limit == 0 {
@@ -132,8 +131,8 @@ func (ev *Evictor) excess() int64 {
 	return ev.c.Used() - ev.bytes - limit
 }
 
-// choose chooses victims until they are enough, or until limit has passed since started. It returns false if there is nothing left
-// to evict before that. ev.mu is locked.
+// choose chooses victims until there are enough, or until limit has passed since started. It returns false if there is nothing left to
+// evict before that. The caller holds ev.mu.
 func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 	for {
 		need := ev.excess()
@@ -155,7 +154,7 @@ func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 	}
 }
 
-// wakeUp wakes the goroutine of Run.
+// wakeUp wakes the Run goroutine.
 func (ev *Evictor) wakeUp() {
 	select {
 	case ev.wake <- struct{}{}:
@@ -185,7 +184,7 @@ func (ev *Evictor) Run(ctx context.Context) {
 	}
 }
 
-// take returns the victims to delete next. If there are none it chooses some. If this node does not lead it discards them.
+// take returns the victims to delete next. If there are none, it chooses some. If this node is not the leader, it discards them.
 func (ev *Evictor) take() []fsm.Victim {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
@@ -207,7 +206,7 @@ func (ev *Evictor) take() []fsm.Victim {
 	return victims
 }
 
-// evictionsPerProposal is how many keys one proposal deletes at most, so that its log entry does not delay others.
+// evictionsPerProposal is the maximum number of keys that one proposal deletes, so that its log entry does not delay others.
 const evictionsPerProposal = 512
 
 // deletions returns the items that delete victims: one for each database.
@@ -244,8 +243,8 @@ func (ev *Evictor) forget(victims []fsm.Victim) {
 	ev.progress = make(chan struct{})
 }
 
-// Check wakes the goroutine of Run if memory is over its limit, because that can happen without a write, as after CONFIG SET. It
-// also measures for how long it is. It is to be called several times a second.
+// Check wakes the Run goroutine if memory is over its limit, because that can happen without a write, as after CONFIG SET. It also measures
+// how long memory stays over the limit. It should be called several times a second.
 func (ev *Evictor) Check(now time.Time) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
@@ -262,7 +261,7 @@ func (ev *Evictor) Check(now time.Time) {
 	}
 }
 
-// Exceeded returns for how long memory has been over its limit: in total, and without interruption until now.
+// Exceeded returns how long memory has been over its limit: in total, and without interruption until now.
 func (ev *Evictor) Exceeded(now time.Time) (total, present time.Duration) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()

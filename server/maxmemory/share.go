@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/eviction"
 )
 
-// Share divides the memory of a spread cluster among its groups. Each node has room bytes for data, and bytes returns the size of a group.
+// Share divides the memory of a sharded cluster among its groups. Each node has room bytes for data, and bytes returns the size of a group.
 //
 // share is how large the group g may be, so that all its members stay within room. On each member, groups that are smaller than an equal
-// part keep what they have, and the others divide the rest equally. So g exceeds its share only if a member exceeds room. And if a member
+// share keep what they have, and the others divide the rest equally. So g exceeds its share only if a member exceeds room. And if a member
 // exceeds room, its largest group exceeds its share. share is negative if room is.
 //
 // free is the room that the fullest member of g has left. It is negative if that member exceeds room.
@@ -44,7 +44,7 @@ func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clust
 	return share, free
 }
 
-// shareOf returns the share of a group on a node with other groups of some sizes. It sorts them.
+// shareOf returns the share of a group on a node whose other groups have the sizes in others. It sorts others.
 func shareOf(room int64, others []int64) int64 {
 	slices.Sort(others)
 	for len(others) > 0 && others[0] <= room/int64(len(others)+1) {
@@ -56,11 +56,11 @@ func shareOf(room int64, others []int64) int64 {
 	return room / int64(len(others)+1)
 }
 
-// Admits reports whether a group that is within its share may take writes that need memory. limit is maxmemory, and free the result
-// of Share.
+// Admits reports whether a group that is within its share may accept writes that need memory. limit is maxmemory, and free the result of
+// Share.
 //
-// If a member is full, the leaders of its larger groups evict. So the group refuses writes only if the policy does not let them: at once
-// under noeviction, and under a volatile policy when the excess shows that they find no keys.
+// If a member is full, the leaders of its larger groups evict. So the group refuses writes only if the policy keeps them from evicting:
+// immediately under noeviction, and under a volatile policy when the excess shows that they find no keys.
 func Admits(policy eviction.Policy, limit, free int64) bool {
 	switch {
 	case policy == eviction.NoEviction:

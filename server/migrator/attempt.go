@@ -17,7 +17,7 @@ import (
 const (
 	batchBytes        = 256 << 10              // a batch ends when it reaches this size; reads wait while it is applied
 	watchEvery        = 100 * time.Millisecond // how often an attempt checks whether it is superseded
-	keepAliveEvery    = time.Second            // how often the source hears from this node, at least
+	keepAliveEvery    = time.Second            // the maximum interval at which the source hears from this node
 	proposeRetryPause = 50 * time.Millisecond  // the pause after a proposal has failed
 )
 
@@ -29,7 +29,7 @@ type permanentError struct{ error }
 
 func permanent(format string, args ...any) error { return permanentError{fmt.Errorf(format, args...)} }
 
-// An attempt follows the source over one connection. The goroutine of Migrator.Run owns it, and shares the fields below mu with watch.
+// An attempt follows the source over one connection. The Migrator.Run goroutine owns it, and shares the fields below mu with watch.
 type attempt struct {
 	*Migrator
 	addr     string
@@ -84,7 +84,7 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	if err != nil {
 		return err
 	}
-	if psync.id == a.c.OwnID() { // each would replicate the other, beginning with the deletion of all data
+	if psync.id == a.c.OwnID() { // each would replicate the other, starting by deleting all data
 		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes",
 			a.addr)
 	}
@@ -120,7 +120,7 @@ func (a *attempt) setKeepAlive(keepAlive func() error) {
 	a.keepAlive = keepAlive
 }
 
-// acknowledge tells the source up to where its stream has been applied.
+// acknowledge tells the source how far its stream has been applied.
 func (a *attempt) acknowledge() error {
 	a.mu.Lock()
 	offset := a.at.Offset
@@ -147,12 +147,12 @@ func (a *attempt) watch(ctx context.Context) error {
 		}
 		if keepAlive != nil && time.Since(sent) >= keepAliveEvery {
 			sent = time.Now()
-			_ = keepAlive() // the reader notices a broken connection, after it has got everything that has arrived
+			_ = keepAlive() // the reader notices a broken connection, after it has read everything that has arrived
 		}
 	}
 }
 
-// apply proposes the source's commands up to the offset end. db is the database that is selected there.
+// apply proposes the source's commands up to the offset end. db is the database that is selected at that offset.
 func (a *attempt) apply(ctx context.Context, end int64, db int, items [][]byte) error {
 	return a.step(ctx, a.at.Apply(end, db, items), fsm.SourcePosition{Generation: a.at.Generation, Offset: end})
 }
@@ -178,7 +178,7 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 	return nil
 }
 
-// propose proposes an item until it has been applied, or ctx ends. If the item answers with an error, propose returns that.
+// propose proposes an item until it has been applied, or ctx ends. If the item answers with an error, propose returns that error.
 func (a *attempt) propose(ctx context.Context, item []byte) error {
 	defer a.setLink(true, "")
 	for began := time.Now(); ctx.Err() == nil; {

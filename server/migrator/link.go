@@ -19,16 +19,16 @@ import (
 
 const (
 	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply to ask
-	idLength    = 40       // of a replication id, and of the mark at the end of a snapshot
-	offsetLimit = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
+	idLength    = 40       // length of a replication ID, and of the mark at the end of a snapshot
+	offsetLimit = 1 << 62  // a source's offset must be smaller, so that adding to it does not overflow
 )
 
-// A link is a connection to a source. One goroutine may read, and any may send.
+// A link is a connection to a source. One goroutine may read, and any goroutine may send.
 type link struct {
 	conn    net.Conn
 	timeout time.Duration
 	in      *bufio.Reader
-	broken  error // the first error of reading from conn
+	broken  error // the first error from reading conn
 
 	received *atomic.Int64 // counts the bytes that are read; may be nil
 
@@ -93,7 +93,7 @@ func (l *link) send(words ...string) error {
 // sendNewline sends the keepalive of a replica that has no offset yet.
 func (l *link) sendNewline() error { return l.write([]byte("\n")) }
 
-// nextLine returns the next line that is not empty, without its end. A source sends empty lines while it prepares a snapshot.
+// nextLine returns the next line that is not empty, without its line ending. A source sends empty lines while it prepares a snapshot.
 func (l *link) nextLine() (string, error) {
 	for {
 		b, err := l.in.ReadSlice('\n')
@@ -109,7 +109,7 @@ func (l *link) nextLine() (string, error) {
 // ask sends a command, and returns the first line of the reply, with its type. For a string it returns $ and the string.
 func (l *link) ask(words ...string) (string, error) { return l.askUpTo(bufferBytes, words...) }
 
-// askUpTo is ask for a string of at most limit bytes.
+// askUpTo is like ask, but accepts a string of up to limit bytes.
 func (l *link) askUpTo(limit uint64, words ...string) (string, error) {
 	if err := l.send(words...); err != nil {
 		return "", err
@@ -121,7 +121,7 @@ func (l *link) askUpTo(limit uint64, words ...string) (string, error) {
 	return l.readValue(line, limit, words[0])
 }
 
-// askWords is ask for a reply that may have arrays and integers. It returns all values that are not arrays, in their order.
+// askWords is like ask, but for a reply that may contain arrays and integers. It returns all values that are not arrays, in order.
 func (l *link) askWords(words ...string) (values []string, err error) {
 	const most = 1000 // values
 	if err := l.send(words...); err != nil {
@@ -194,7 +194,7 @@ func (l *link) logIn(s Settings) (clusterID string, err error) {
 	return clusterID, nil
 }
 
-// ErrStarting is the error for a redraft node that belongs to no cluster yet.
+// ErrStarting is the error for a redraft node that does not belong to a cluster yet.
 var ErrStarting = errors.New("that is a redraft node that is still starting")
 
 // Identify returns the id of the cluster to which the redraft node at host:port belongs. It is empty for any other server.
@@ -211,9 +211,9 @@ func Identify(ctx context.Context, addr string, s Settings) (clusterID string, e
 // A psyncReply is the source's answer to PSYNC.
 type psyncReply struct {
 	full   bool   // a snapshot comes before the stream
-	id     string // of the stream
-	offset int64  // the bytes of the stream that come before what is sent
-	unsure bool   // the source has not told whether it is a node of a Redis Cluster
+	id     string // ID of the stream
+	offset int64  // offset in the stream at which the data that follows starts
+	unsure bool   // the source did not say whether it is a node of a Redis Cluster
 }
 
 // handshake logs in as a replica, and asks for the stream id after offset. With an empty id it asks for a full sync.
@@ -237,7 +237,7 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		{"REPLCONF", "listening-port", s.Port},
 		{"REPLCONF", "ip-address", s.Host},
 		{"REPLCONF", "capa", "eof", "capa", "psync2"},
-		{"REPLCONF", "version", "9.0.0"}, // otherwise Valkey sends an older format, which has no deadlines of fields
+		{"REPLCONF", "version", "9.0.0"}, // otherwise Valkey sends an older format, which has no TTLs for hash fields
 	} {
 		if _, err := l.ask(option...); err != nil { // an error reply means that the server is too old for the option
 			return psyncReply{}, err

@@ -16,30 +16,30 @@ import (
 
 const (
 	scratchBytes  = 4 << 20 // the scratch database is replaced when it has mapped more
-	skipsLogged   = 10      // how many skipped keys the log names
+	skipsLogged   = 10      // how many skipped keys are named in the log
 	indexesLogged = 1000    // likewise for search indexes, each of which somebody has to replace
 )
 
-// A loader proposes the contents of a snapshot. The cluster's data stay as they are until the first batch is ready.
+// A loader proposes the contents of a snapshot. The cluster's data stays unchanged until the first batch is ready.
 type loader struct {
 	*attempt
 	from     *transfer
 	rd       *snapshot.Reader
-	commands fsm.ForeignStream  // has the database that the snapshot has selected
+	commands fsm.ForeignStream  // tracks the database that the snapshot has selected
 	streamDB int                // the database that the stream has selected after the snapshot
-	scratch  *keyspace.Database // has one key at a time
+	scratch  *keyspace.Database // holds one key at a time
 	payload  []byte
 	indexes  *fsm.IndexCollector // nil if the cluster cannot have indexes
 
 	pending batch
-	begun   bool // the cluster's data were deleted
+	begun   bool // the cluster's data has been deleted
 	keys    int
 
 	meter     *meter.Meter
 	announced uint64 // keys that the snapshot has announced so far
 }
 
-// load replaces the cluster's data by the snapshot that the source sends. sameHistory says that the source's replication id has not
+// load replaces the cluster's data with the snapshot that the source sends. sameHistory is set if the source's replication id has not
 // changed. load returns the database that the stream has selected, and the number of keys that were left out.
 func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped int64, err error) {
 	a.c.Log.Info("migration: the source sends a snapshot", "source", a.addr)
@@ -138,7 +138,7 @@ func (l *loader) explain(err error) error {
 	return permanent("the snapshot of the source: %w", err)
 }
 
-// addIndexes adds the search indexes that have been read up to an entry. They precede the keys, which are indexed as they arrive.
+// addIndexes adds the search indexes that have been read up to the entry e. They precede the keys, which are indexed as they arrive.
 func (l *loader) addIndexes(e snapshot.Entry) error {
 	if l.indexes == nil {
 		return nil
@@ -189,7 +189,7 @@ func (l *loader) readAux(name string, value []byte) error {
 	case "lua": // a script that the stream may call by its digest
 		l.add(fsm.LoadedScript(value))
 	case "used-mem":
-		bytes, _ := fsm.ParseInt(value) // it is only shown
+		bytes, _ := fsm.ParseInt(value) // used only for display
 		l.meter.SetMemory(bytes)
 	case "repl-stream-db":
 		if n, ok := fsm.ParseInt(value); ok && n >= 0 {
@@ -207,8 +207,8 @@ func (l *loader) checkDB(n int64) error {
 	return nil
 }
 
-// readKey reads a key into the scratch database, which validates it. Then it adds the key to the batch, as a payload of an RDB version
-// that keeps the deadlines of fields and the producers of streams.
+// readKey reads a key into the scratch database, which validates it. Then it adds the key to the batch, as a payload of an RDB version that
+// keeps the TTLs of hash fields and the producers of streams.
 func (l *loader) readKey(e snapshot.Entry) error {
 	if err := l.checkDB(int64(l.commands.DB)); err != nil {
 		return err
@@ -238,7 +238,7 @@ func (l *loader) readKey(e snapshot.Entry) error {
 
 func (l *loader) add(items ...[]byte) { l.pending.add(newBatch(items, 0, 0)) }
 
-// flush proposes the pending batch. Before the first one it deletes the cluster's data.
+// flush proposes the pending batch. Before the first batch it deletes the cluster's data.
 func (l *loader) flush(ctx context.Context) error {
 	if !l.begun {
 		start := fsm.SourcePosition{Generation: newGeneration()}

@@ -1,18 +1,18 @@
 // Package migrator makes the cluster a replica of a Redis or Valkey server, its source. The state of the migration is in the machine
-// (fsm.Source). Whichever node leads connects to the source and goes on from there:
+// (fsm.Source). Whichever node leads connects to the source and continues from that state:
 //
-//  1. It makes the handshake of a replica, and sends PSYNC with the id and the offset that the machine has (link.go). Before that it
-//     checks that the source is not one of several shards (shard.go).
-//  2. If the source answers with a snapshot, it reads each key into a scratch database, and proposes the keys in batches. The data count
-//     as complete only after the snapshot's checksum (load.go).
-//  3. It proposes the commands of the stream in batches, each with the offset at its end. A transaction is never divided. It
-//     acknowledges an offset only after the batch has been applied, so a majority has it on disk (stream.go).
+//  1. It performs the replica handshake, and sends PSYNC with the id and the offset that the machine has (link.go). Before that it checks
+//     that the source is not one of several shards (shard.go).
+//  2. If the source answers with a snapshot, it reads each key into a scratch database, and proposes the keys in batches. The data counts
+//     as complete only after the snapshot's checksum has been verified (load.go).
+//  3. It proposes the commands of the stream in batches, each with the offset at its end. A transaction is never split. It acknowledges an
+//     offset only after the batch has been applied, so a majority has it on disk (stream.go).
 //
-// Every item names the position that it expects, and does nothing in another one. So an item whose outcome is unknown is simply proposed
-// again, and a node that no longer leads does no harm.
+// Every item names the position that it expects, and does nothing at any other position. So an item whose outcome is unknown is simply
+// proposed again, and a node that no longer leads does no harm.
 //
-// After a failure of the connection the leader tries again. A permanent failure, such as an unknown command, stops the
-// migration until an operator acts.
+// After a connection failure the leader tries again. A permanent failure, such as an unknown command, stops the migration until an operator
+// acts.
 package migrator
 
 import (
@@ -41,11 +41,11 @@ type Dialer interface {
 // Settings are the parameters for a connection to a source.
 type Settings struct {
 	User, Password  string        // an empty password for none; an empty user for the default one
-	Dialer          Dialer        // nil for the TCP of the system
+	Dialer          Dialer        // nil for the system's TCP stack
 	TLS             *tls.Config   // nil for plain TCP
-	Timeout         time.Duration // of connecting, and of each read and write
-	Host, Port      string        // where clients reach this node; the source shows them, and connects there at a FAILOVER
-	SkipUnsupported bool          // leave out keys that have no data type here, instead of stopping
+	Timeout         time.Duration // for connecting, and for each read and write
+	Host, Port      string        // where clients reach this node; the source shows them, and connects there during a FAILOVER
+	SkipUnsupported bool          // skip keys of unsupported data types, instead of stopping
 	OneShard        bool          // follow a node of a Redis Cluster even if it does not have all slots
 }
 
@@ -53,18 +53,19 @@ type Settings struct {
 type Config struct {
 	Machine  *fsm.Machine
 	Log      *slog.Logger
-	MaxItem  int             // bytes of an item, at least 1024
+	MaxItem  int             // maximum size of an item in bytes, at least 1024
 	Settings func() Settings // is called for each connection
 	Leads    func() bool     // reports whether this node leads
 	OwnID    func() string   // returns the replication id that the cluster's own replicas have
-	// ShowLoad is called when the load of a snapshot begins. Its result is called when the load has ended. ShowLoad may be nil.
+	// ShowLoad is called when the load of a snapshot begins. The function that it returns is called when the load has ended. ShowLoad may
+	// be nil.
 	ShowLoad func(*meter.Meter) (hide func())
 	// CatchUp returns when this node has applied all entries that earlier leaders have committed.
 	CatchUp func(ctx context.Context) error
-	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may be
-	// applied or not.
+	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may or may
+	// not be applied.
 	Propose func(ctx context.Context, item []byte, out reply.Sink) error
-	// Fatal gets a panic of a goroutine that the Migrator has started; nil means that the panic goes on.
+	// Fatal receives the panics of goroutines that the Migrator has started. If it is nil, the panic propagates.
 	Fatal func(error)
 }
 
@@ -75,7 +76,7 @@ type Migrator struct {
 	retryAfter time.Duration // the constant of that name, except in tests
 	received   atomic.Int64  // see ReceivedBytes
 
-	behind atomic.Pointer[time.Time] // since when; nil if Lag is 0
+	behind atomic.Pointer[time.Time] // when the lag began; nil if Lag is 0
 
 	mu      sync.Mutex
 	up      bool
@@ -132,7 +133,7 @@ func (m *Migrator) Run(ctx context.Context) {
 	}
 }
 
-// tryConnection follows the source over one connection, and reports why that has ended. It pauses if another attempt may follow.
+// tryConnection follows the source over one connection, and reports why the connection ended. It pauses if another attempt may follow.
 func (m *Migrator) tryConnection(ctx context.Context) {
 	a := newAttempt(m)
 	err := a.run(ctx)
@@ -163,5 +164,5 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// ReceivedBytes returns the bytes that this node has read from sources since its start.
+// ReceivedBytes returns the bytes that this node has read from sources since it started.
 func (m *Migrator) ReceivedBytes() int64 { return m.received.Load() }

@@ -11,14 +11,14 @@ type queue struct {
 
 	mu      sync.Mutex
 	pending batch // its end is 0 if there is none
-	err     error // why nothing more comes
+	err     error // why no more batches will come
 }
 
 func newQueue() *queue {
 	return &queue{filled: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}
 }
 
-// put adds to the next batch. Then it waits for as long as that is full.
+// put adds to the next batch. Then it waits while that batch is full.
 func (q *queue) put(ctx context.Context, b batch) error {
 	q.mu.Lock()
 	q.pending.add(b)

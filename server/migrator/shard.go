@@ -19,8 +19,8 @@ const (
 		fsm.ParamOneShard + " yes and REPLICAOF again"
 )
 
-// checkAllSlots returns a permanent error if the source is a node of a Redis Cluster, unless its shard has all slots. known is false
-// if the source does not tell whether it is such a node.
+// checkAllSlots returns a permanent error if the source is a node of a Redis Cluster, unless its shard has all slots. known is false if the
+// source does not say whether it is such a node.
 func (l *link) checkAllSlots() (known bool, err error) {
 	clustered, known, err := l.inCluster()
 	if err != nil || known && !clustered {
@@ -44,7 +44,8 @@ func (l *link) checkAllSlots() (known bool, err error) {
 	return strings.Contains(answer, "cluster support disabled"), nil
 }
 
-// inCluster reports whether the source runs in cluster mode. If it refuses INFO, HELLO tells: no ACL rule can forbid that command.
+// inCluster reports whether the source runs in cluster mode. If the source rejects INFO, inCluster uses HELLO, which no ACL rule can
+// forbid.
 func (l *link) inCluster() (clustered, known bool, err error) {
 	answer, err := l.ask("INFO", "cluster")
 	switch {
@@ -67,7 +68,7 @@ func isTemporary(answer string) bool {
 	return answer[0] == '-' && !strings.HasPrefix(answer, "-ERR") && !strings.HasPrefix(answer, "-NOPERM")
 }
 
-// shardSlots returns how many slots the shard of a node has completely, from that node's answer to CLUSTER NODES.
+// shardSlots returns how many slots a node's shard fully owns, from that node's answer to CLUSTER NODES.
 func shardSlots(answer string) int {
 	const id, flags, master, firstSlot = 0, 2, 3, 8 // positions in a line
 	slotsOf, shard := map[string][]string{}, ""

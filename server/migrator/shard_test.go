@@ -53,7 +53,7 @@ func TestSourceInCluster(t *testing.T) {
 	many := nodes(append(slices.Repeat([]string{"c slave a"}, 2000), "a myself,master - 0-16383")...)
 	for name, c := range map[string]struct {
 		answers
-		stop string // empty if the migration goes on
+		stop string // empty if the migration continues
 	}{
 		"one of two shards":        {answers{info: inCluster, nodes: half}, "8192 of the 16384 slots"},
 		"its replica":              {answers{info: inCluster, nodes: nodes("a master - 0-99 200", "c myself,slave a", "b master - 100-199")}, "101 of"},
@@ -90,7 +90,7 @@ func TestSourceInCluster(t *testing.T) {
 	}
 }
 
-// TestSourceLosesSlots: each connection checks the source, so also the one of a new leader. The data stay.
+// TestSourceLosesSlots: each connection checks the source, including a new leader's connection. The data is kept.
 func TestSourceLosesSlots(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, Settings{})

@@ -12,12 +12,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A batch is a part of the stream that is applied as one item. It does not end inside of a transaction.
+// A batch is a section of the stream that is applied as one item. It never ends inside a transaction.
 type batch struct {
 	items [][]byte
-	bytes int   // of the items
+	bytes int   // total size of the items
 	end   int64 // the offset at its end
-	db    int   // the database that is selected there
+	db    int   // the database that is selected at that offset
 }
 
 func newBatch(items [][]byte, end int64, db int) batch {
@@ -86,19 +86,19 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 type commandReader struct {
 	in     *bufio.Reader
 	offset int64 // of the next byte
-	start  int64 // the offset of the present command or transaction
+	start  int64 // the offset of the current command or transaction
 	limit  int64 // the offset at which it must end, at the latest
 	args   [][]byte
-	buf    []byte // has the arguments
+	buf    []byte // holds the arguments
 }
 
-// tooLong returns the error for a command or a transaction of which further bytes are announced.
+// tooLong returns the error for a command or a transaction that announces too many further bytes.
 func (r *commandReader) tooLong(further int64) error {
 	return permanentError{fmt.Errorf("a command or a transaction of the source is longer than max-upload-bytes; raise that. "+
 		"It has at least %d bytes, and the limit is %d", uint64(r.offset-r.start+further), r.limit-r.start)}
 }
 
-// next returns the arguments of the next command, which are valid until the next call. There are none for an empty line.
+// next returns the arguments of the next command, which are valid until the next call. An empty line has no arguments.
 func (r *commandReader) next() ([][]byte, error) {
 	clear(r.args)
 	if cap(r.buf) > batchBytes || cap(r.args) > batchBytes {
@@ -116,7 +116,7 @@ func (r *commandReader) next() ([][]byte, error) {
 	return r.args, err
 }
 
-// line reads a line, and returns it without its end.
+// line reads a line, and returns it without its line ending.
 func (r *commandReader) line() ([]byte, error) {
 	line, err := r.in.ReadSlice('\n')
 	r.offset += int64(len(line))

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// A transfer reads the snapshot that a source sends, and nothing of the stream after it. In a disk-based sync the source sends the length
+// A transfer reads the snapshot that a source sends, and none of the stream after it. In a disk-based sync the source sends the length
 // first. In a diskless sync it sends a random mark before and after the snapshot.
 type transfer struct {
 	in    *bufio.Reader
@@ -53,7 +53,7 @@ func (t *transfer) readBeforeMark(p []byte) (int, error) {
 	if _, err := t.in.Peek(len(t.mark)); err != nil {
 		return 0, err
 	}
-	b, _ := t.in.Peek(min(t.in.Buffered(), len(p)+len(t.mark))) // these bytes are there
+	b, _ := t.in.Peek(min(t.in.Buffered(), len(p)+len(t.mark))) // these bytes are already buffered
 	n := bytes.Index(b, t.mark)
 	switch {
 	case n == 0:

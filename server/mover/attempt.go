@@ -19,20 +19,20 @@ import (
 const (
 	// pageBytes limits the keys of one item. Entries of the source wait while they are read.
 	pageBytes = 256 << 10
-	// fewBytes is how much may be pending for the slots to be frozen at once.
+	// fewBytes is how much may be pending for the slots to be frozen immediately.
 	fewBytes = 64 << 10
-	// maxRounds is how often changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
-	// does not count if it leaves a tenth less than those before.
+	// maxRounds is how many times changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
+	// does not count if it leaves a tenth less pending than the earlier rounds did.
 	maxRounds = 6
-	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy, unless fitsIntoFreeze.
+	// mostFrozenBytes is how much may be pending at that point. With more, the attempt is too heavy, unless fitsIntoFreeze.
 	mostFrozenBytes = 4 << 20
-	// maxAnswerAge is how old the last answers of the target and of group 0 may be when the slots are frozen.
+	// maxAnswerAge is how old the last answers from the target and from group 0 may be when the slots are frozen.
 	maxAnswerAge = 100 * time.Millisecond
 )
 
 var errNotPlanned = errors.New("the move is no longer planned")
 
-// A heavyError says that an attempt has failed because of its keys. One with fewer slots may succeed.
+// A heavyError means that an attempt failed because of its keys. An attempt with fewer slots may succeed.
 type heavyError struct {
 	reason string
 	key    string // the largest key that had to be sent again
@@ -47,11 +47,11 @@ type attempt struct {
 	fsm.Attempt
 	sender    *fsm.Sender
 	mapRead   time.Time   // when the map was last known to be current
-	answered  time.Time   // when the target has last answered
+	answered  time.Time   // when the target last answered
 	heavyKeys *heavyError // not nil if many keys are pending after the last round
 
-	sentBytes int64         // of all steps in the target
-	sendTime  time.Duration // that they have taken
+	sentBytes int64         // total for all steps in the target
+	sendTime  time.Duration // time that those steps took
 }
 
 // begin carries out the next attempt, and reports whether there was one.
@@ -90,7 +90,7 @@ func (a *attempt) handleResult(ctx context.Context, err error) error {
 	case err == nil:
 		a.chooser.succeeded()
 	case errors.Is(err, errNotPlanned):
-		a.limiter = rateLimiter{} // at a low rate, the last page of a cancelled move would hold up the next move for long
+		a.limiter = rateLimiter{} // at a low rate, the last page of a cancelled move would hold up the next move for a long time
 	case errors.Is(err, errOutOfSpace):
 		return a.cancelMove(ctx, a.stillPlanned(), fmt.Sprintf("group %d is out of memory or disk space", a.To))
 	case !errors.As(err, &heavy):
@@ -103,10 +103,10 @@ func (a *attempt) handleResult(ctx context.Context, err error) error {
 	return nil
 }
 
-// stillPlanned returns all slots that are to move to the target, also those that are not in this attempt.
+// stillPlanned returns all slots that are planned to move to the target, including those that are not in this attempt.
 func (a *attempt) stillPlanned() slots.Set { return planned(a.c.Map(), a.From, a.To) }
 
-// cancelMove ends the plan for those of the slots that are still to move to the target.
+// cancelMove cancels the plan for the slots in set that are still planned to move to the target.
 func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) error {
 	set = set.Intersect(a.stillPlanned())
 	if set.IsEmpty() {
@@ -119,7 +119,7 @@ func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) 
 	return nil
 }
 
-// run does the steps up to Moved. Whatever its result, finish must follow.
+// run performs the steps up to Moved. Whatever its result, finish must follow.
 func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.advance(ctx, Leave, fsm.Leave(a.Attempt), ownership.Leaving); err != nil {
 		return err
@@ -145,7 +145,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	return fsm.ErrAttemptEnded
 }
 
-// advance does a step in the source, and returns when this node has applied it. The reply alone does not prove that: it may come from
+// advance performs a step in the source, and returns when this node has applied it. The reply alone does not prove that: it may come from
 // another node if the leader has changed.
 func (a *attempt) advance(ctx context.Context, step Step, item []byte, stage ownership.Stage) error {
 	reached := func() bool {
@@ -161,7 +161,7 @@ func (a *attempt) advance(ctx context.Context, step Step, item []byte, stage own
 	return fsm.ErrAttemptEnded
 }
 
-// check returns an error if the attempt must not go on.
+// check returns an error if the attempt must not continue.
 func (a *attempt) check() error {
 	switch {
 	case !a.c.Leads():
@@ -172,10 +172,10 @@ func (a *attempt) check() error {
 	return nil
 }
 
-// copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round waits for the rate, because the
+// copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round obeys the rate limit, because the
 // others must be faster than the clients. Their bytes delay the next attempt.
 func (a *attempt) copyKeys(ctx context.Context) error {
-	least := int64(0) // that was pending after a round
+	least := int64(0) // the least that was pending after any round
 	for first, round := true, 0; ; first = false {
 		if err := a.copyRound(ctx, first); err != nil {
 			return err
@@ -203,8 +203,8 @@ func (a *attempt) copyKeys(ctx context.Context) error {
 	}
 }
 
-// fitsIntoFreeze reports whether the attempt has only one slot, and can send so many bytes within MaxFreeze at its speed so far.
-// That is the only way to move a large key that is replaced all the time. It needs pieces, or the rest of the group would wait too.
+// fitsIntoFreeze reports whether the attempt has only one slot, and can send the given number of bytes within MaxFreeze at its speed so
+// far. That is the only way to move a large key that is constantly overwritten. It needs pieces, or the rest of the group would wait too.
 func (a *attempt) fitsIntoFreeze(bytes int64) bool {
 	seconds := a.sendTime.Seconds() * float64(bytes) / float64(a.sentBytes)
 	return a.Slots.Len() == 1 && a.sender.SendsEffects() && seconds < a.c.MaxFreeze.Seconds()
@@ -248,7 +248,7 @@ func (a *attempt) next() ([]byte, error) {
 	return item, err
 }
 
-// send does a step in the target.
+// send performs a step in the target.
 func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 	began := time.Now()
 	err := a.expectOK(ctx, step, a.To, items...)
@@ -274,7 +274,8 @@ func (a *attempt) confirm(ctx context.Context) error {
 	return a.send(ctx, Arrive, fsm.Arrive(a.Attempt))
 }
 
-// freezeAndGive does the steps from Freeze to Give within MaxFreeze. It returns the last item with keys if that is still to be sent.
+// freezeAndGive performs the steps from Freeze to Give within MaxFreeze. It returns the last item with keys if that item has not been sent
+// yet.
 func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, a.c.MaxFreeze)
 	defer cancel()
@@ -295,7 +296,7 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 	return last, a.advance(ctx, Give, fsm.Give(a.Attempt, a.sender.Receipt()), ownership.Given)
 }
 
-// sendLast sends the keys that are pending after Freeze. It returns the last item instead if that is small. Sent with Take, the item
+// sendLast sends the keys that are pending after Freeze. It returns the last item instead if that item is small. Sent with Take, the item
 // saves a commit. If it never arrives, the target refuses the slots.
 func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
 	if seeded.Bug == seeded.LastKeys {

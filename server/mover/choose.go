@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// An attempt has slots up to these limits, but at least one.
+// An attempt takes slots up to these limits, but always at least one slot.
 const (
 	attemptBytes = 16 << 20
 	attemptKeys  = 100_000
@@ -19,11 +19,11 @@ const (
 // A chooser cuts moves into attempts. It learns from attempts that were too heavy.
 type chooser struct {
 	lastTarget int       // targets take turns, so that one that fails does not stop the others
-	maxSlots   int       // of an attempt; 0 for no limit
+	maxSlots   int       // maximum per attempt; 0 for no limit
 	suspects   slots.Set // slots that had the largest key of an attempt that was too heavy; each moves alone, after the others
 }
 
-// planned returns the slots that are to move from one group to another.
+// planned returns the slots that are planned to move from one group to another.
 func planned(cm *clustermap.Map, from, to int) slots.Set {
 	source, target := cm.Group(from), cm.Group(to)
 	if source == nil || target == nil {
@@ -32,7 +32,7 @@ func planned(cm *clustermap.Map, from, to int) slots.Set {
 	return target.Incoming.Intersect(source.Slots)
 }
 
-// nextTarget returns the group whose turn it is, and the slots that can move there now. They are empty if there is no such group.
+// nextTarget returns the group whose turn it is, and the slots that can move there now. The set is empty if there is no such group.
 func (m *Mover) nextTarget() (to int, movable slots.Set) {
 	cm, owned := m.c.Map(), m.c.Machine.Ownership().Owned
 	for i := range cm.Groups {
@@ -74,7 +74,7 @@ func (c *chooser) cut(machine *fsm.Machine, movable slots.Set) (chosen slots.Set
 	return chosen
 }
 
-// tooHeavy makes the next attempts smaller than one that has failed.
+// tooHeavy makes the next attempts smaller than the one that failed.
 func (c *chooser) tooHeavy(tried slots.Set, e *heavyError) {
 	c.maxSlots = max(1, tried.Len()/2)
 	if e.hasKey {
@@ -87,7 +87,7 @@ func (c *chooser) succeeded() { c.maxSlots = min(2*c.maxSlots, slots.Count) }
 
 // A rateLimiter limits the rate at which bytes are sent. The wait comes after the item, so that an item may have any size.
 type rateLimiter struct {
-	owed  float64   // bytes that were sent and not waited for
+	owed  float64   // bytes that have been sent but not yet waited for
 	since time.Time // when owed was last reduced
 }
 
@@ -109,7 +109,8 @@ func (l *rateLimiter) left(rate int64) time.Duration {
 	return time.Duration(min(l.owed/float64(rate), time.Hour.Seconds()) * float64(time.Second))
 }
 
-// awaitRate waits until the rate allows more bytes. Meanwhile it follows changes of the rate, and returns the error of check.
+// awaitRate waits until the rate limit allows more bytes. While it waits, it follows changes to the limit, and returns any error from
+// check.
 func (m *Mover) awaitRate(ctx context.Context, check func() error) error {
 	for {
 		left := m.limiter.left(m.c.Rate())

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
-// finish ends the attempt that the group has, whichever node has begun it. It aborts an attempt that has not reached Give.
+// finish ends the group's current attempt, whichever node started it. It aborts an attempt that has not reached Give.
 func (m *Mover) finish(ctx context.Context) (err error) {
 	for err == nil {
 		o := m.c.Machine.Ownership()
@@ -35,7 +35,7 @@ func (m *Mover) finish(ctx context.Context) (err error) {
 	return err
 }
 
-// end does a step that ends the attempt in the source, and returns when this node has applied it. done is false if something else has
+// end performs a step that ends the attempt in the source, and returns when this node has applied it. done is false if something else
 // happened to the attempt first.
 func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err error) {
 	before := m.c.Machine.Ownership().Stage
@@ -62,7 +62,7 @@ func (m *Mover) abort(ctx context.Context, a fsm.Attempt) error {
 	return err
 }
 
-// resolve finds out what becomes of slots that are given. It asks the map first: a target that is gone may have passed the slots on.
+// resolve determines what happens to slots after Give. It asks the map first: a target that is gone may have passed the slots on.
 func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	if err := m.catchUp(ctx, 0); err != nil {
 		return err
@@ -81,7 +81,7 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	return m.take(ctx, o)
 }
 
-// take asks the target to take slots that are given, after the last items with keys, and acts on its answer.
+// take asks the target to take the slots after Give, after the last items with keys, and acts on its answer.
 func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) error {
 	a := o.Outgoing
 	replies, err := m.propose(ctx, Take, a.To, append(last, fsm.Take(a, o.Receipt))...)
@@ -107,7 +107,7 @@ func (m *Mover) recordMoved(ctx context.Context, a fsm.Attempt, takenAt uint64) 
 	return m.changeMap(ctx, Moved, clustermap.Step{Moved: moved})
 }
 
-// drop begins to delete the keys of slots that the map has at the target.
+// drop starts deleting the keys of slots that the map assigns to the target.
 func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
 	m.endPause()
 	a, keys := o.Outgoing, int64(o.Receipt.Keys)
@@ -150,8 +150,8 @@ func (m *Mover) endPause() {
 	}
 }
 
-// clearArrivals does one step to remove what attempts of other groups have left in this one, and reports whether there was one to do. It
-// needs no message of the source, which may have lost its leader, or may be gone.
+// clearArrivals takes one step to remove what other groups' attempts have left in this group, and reports whether there was anything to do.
+// It needs no message from the source, which may have lost its leader, or may be gone.
 func (m *Mover) clearArrivals(ctx context.Context) (worked bool, err error) {
 	if _, found := m.leftBehind(); !found {
 		return false, nil
@@ -165,8 +165,8 @@ func (m *Mover) clearArrivals(ctx context.Context) (worked bool, err error) {
 	return true, err
 }
 
-// leftBehind returns a pending arrival that the map does not plan. If there is none but keys are left to delete, it returns an arrival
-// that is decided. CancelArrival does nothing to that, but each entry deletes some of the keys.
+// leftBehind returns a pending arrival that the map does not plan. If there is none but keys are left to delete, it returns an arrival that
+// is decided. CancelArrival does not affect such an arrival, but each entry deletes some of the keys.
 func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	o, cm := m.c.Machine.Ownership(), m.c.Map()
 	for i := range o.Arrivals {
@@ -180,14 +180,14 @@ func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	return a, found
 }
 
-// expects reports whether an attempt may still be under way, as far as the map can tell. The source may have aborted it already. Then the
-// move is still planned, and the next attempt replaces the arrival.
+// expects reports whether an attempt may still be under way, as far as the map can tell. The source may already have aborted it. In that
+// case the move is still planned, and the next attempt replaces the arrival.
 func expects(cm *clustermap.Map, a *fsm.Attempt) bool {
 	source := cm.Group(a.From)
 	switch {
 	case source == nil:
 		return false
-	case a.Number > ownership.Fenced: // Salvage makes it, without a plan
+	case a.Number > ownership.Fenced: // Salvage makes such attempts without a plan
 		return true
 	}
 	return source.LastAttempt < a.Number && a.Slots.Minus(planned(cm, a.From, a.To)).IsEmpty()

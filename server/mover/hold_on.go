@@ -15,7 +15,7 @@ import (
 //  1. The harness creates a file with the name of the step.
 //  2. The first Mover that comes to the step adds ".held" to the file's name, and writes a line to it: the ID of its process, its group,
 //     the target and the slots of its attempt.
-//  3. The Mover waits until the harness has removed the file. The rest of its node goes on.
+//  3. The Mover waits until the harness has removed the file. The rest of its node keeps running.
 func (m *Mover) holdAt(ctx context.Context, step Step) {
 	dir := os.Getenv("REDRAFT_HOLD_MOVES")
 	held := filepath.Join(dir, string(step)+".held")

@@ -9,7 +9,7 @@ import (
 // A modelGroup is the state of one group's log. It is immutable.
 type modelGroup struct {
 	*ownership.State
-	value uint8 // of the key, also while it is hidden; 0 if there is none
+	value uint8 // of the key, even while it is hidden; 0 if there is none
 
 	outgoing message   // Outgoing and Receipt
 	pending  []message // that cancel the pending arrivals

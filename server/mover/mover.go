@@ -1,11 +1,11 @@
 // Package mover drives the moves of slots from one group to others.
 //
-// A Mover runs on every member of a group, and works while its node leads the group. It moves the slots that the cluster map has in the
-// group and Incoming at another one. It also cancels what attempts of other groups have left in its own.
+// A Mover runs on every member of a group, and works while its node leads the group. It moves the slots that the cluster map assigns to the
+// group and lists as Incoming for another group. It also cancels what other groups' attempts have left in its own group.
 //
-// A Mover keeps nothing that safety depends on. Each step is an item of a log, which does no harm if it comes late or twice. After a
-// failure, the Mover or its successor reads the state of the group, and goes on from there.
-// docs/internals/decisions/slot-moves.md has the protocol.
+// A Mover keeps nothing that safety depends on. Each step is a log item that does no harm if it is applied late or twice. After a failure,
+// the Mover or its successor reads the state of the group, and continues from there. docs/internals/decisions/slot-moves.md describes the
+// protocol.
 package mover
 
 import (
@@ -23,14 +23,14 @@ import (
 // DefaultMaxFreeze is the default of Config.MaxFreeze.
 const DefaultMaxFreeze = time.Second
 
-// The waits after a failure. They double from the shortest to one of the others.
+// The waits after a failure. They double from the shortest up to one of the other two.
 const (
 	shortestWait = 2 * time.Millisecond
 	urgentWait   = 50 * time.Millisecond // within a step, and while commands wait for slots
 	longestWait  = time.Second
 )
 
-// Config is what a Mover needs. Its functions are called by the goroutine of Run. Only MaxFreeze and BeforeStep are optional.
+// Config is what a Mover needs. Its functions are called by the Run goroutine. Only MaxFreeze and BeforeStep are optional.
 type Config struct {
 	Group   int          // the number of the group
 	Machine *fsm.Machine // this node's machine of the group
@@ -38,20 +38,20 @@ type Config struct {
 
 	// Leads reports whether this node leads the group, as far as it knows.
 	Leads func() bool
-	// Map returns this node's cluster map, which may be old.
+	// Map returns this node's cluster map, which may be outdated.
 	Map func() *clustermap.Map
 	// CanTake reports whether slots may move into a group.
 	CanTake func(m *clustermap.Map, group int) bool
 	// WaitLinearizable returns when a read of this node's machine of a group is linearizable. The group is 0 or Group.
 	WaitLinearizable func(ctx context.Context, group int) error
-	// Propose has items applied in order by any group. It returns their replies in RESP, one after the other, and an index of the group's
-	// log that is not lower than that of the last item. After an error the items may have been applied, or may be applied later. It must
-	// return soon after ctx has ended. Nobody changes the items afterwards. An error with the method OutOfSpace() bool says whether the
-	// group's memory or disks are full.
+	// Propose proposes items to any group, which applies them in order. It returns their concatenated RESP replies, and an index of the
+	// group's log that is at least the index of the last item. After an error the items may have been applied, or may be applied later. It
+	// must return soon after ctx has ended. Nobody changes the items afterwards. An error with the method OutOfSpace() bool says whether
+	// the group's memory or disks are full.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
 	// MaxItem returns max-item-bytes.
 	MaxItem func() int
-	// Rate returns how many bytes may be sent in a second; 0 for no limit.
+	// Rate returns how many bytes may be sent per second; 0 for no limit.
 	Rate func() int64
 
 	// MaxFreeze is how long the last keys of an attempt may take. After that, the slots are thawed. 0 stands for DefaultMaxFreeze.
@@ -66,11 +66,11 @@ type Mover struct {
 	wake     chan struct{}
 	progress tracker
 
-	// The other fields belong to the goroutine of Run.
+	// The other fields belong to the Run goroutine.
 	chooser  chooser
 	limiter  rateLimiter
 	report   report
-	frozenAt time.Time // when Freeze was proposed; zero outside of a pause
+	frozenAt time.Time // when Freeze was proposed; zero outside a pause
 	counted  uint64    // the number of the last attempt that was counted as a success
 }
 
@@ -110,14 +110,14 @@ func (m *Mover) Run(ctx context.Context) {
 	}
 }
 
-// turn does the next piece of work, and reports whether there was one.
+// turn does the next piece of work, and reports whether there was any.
 func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
 	if !m.c.Leads() {
 		return false, nil
 	}
 	if m.c.Machine.Ownership().Stage != ownership.None {
 		err = m.finish(ctx)
-		_, errClear := m.clearArrivals(ctx) // also while a target does not answer
+		_, errClear := m.clearArrivals(ctx) // even while a target is not answering
 		return true, cmp.Or(err, errClear)
 	}
 	worked, err = m.clearArrivals(ctx)
@@ -166,7 +166,7 @@ func (m *Mover) backOff(ctx context.Context, failures int) {
 	}
 }
 
-// paused reports whether commands wait for slots of the group.
+// paused reports whether commands are waiting for slots of the group.
 func (m *Mover) paused() bool {
 	stage := m.c.Machine.Ownership().Stage
 	return stage == ownership.Frozen || stage == ownership.Given

@@ -11,13 +11,13 @@ import (
 // A Step is a proposal of a Mover.
 type Step string
 
-// The steps of an attempt that succeeds, in their order.
+// The steps of a successful attempt, in order.
 const (
 	Leave  Step = "leave"  // the source begins the attempt
 	Arrive Step = "arrive" // the target begins it, and gets the first keys
-	Copy   Step = "copy"   // the target gets more keys; left out if there are none
+	Copy   Step = "copy"   // the target gets more keys; skipped if there are none
 	Freeze Step = "freeze" // the source stops writes
-	Last   Step = "last"   // the target gets the last keys; left out if they are few, because then they come with Take
+	Last   Step = "last"   // the target gets the last keys; skipped if there are only a few, which are then sent with Take
 	Give   Step = "give"   // the source stops reads, and can no longer abort
 	Take   Step = "take"   // the target takes the slots, or refuses them
 	Moved  Step = "moved"  // the cluster map names the target
@@ -35,27 +35,28 @@ const (
 // keptPauses is the number of pauses from which the median is taken.
 const keptPauses = 255
 
-// Progress is what a Mover does, and what it has done since New.
+// Progress describes what a Mover is doing, and what it has done since New.
 type Progress struct {
-	// Step is the present step, or empty while the Mover is idle.
+	// Step is the current step, or empty while the Mover is idle.
 	Step Step
-	// Attempt, To and Slots are the number, the target and the slots of the present attempt. Attempt is 0 if there is none.
+	// Attempt, To and Slots are the number, the target and the slots of the current attempt. Attempt is 0 if there is none.
 	Attempt uint64
 	To      int
 	Slots   slots.Set
-	// Problem says why the last step has failed. It is empty once an attempt has succeeded, and while the Mover is idle.
+	// Problem says why the last step failed. It is empty once an attempt has succeeded, and while the Mover is idle.
 	Problem string
 
-	// Attempts counts the attempts that were begun. Succeeded and Failed count those that were ended, also if another node began them.
+	// Attempts counts the attempts that were started. Succeeded and Failed count the attempts that ended, even if another node started
+	// them.
 	Attempts, Succeeded, Failed uint64
-	// SlotsMoved and KeysMoved count what the targets have taken. BytesSent also counts what was sent again, or in vain.
+	// SlotsMoved and KeysMoved count what the targets have taken. BytesSent also counts data that was resent, or sent in vain.
 	SlotsMoved, KeysMoved, BytesSent int64
-	// A pause lasts from the proposal of Freeze until the map names the target, or the source serves the slots again. MedianPause is that of
-	// the last 255.
+	// A pause lasts from the proposal of Freeze until the map names the target, or the source serves the slots again. MedianPause is the
+	// median of the last 255 pauses.
 	LastPause, LongestPause, MedianPause time.Duration
 }
 
-// Progress returns what the Mover does, and has done.
+// Progress returns what the Mover is doing and has done.
 func (m *Mover) Progress() Progress {
 	t := &m.progress
 	t.mu.Lock()
@@ -68,7 +69,7 @@ func (m *Mover) Progress() Progress {
 	return p
 }
 
-// A tracker has the Progress of a Mover. Only the goroutine of Run changes it.
+// A tracker holds the Progress of a Mover. Only the Run goroutine changes it.
 type tracker struct {
 	mu     sync.Mutex
 	now    Progress

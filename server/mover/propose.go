@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// stepTimeout is how long a step is repeated. Large items get more time.
+	// stepTimeout is how long a step is retried. Large items get more time.
 	stepTimeout = 5 * time.Second
-	// slowestBytesPerSecond is how many bytes of a large item a slow group receives and applies in a second.
+	// slowestBytesPerSecond is how many bytes of a large item a slow group receives and applies per second.
 	slowestBytesPerSecond = 1 << 20
 )
 
@@ -32,8 +32,8 @@ type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// propose does a step: it has items applied by a group, and returns their replies without RESP's type byte. All items of a move may be
-// applied twice, so it repeats them while the outcome is unknown, or one answers Busy.
+// propose performs a step: it proposes items to a group, and returns their replies without the RESP type byte. Every item of a move is safe
+// to apply twice, so propose retries while the outcome is unknown or an item replies Busy.
 func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]byte) (replies []string, err error) {
 	m.progress.update(func(p *Progress) { p.Step = step })
 	m.report.step(ctx, m.Progress)
@@ -142,13 +142,13 @@ func answerOf(reply string) ownership.Answer {
 	return answer
 }
 
-// changeMap does a step that changes the cluster map.
+// changeMap performs a step that changes the cluster map.
 func (m *Mover) changeMap(ctx context.Context, step Step, change clustermap.Step) error {
 	_, err := m.propose(ctx, step, 0, fsm.ChangeMap(clustermap.Do(change)))
 	return err
 }
 
-// catchUp returns when this node's machine of a group has applied all that was committed before the call.
+// catchUp returns when this node's machine of a group has applied everything that was committed before the call.
 func (m *Mover) catchUp(ctx context.Context, group int) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// quietTime is how long the Mover is idle before it logs what it has moved. Tools plan one slot after the other.
+	// quietTime is how long the Mover must be idle before it logs what it has moved. Tools plan one slot after the other.
 	quietTime = time.Second
-	// warnAfter is how long steps fail before the log has a warning.
+	// warnAfter is how long steps must keep failing before a warning is logged.
 	warnAfter = 3 * time.Second
 )
 
-// A report writes the log lines of a Mover. It sums up moves that follow each other closely. Only the goroutine of Run uses it.
+// A report writes the log lines of a Mover. It sums up moves that follow each other closely. Only the Run goroutine uses it.
 type report struct {
 	log *slog.Logger
 
-	meter   *meter.Meter // of the bytes that were sent; nil while there is nothing to sum up
-	stop    func()       // ends the meter's lines
+	meter   *meter.Meter // counts the bytes sent; nil while there is nothing to sum up
+	stop    func()       // stops the meter's log lines
 	targets []int
 	slots   int
 	keys    int64
-	lastAt  time.Time // when slots have last moved
+	lastAt  time.Time // when slots last moved
 
-	failingSince time.Time // zero if the last attempt has succeeded
+	failingSince time.Time // zero if the last attempt succeeded
 	warned       bool
 }
 
@@ -57,7 +57,7 @@ func (r *report) step(ctx context.Context, progress func() Progress) {
 
 func (r *report) sent(bytes int) { r.meter.Add(int64(bytes)) }
 
-// moved is called after an attempt has succeeded. left is the number of slots that are still to move.
+// moved is called after an attempt has succeeded. left is the number of slots that remain to be moved.
 func (r *report) moved(a fsm.Attempt, keys int64, left int) {
 	r.begin()
 	if !slices.Contains(r.targets, a.To) {

@@ -12,12 +12,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A group that has lost its majority cannot finish or begin an attempt. Once the map has it as abandoned, Salvage makes its last attempts
+// A group that has lost its majority cannot finish or begin an attempt. Once the map marks it as abandoned, Salvage makes its last attempts
 // from outside, with group 0 as the target:
 //
 //  1. Every other group is fenced: it refuses all attempts that the abandoned group has begun or may still begin. If it has taken slots
-//     of which the map does not know, the map gets them first. Without this step such slots would have two owners.
-//  2. The slots that the map still has at the abandoned group arrive in group 0, as in any attempt.
+//     that the map does not know about, the map is updated first. Without this step such slots would have two owners.
+//  2. The slots that the map still assigns to the abandoned group arrive in group 0, as in any attempt.
 //  3. When it has no slots left, the group is dropped from the map, and the slots are balanced.
 //
 // Salvage may be interrupted, repeated, and called on several nodes at once. The fence of group 0 answers with the number of the last
@@ -25,18 +25,18 @@ import (
 //
 // Attempts with the abandoned group as their target need no step: the map refuses their Moved, and their sources retake the slots.
 
-// ErrNotAbandoned is returned by Salvage if the map does not have the group, or not as abandoned.
+// ErrNotAbandoned is returned by Salvage if the map does not list the group as abandoned.
 var ErrNotAbandoned = errors.New("the cluster map has no abandoned group with this number")
 
 // Salvaged is the result of Salvage.
 type Salvaged struct {
-	Slots slots.Set // that group 0 has taken
-	Keys  uint64    // in these slots
-	Left  slots.Set // that the abandoned group still has
+	Slots slots.Set // slots that group 0 has taken
+	Keys  uint64    // number of keys in those slots
+	Left  slots.Set // slots that the abandoned group still has
 }
 
-// Salvage moves slots of an abandoned group to group 0, as far as they are in available. Their keys are those of Config.Machine, which must
-// belong to no running group. The Mover must not be used for anything else.
+// Salvage moves the slots of an abandoned group that are in available to group 0. Their keys come from Config.Machine, which must not
+// belong to a running group. The Mover must not be used for anything else.
 func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvaged, err error) {
 	number, err := m.fenceAll(ctx)
 	if err != nil {

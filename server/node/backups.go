@@ -17,10 +17,10 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
-// archiveTimeout is how long a node that shuts down waits for its archive.
+// archiveTimeout is how long a node waits for its archive during shutdown.
 const archiveTimeout = 5 * time.Second
 
-// nodeBackups are the backups, the archive and the dump.rdb of a node.
+// nodeBackups manages a node's backups, its archive and its dump.rdb.
 type nodeBackups struct {
 	*backup.Service
 	dump *backup.Dump
@@ -40,7 +40,7 @@ func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.S
 		ArchiveDir: c.Get("archive-dir"),
 		Disk:       o.Disk,
 		LastDue: func(now time.Time) time.Time {
-			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
+			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // the value has been validated
 			return schedule.Last(now)
 		},
 		KeepBackups:     func() int { return int(c.Int("backup-keep")) },
@@ -58,7 +58,7 @@ func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.S
 	return nodeBackups{service, dump, new(atomic.Pointer[cluster.Node])}
 }
 
-// start begins the work for a node whose stores are open.
+// start starts the backup work, once the node's stores are open.
 func (b nodeBackups) start(n *cluster.Node) error {
 	b.node.Store(n)
 	return b.Start(n)

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	catchUpPause   = 10 * time.Millisecond // between two attempts of catchUp
-	catchUpTimeout = 10 * time.Second      // of an attempt; also the least time between two log messages
-	catchUpWarning = time.Minute           // between two warnings that there is no leader
+	catchUpPause   = 10 * time.Millisecond // pause between attempts of catchUp
+	catchUpTimeout = 10 * time.Second      // timeout of one attempt; also the minimum time between log messages
+	catchUpWarning = time.Minute           // interval between warnings that there is no leader
 )
 
 // catchUp waits until this node has applied everything that the cluster had acknowledged before the call. It needs a leader, so

@@ -20,11 +20,11 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// clusterOptions returns the options of the cluster package that follow from the configuration.
+// clusterOptions derives the options for package cluster from the configuration.
 func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, log *slog.Logger) cluster.Options {
 	c := o.Config
 	ms := func(name string) time.Duration { return time.Duration(c.Int(name)) * time.Millisecond }
-	store := "" // the one that the directory has, unless the configuration asks for another
+	store := "" // the store that the directory already uses, unless the configuration asks for another
 	if c.Given("log-store") {
 		store = c.Get("log-store")
 	}
@@ -83,7 +83,7 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 	}
 }
 
-// openOptions returns clusterOptions, and what only a running node adds to them. giveUp is called if the node can never join.
+// openOptions returns clusterOptions, plus the options that only a running node needs. giveUp is called if the node can never join.
 func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options {
 	o, given := in.options, in.owner.options
 	c := clusterOptions(o, in.machine, in.server, in.log)
@@ -125,11 +125,11 @@ func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func 
 	}
 }
 
-// firstWaitMargin is the part of firstWait that allows for the network and for a busy machine.
+// firstWaitMargin is the margin in firstWait that allows for the network and for a busy machine.
 const firstWaitMargin = 300 * time.Millisecond
 
-// firstWait returns cluster.Options.FirstWait. A leader calls a missing member about once in a heartbeat timeout. If that member was the
-// leader, the others call it when they stand for election, after 4/3 of the timeout at the latest.
+// firstWait returns cluster.Options.FirstWait. A leader contacts a missing member about once per heartbeat timeout. If that member was the
+// leader, the others contact it when they stand for election, after at most 4/3 of the timeout.
 func firstWait(heartbeatTimeout time.Duration) time.Duration {
 	return heartbeatTimeout*3/2 + firstWaitMargin
 }

@@ -8,10 +8,11 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// contents says what the machine holds, as cluster.Options.Contents. Parameters and the default user do not count.
+// contents describes what the machine holds, for cluster.Options.Contents. Parameters and the default user do not count.
 func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m, true), ", ") }
 
-// contentsOf is contents with a text for each kind of data. A data group counts even if it is empty: its keys are not in this machine.
+// contentsOf is like contents, but returns one phrase per kind of data. A data group counts even if it is empty: its keys are not in this
+// machine.
 func contentsOf(m *fsm.Machine, withUsers bool) []string {
 	keys, users := 0, 0
 	if withUsers {

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 )
 
-// openError returns the reason for err, the error of cluster.Open: a shutdown, a permanent failure to join, or err itself with
-// advice. opening is the context that Open was given.
+// openError explains err, an error from cluster.Open. It returns the cause of a shutdown, a permanent failure to join, or err itself with
+// advice. opening is the context that was passed to Open.
 func openError(ctx, opening context.Context, err error) error {
 	var permanent *joining.Error
 	switch {

@@ -20,13 +20,13 @@ import (
 )
 
 // This file is for nodes that are set up like Redis servers (docs/tutorial.md). Each of them first runs alone, and so creates an empty
-// cluster without a password. Then their files get bind, requirepass and replicaof, and they are restarted in any order.
+// cluster without a password. Then the operator adds bind, requirepass and replicaof to their files, and they are restarted in any order.
 
-// startGates delay two changes of the membership during this node's start: that another node joins, and that this one gets its vote.
+// startGates delay two membership changes while this node starts: another node joining, and this node becoming a voter.
 type startGates struct {
 	options      *setup.Options
 	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and may wait
-	passwordFits atomic.Bool // requirepass will not end this node
+	passwordFits atomic.Bool // requirepass will not stop this node
 }
 
 // newStartGates returns the gates, and adds them to c.
@@ -38,13 +38,13 @@ func newStartGates(o *setup.Options, c *cluster.Options) *startGates {
 	return g
 }
 
-// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster does the waiting.
+// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster waits instead.
 func hasMaster(o *setup.Options) bool {
 	return o.Config.Get("join") != "" && o.Config.Int("bootstrap-expect") == 0
 }
 
-// admit lets no node join while this one waits for its master, because the two would be a second cluster. The master itself may join:
-// otherwise each would wait for the other.
+// admit keeps other nodes from joining while this node waits for its master, because the two would form a second cluster. The master itself
+// may join; otherwise each would wait for the other.
 func (g *startGates) admit(ctx context.Context, clientAddr string) error {
 	targets := g.options.Config.Get("join")
 	isJoiner := func(target string) bool { return isSameAddress(ctx, target, clientAddr) }
@@ -66,8 +66,8 @@ func isSameAddress(ctx context.Context, a, b string) bool {
 	return slices.ContainsFunc(ipsA, func(ip string) bool { return slices.Contains(ipsB, ip) })
 }
 
-// checkPassword lets this node, which has caught up, ask for its vote, unless its requirepass is going to end it. If it ended as a voter,
-// the cluster could lose its majority.
+// checkPassword lets this node, which has caught up, ask to become a voter, unless its requirepass is about to make it exit. If it exited
+// as a voter, the cluster could lose its majority.
 func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
 	if !mayAdoptPassword(g.options, machine, wasAlone) {
 		if err := comparePassword(g.options.Config, machine); err != nil {
@@ -79,15 +79,15 @@ func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
 }
 
 const (
-	masterPause    = 500 * time.Millisecond // between two attempts of awaitMaster
-	masterLogPause = 10 * time.Second       // between two log messages with the same error
+	masterPause    = 500 * time.Millisecond // pause between attempts of awaitMaster
+	masterLogPause = 10 * time.Second       // interval between log messages with the same error
 )
 
-// awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get
-// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could not join any more.
+// awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get -LOADING
+// meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could no longer join.
 //
-// If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start gives up the empty
-// cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
+// If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start discards the empty cluster, and joins
+// the other one. With bootstrap-expect, awaitMaster returns immediately, because package cluster waits instead.
 func (in *instance) awaitMaster(ctx context.Context) {
 	o, log := in.options, in.log
 	if !hasMaster(o) || !isAlone(in.node) || catchUp(ctx, in.node, log) != nil {
@@ -128,7 +128,7 @@ func withoutDigits(err error) string {
 	return strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
 }
 
-// masterRestart is the error with which awaitMaster makes the node start again.
+// masterRestart is the error with which awaitMaster restarts the node.
 type masterRestart struct{}
 
 func (masterRestart) Error() string { return "the node in replicaof or --join answers now" }

@@ -26,14 +26,14 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
-// instance holds the parts of a node from one start to its end.
+// instance holds the components of a node, from one start until it stops.
 type instance struct {
 	owner   *Node
 	options *setup.Options
 	meeting *meeting // the CLUSTER MEET that this start completes; nil for none
 	log     *slog.Logger
 	ctx     context.Context         // ends when the instance begins to shut down
-	end     context.CancelCauseFunc // ends ctx
+	end     context.CancelCauseFunc // cancels ctx
 
 	machine *fsm.Machine
 	backups nodeBackups
@@ -45,7 +45,7 @@ type instance struct {
 	bound   atomic.Bool   // the directory is locked, and all ports are open
 	ready   atomic.Bool   // the node has caught up, and serves all commands
 	dialed  atomic.Uint32 // counts the calls of dial
-	invited sync.Map      // IDs of the clusters whose node this one is asking to join; see invite
+	invited sync.Map      // IDs of the clusters whose nodes this node is inviting to join; see invite
 	wait    joining.Wait  // why the node cannot join
 }
 
@@ -111,7 +111,7 @@ func (in *instance) serve() (err error) {
 	return stopError(ctx)
 }
 
-// build makes the parts of the instance. It opens no port and no store.
+// build creates the components of the instance. It does not open any port or store.
 func (in *instance) build(events *event.Journal) (err error) {
 	o, given := in.options, in.owner.options
 	in.machine = fsm.New()
@@ -156,7 +156,7 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// listen opens all ports but the cluster port, which cluster.Open opens.
+// listen opens all ports except the cluster port, which cluster.Open opens.
 func (in *instance) listen() error {
 	if err := in.server.Listen(); err != nil {
 		return listenError(err)
@@ -202,7 +202,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
 }
 
-// fail ends the instance because of a panic outside of package cluster, which logs its own.
+// fail stops the instance because of a panic outside package cluster, which logs its own panics.
 func (in *instance) fail(err error) {
 	if p, ok := errors.AsType[*panics.Error](err); ok {
 		in.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)
@@ -213,9 +213,10 @@ func (in *instance) fail(err error) {
 // isServing reports whether the instance is ready, and has not begun to shut down.
 func (in *instance) isServing() bool { return in.ready.Load() && in.ctx.Err() == nil }
 
-// dial connects a client within the process. Each gets a port number of its own, because CLIENT KILL tells clients apart by their addresses.
+// dial connects a client within the process. Each client gets its own port number, because CLIENT KILL tells clients apart by their
+// addresses.
 func (in *instance) dial(ctx context.Context) (net.Conn, error) {
-	const ports = 32767 // below those that the system gives to real connections
+	const ports = 32767 // below the ports that the system assigns to real connections
 	loopback := net.IPv4(127, 0, 0, 1)
 	from := &net.TCPAddr{IP: loopback, Port: int(in.dialed.Add(1)%ports) + 1}
 	return in.local.Dial(ctx, from, &net.TCPAddr{IP: loopback, Port: int(in.options.Config.AnnouncedPort())})

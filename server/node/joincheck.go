@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// This file keeps nodes that cannot start out of the membership. The leader refuses a node whose requirepass would end it. A node that
-// ends for another reason undoes its join.
+// This file keeps nodes that cannot start from becoming members. The leader rejects a node whose requirepass would make it exit. A node
+// that exits for another reason undoes its join.
 
-// passwordDigest returns what a request to join has in place of a password.
+// passwordDigest returns the digest that a join request carries instead of a password.
 func passwordDigest(password string) []byte {
 	digest := sha256.Sum256([]byte("redraft join\x00" + password))
 	return digest[:]
@@ -28,19 +28,19 @@ func joinSettings(c *config.Config) []byte {
 }
 
 // checkJoinSettings implements cluster.Options.CheckJoinSettings, with the rules of startGates.checkPassword. A leader that is not ready
-// refuses nobody, because it may be about to give the cluster its own password.
+// rejects no one, because it may be about to give the cluster its own password.
 func (in *instance) checkJoinSettings(digest []byte) error {
 	present, _ := in.machine.Setting(fsm.ParamRequirePass)
 	if len(digest) == 0 || !in.ready.Load() || bytes.Equal(digest, passwordDigest(present)) {
 		return nil
 	}
-	if present == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster gets the password of that node
+	if present == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster will adopt that node's password
 		return nil
 	}
 	return passwordError(present)
 }
 
-// withdrawAfter undoes the join of a node whose start ends with err, unless err is nil or the node starts again. It returns err.
+// withdrawAfter undoes the join of a node whose startup failed with err, unless err is nil or the node is going to restart. It returns err.
 func (in *instance) withdrawAfter(err error) error {
 	var again interface{ AtOnce() bool }
 	if err != nil && !errors.As(err, &again) {

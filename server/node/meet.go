@@ -21,17 +21,18 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// This file implements CLUSTER MEET. Of the two nodes, one must be the only member of an empty cluster. That one gives its cluster up, and
-// joins the other. It does so without a new process, so that its clients stay connected (server.Handover).
+// This file implements CLUSTER MEET. One of the two nodes must be the only member of an empty cluster. That node discards its cluster, and
+// joins the other. It does so without starting a new process, so that its clients stay connected (server.Handover).
 
 // handoverTimeout is how long clients stay connected to a node that has not managed to join. The node itself keeps trying.
 const handoverTimeout = 30 * time.Second
 
-// A meeting is the error with which a node ends to join another cluster in the same process, and what the next start needs for that.
+// A meeting is the error with which a node stops in order to join another cluster in the same process. It carries what the next start
+// needs.
 type meeting struct {
-	addr, clusterAddr string   // of a member: for clients, and for nodes
-	failed            bool     // the node has not given up its cluster after all, and starts without joining
-	users             []string // of this node, as in ACL LIST, if the other cluster has the same
+	addr, clusterAddr string   // a member's client address and cluster address
+	failed            bool     // the node did not discard its cluster after all, and starts without joining
+	users             []string // this node's users, as in ACL LIST, if the other cluster has the same ones
 
 	mu       sync.Mutex
 	handover *server.Handover // nil after take
@@ -53,7 +54,7 @@ func (m *meeting) take() (h *server.Handover) {
 	return h
 }
 
-// disconnect closes the connections of the clients that wait for the node to join. A nil meeting has none.
+// disconnect closes the connections of the clients that are waiting for the node to join. A nil meeting has none.
 func (m *meeting) disconnect() {
 	if m == nil {
 		return
@@ -63,8 +64,8 @@ func (m *meeting) disconnect() {
 	}
 }
 
-// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET has checked, so
-// that joining needs no password. Later it calls find.
+// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET verified, so that
+// joining needs no password. Later it calls find.
 func (in *instance) findMember(find joining.Func) joining.Func {
 	m := in.meeting
 	if m == nil || m.failed {
@@ -78,14 +79,14 @@ func (in *instance) findMember(find joining.Func) joining.Func {
 	}
 }
 
-// handOver keeps the clients of the server, which is closed, if the node ends to join another cluster. cause says why it ends.
+// handOver keeps the clients of the closed server if the node is stopping in order to join another cluster. cause says why it is stopping.
 func (in *instance) handOver(cause error) {
 	if wanted := new(shutdownRequest); errors.As(cause, &wanted) && wanted.meeting != nil {
 		wanted.meeting.handover = in.server.Handover()
 	}
 }
 
-// resume passes the clients of the last start on to the server, which must be ready.
+// resume passes the clients from the previous start on to the server, which must be ready.
 func (in *instance) resume() {
 	in.ready.Store(true)
 	if m := in.meeting; m != nil {
@@ -133,8 +134,8 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 	return nil, err
 }
 
-// askStatus authenticates at peer, and returns its reply to RAFT STATUS. If the password of this node is not enough, it uses the login of
-// the client that has sent MEET: with an aclfile, a node may know no password.
+// askStatus authenticates with peer, and returns its reply to RAFT STATUS. If this node's password is not enough, it uses the login of the
+// client that sent MEET, because a node with an aclfile may not know any password.
 func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status any, err error) {
 	own, _ := in.machine.Setting(fsm.ParamRequirePass)
 	if err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own)); err == nil {
@@ -150,7 +151,7 @@ func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status an
 	return peer.Do("RAFT", "STATUS")
 }
 
-// sharedUsers returns the users of this node if peer shows that it has the same, and otherwise nil.
+// sharedUsers returns the users of this node if peer shows that it has the same users, and nil otherwise.
 func (in *instance) sharedUsers(peer *client.Conn) []string {
 	own := server.ListUsers(in.server)
 	answer, err := peer.Do("ACL", "LIST")
@@ -161,12 +162,13 @@ func (in *instance) sharedUsers(peer *client.Conn) []string {
 	return own
 }
 
-// lostBy returns what the node would lose by giving up its cluster, as contentsOf does. m is nil unless that happens for CLUSTER MEET.
+// lostBy returns what the node would lose by discarding its cluster, as contentsOf does. m is nil unless that happens for CLUSTER MEET.
 func (in *instance) lostBy(m *meeting) []string {
 	return contentsOf(in.machine, m == nil || !slices.Equal(m.users, server.ListUsers(in.server)))
 }
 
-// dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, since it gets passwords.
+// dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, because it will be sent
+// passwords.
 func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*client.Conn, error) {
 	probe, cancel := context.WithTimeout(ctx, joining.Timeout)
 	defer cancel()
@@ -190,15 +192,15 @@ func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*cl
 	return peer, nil
 }
 
-// checkOwnPassword returns an error if this node was started with a requirepass that the cluster of peer does not have. The node would
-// end after joining; see comparePassword.
+// checkOwnPassword returns an error if this node was started with a requirepass that the cluster of peer does not have. The node would exit
+// after joining; see comparePassword.
 func (in *instance) checkOwnPassword(peer *client.Conn) error {
 	c := in.options.Config
 	if !c.Given(fsm.ParamRequirePass) {
 		return nil
 	}
 	answer, err := peer.Do("CONFIG", "GET", fsm.ParamRequirePass)
-	if err != nil && strings.HasPrefix(err.Error(), "ERR unknown command") { // rename-command has taken CONFIG away
+	if err != nil && strings.HasPrefix(err.Error(), "ERR unknown command") { // rename-command has disabled CONFIG
 		if password := c.Get(fsm.ParamRequirePass); password != "" {
 			_, err = peer.Do("AUTH", password)
 			return err
@@ -211,8 +213,8 @@ func (in *instance) checkOwnPassword(peer *client.Conn) error {
 	return err
 }
 
-// dropCopiedFunctions deletes the function libraries of this node, if peer has the same and there are no other data. redis-cli copies
-// them to a new node before it sends MEET.
+// dropCopiedFunctions deletes this node's function libraries if peer has the same ones and there is no other data. redis-cli copies the
+// libraries to a new node before it sends MEET.
 func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn, m *meeting) error {
 	if libraries, _ := in.machine.FunctionCounts(); libraries == 0 || len(in.lostBy(m)) > 1 {
 		return nil
@@ -228,7 +230,7 @@ func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn, 
 	return err
 }
 
-// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has. If peer has data too, it
+// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has joined. If peer has data too, it
 // invites this node in turn. instance.invited detects that, and both commands fail.
 func (in *instance) invite(peer *client.Conn, other string) error {
 	answer, err := peer.Do("RAFT", "MEMBERS")

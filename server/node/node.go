@@ -1,19 +1,19 @@
-// Package node runs a whole node of redraft inside a Go program. The command redraft is one such program.
+// Package node runs a complete redraft node inside a Go program. The redraft command is one such program.
 //
 // [Start] returns a running node, [Node.Ready] waits until it serves all commands, and [Node.Close] stops it. Clients connect to
 // [Node.Addr], or within the process through [Node.Dial]. Any number of nodes can run in one process; each needs its own directory and
-// ports. A node handles no signal, reads no environment variable and never ends the process: whatever stops it comes out of [Node.Wait].
-// Package nodetest starts whole clusters for tests. docs/embedding.md is the guide.
+// ports. A node does not handle signals, read environment variables or exit the process: [Node.Wait] reports whatever stopped it. Package
+// nodetest starts whole clusters for tests. docs/embedding.md is the guide.
 //
 // A node starts in four steps:
 //
-//  1. It opens the ports for clients, Sentinel clients and HTTP. Clients wait, and get -LOADING if the start takes long.
+//  1. It opens the ports for clients, Sentinel clients and HTTP. Clients wait, and get -LOADING if startup takes a long time.
 //  2. Package cluster opens the stores, and creates a cluster or joins one.
 //  3. The node catches up with the cluster. Meanwhile clients get stale reads.
 //  4. It serves all commands, until Close, SHUTDOWN or a fatal error stops it.
 //
 // It stops in this order: it disconnects the clients, transfers the leadership, closes the stores, and closes the HTTP port. After CLUSTER
-// MEET, REPLICAOF and a few errors it then starts again by itself, behind the same Node.
+// MEET, REPLICAOF and a few errors it then restarts automatically, and the same Node remains valid.
 package node
 
 import (
@@ -25,7 +25,7 @@ import (
 	"sync"
 )
 
-// ErrStopped is the error of Start, Ready and Dial when the node has stopped without an error.
+// ErrStopped is returned by Start, Ready and Dial when the node has stopped without an error.
 var ErrStopped = errors.New("the node has stopped")
 
 // Node is a running node. Its methods may be called from any goroutine.
@@ -33,22 +33,22 @@ type Node struct {
 	options Options
 	running context.Context // ends when the program asks the node to stop; its cause is a shutdownRequest
 	stop    context.CancelCauseFunc
-	grace   context.Context // ends when a shutdown must not wait for a snapshot or another leader any more
+	grace   context.Context // ends when a shutdown must no longer wait for a snapshot or another leader
 	hurry   context.CancelFunc
 
-	done     chan struct{} // is closed when the node has stopped for good. Until then only run uses the two errors
+	done     chan struct{} // closed when the node has stopped for good. Until then, only run uses the two errors
 	err      error         // for Wait
 	closeErr error         // for Close
 
 	mu      sync.Mutex
-	current *instance     // of the latest start; nil between two starts, and after the last one
+	current *instance     // the latest start's instance; nil between starts, and after the last one
 	addr    string        // for clients
-	changed chan struct{} // is closed and replaced when there is a new instance, or it has made a step
+	changed chan struct{} // closed and replaced when there is a new instance, or the instance has made progress
 }
 
 // Start starts a node, and returns when it has locked its directory and opened its ports. It does not wait for other nodes.
 //
-// ctx is for the whole life of the node: when it ends, the node shuts down as with Close, and logs the cause of ctx as the reason.
+// ctx covers the whole life of the node: when it ends, the node shuts down as with Close, and logs the cause of ctx as the reason.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStopped, context.Cause(ctx))
@@ -68,8 +68,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// Ready waits until the node has caught up with its cluster, and serves all commands. For that a majority of the voters must run. If the
-// node stops first, Ready returns the error of Wait, or ErrStopped.
+// Ready waits until the node has caught up with its cluster, and serves all commands. That requires a majority of the voters to be running.
+// If the node stops first, Ready returns the error of Wait, or ErrStopped.
 func (n *Node) Ready(ctx context.Context) error {
 	_, err := n.await(ctx, (*instance).isServing)
 	return err
@@ -82,11 +82,11 @@ func (n *Node) Addr() string {
 	return n.addr
 }
 
-// Status is what a node knows of its cluster. In a spread cluster it describes group 0. The command RAFT STATUS says more.
+// Status is what a node knows about its cluster. In a sharded cluster it describes group 0. The RAFT STATUS command gives more detail.
 type Status struct {
-	ID       string // of this node
-	LeaderID string // empty if the node knows no leader
-	Voters   int    // the number of members that have a vote, whether they run or not
+	ID       string // this node's ID
+	LeaderID string // empty if the node does not know of a leader
+	Voters   int    // the number of voting members, whether or not they are running
 }
 
 // Status returns the node's view of its cluster, which may be out of date. It is zero unless the node is ready.
@@ -108,7 +108,7 @@ func (n *Node) Status() (s Status) {
 }
 
 // Dial returns a client connection to the node that uses no port and no TLS. The node treats it like one from 127.0.0.1, so passwords and
-// ACLs apply. While the node starts again, Dial waits. If it has stopped, Dial fails as Ready does.
+// ACLs apply. While the node is restarting, Dial waits. If it has stopped, Dial fails as Ready does.
 func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	for {
 		in, err := n.await(ctx, func(in *instance) bool { return in.ctx.Err() == nil })
@@ -129,8 +129,8 @@ func (n *Node) Wait() error {
 }
 
 // Close shuts the node down, and waits until it has stopped. A leader first transfers its leadership, until ctx ends or shutdown-timeout
-// has passed. If Close returns nil, no goroutine and no open file of the node is left. It may be called again, and after the node has
-// stopped by itself.
+// has passed. If Close returns nil, the node has left no goroutines or open files behind. Close may be called more than once, and after the
+// node has stopped on its own.
 func (n *Node) Close(ctx context.Context) error {
 	n.stop(&shutdownRequest{why: "the program has closed it"})
 	defer context.AfterFunc(ctx, n.hurry)()
@@ -138,7 +138,8 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.closeErr
 }
 
-// Kill is like Close, but clients and the other nodes see a crash: the node transfers no leadership, and its connections just end.
+// Kill is like Close, but clients and the other nodes see a crash: the node does not transfer its leadership, and its connections are
+// simply dropped.
 func (n *Node) Kill() error {
 	n.stop(&shutdownRequest{why: "the program has killed it", kill: true})
 	n.hurry()
@@ -165,7 +166,7 @@ func (n *Node) await(ctx context.Context, condition func(*instance) bool) (*inst
 	}
 }
 
-// publish makes in the current instance, and lets await look at it again.
+// publish sets in as the current instance, and makes await check it again.
 func (n *Node) publish(in *instance) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -14,12 +14,12 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
-// Offline works on the directory of a node that does not run, as `redraft recover` and `redraft restore` do. It serves no clients. Only
+// Offline works on the directory of a node that is not running, as `redraft recover` and `redraft restore` do. It serves no clients. Only
 // one of Recover and Create may be called, and only once.
 type Offline struct {
 	options *setup.Options
 	machine *fsm.Machine
-	server  *server.Server // scripts in the log ask it which commands there are
+	server  *server.Server // scripts in the log use it to look up commands
 	cluster cluster.Options
 }
 
@@ -53,7 +53,7 @@ func NewOffline(given Options) (*Offline, error) {
 	return &Offline{o, machine, srv, c}, nil
 }
 
-// Close frees what NewOffline has made.
+// Close releases the resources that NewOffline allocated.
 func (f *Offline) Close() { _ = closeServer(f.cluster.Log, f.server) } // without clients there is nothing to wait for
 
 // Machine returns the state of group 0. It is empty until Recover or Create fills it.
@@ -62,7 +62,7 @@ func (f *Offline) Machine() *fsm.Machine { return f.machine }
 // NewMachine returns another, empty machine, to which the entries of a group can be applied.
 func (f *Offline) NewMachine(group int) *fsm.Machine { return f.machine.NewSibling(group) }
 
-// Survey finds out how much this node and the other members have left. It changes nothing.
+// Survey finds out how much data this node and the other members have left. It changes nothing.
 func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
 	survey, err := cluster.TakeSurvey(ctx, f.cluster)
 	if err != nil {
@@ -71,18 +71,19 @@ func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
 	return survey, nil
 }
 
-// Recover makes the node, a member of the cluster lostID, a new cluster of its own, and returns the new id. Writes that only other nodes
-// had are lost, also acknowledged ones; see docs/recovery.md. If only closing the stores fails, it returns the id with the error.
+// Recover turns the node, a member of the cluster lostID, into a new single-node cluster, and returns the new cluster ID. Writes that only
+// other nodes had are lost, even acknowledged ones; see docs/recovery.md. If the only failure is in closing the stores, Recover returns the
+// ID along with the error.
 func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string, err error) {
 	f.cluster.ForceNewCluster = lostID
 	return f.openAndClose(ctx)
 }
 
 // Create creates a cluster from a file, as Options.Restore does, and returns its id. The directory must not belong to a cluster. origin
-// says in a few words where the data come from, and progress gets the messages about loading them.
+// says in a few words where the data comes from, and progress receives messages about loading it.
 //
-// prepare is called when the directory is locked, and marked so that no node creates an empty cluster in it. It has to call load once, with
-// the path of an RDB file or an AOF.
+// prepare is called when the directory is locked, and marked so that no node creates an empty cluster in it. It must call load exactly
+// once, with the path of an RDB file or an AOF.
 func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logger,
 	prepare func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	loader := firstdata.NewLoader(f.options, f.machine, f.server, progress)

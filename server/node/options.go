@@ -20,10 +20,10 @@ const Version = "0.3.0-dev"
 
 // Options are the settings of a node. Most programs set only Config and Log.
 type Options struct {
-	// Config has the parameters; nil means the defaults. The node works with a copy. It ignores the parameters that concern a whole process:
-	// daemonize, logfile, pidfile, pprof and supervised.
+	// Config holds the parameters; nil means the defaults. The node works with a copy. It ignores the parameters that concern a whole
+	// process: daemonize, logfile, pidfile, pprof and supervised.
 	Config *config.Config
-	// Log gets the messages for the operator; nil means no log.
+	// Log receives the messages for the operator; nil means no log.
 	Log *slog.Logger
 	// LogLevel, if not nil, follows the parameter loglevel. It is meant for the handler of Log.
 	LogLevel *slog.LevelVar
@@ -37,33 +37,34 @@ type Options struct {
 	Restore string
 	// RestoreSkipUnsupported leaves out what cannot be loaded from such a file, as with --restore-skip-unsupported.
 	RestoreSkipUnsupported bool
-	// SkipEntries names entries of the log that stop every node, as with --skip-entry.
+	// SkipEntries names log entries to skip because they stop every node, as with --skip-entry.
 	SkipEntries []string
 
 	Process Process
 	Testing Testing
 }
 
-// Network opens listeners and connections, as net.ListenConfig and net.Dialer do. Package cluster/memnet has one in memory.
+// Network opens listeners and connections, as net.ListenConfig and net.Dialer do. Package cluster/memnet provides an in-memory
+// implementation.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Process is for a program that is nothing but one node, such as the command redraft. Every field may be empty.
+// Process holds the settings for a program that consists of a single node, such as the redraft command. Every field may be empty.
 type Process struct {
-	// Exclusive says that the node has the process to itself. Then the heap that is in use at its start counts towards maxmemory.
-	// The node also returns unused memory to the system, and keeps the process within the limit of its cgroup.
+	// Exclusive says that the node has the process to itself. The heap that is in use at startup then counts towards maxmemory. The node
+	// also returns unused memory to the system, and keeps the process within the limit of its cgroup.
 	Exclusive bool
 
 	Version    string // for INFO and the log
 	ConfigFile string // the absolute path that INFO shows and CONFIG REWRITE writes
 	Supervisor string // process_supervised in INFO, such as "systemd"
 
-	// Reload returns the parameters for a node that starts again within the process. nil: Options.Config is used again.
+	// Reload returns the parameters for a node that restarts within the process. If it is nil, Options.Config is used again.
 	Reload func() (*config.Config, error)
-	// Exec replaces the process when the node has ended with cause, and has to start again. join is a new value for the parameter join, or
-	// empty. Exec returns only if it fails. nil: the node starts again within the process.
+	// Exec replaces the process when the node has stopped with cause and must restart. join is a new value for the join parameter, or
+	// empty. Exec returns only if it fails. If it is nil, the node restarts within the process.
 	Exec func(cause error, join string) error
 	// OnListen is called whenever the node has opened its ports for clients.
 	OnListen func()
@@ -71,23 +72,24 @@ type Process struct {
 	OnWaiting func(why string)
 }
 
-// Testing has settings that only tests may use. Each can break a guarantee of the cluster.
+// Testing holds settings that only tests may use. Each can break a guarantee of the cluster.
 type Testing struct {
 	// WallClock replaces time.Now as the source of the timestamps in the log.
 	WallClock func() time.Time
 	// LeaseClock replaces the system's clock for leases. Under testing/synctest it must be set, and follow the simulated time.
 	LeaseClock func() time.Duration
-	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time that follows from
+	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time derived from
 	// heartbeat-timeout. With a negative value the node does not wait.
 	FirstWait time.Duration
 	// FS replaces the system's file system for the names and contents of the files in dir, backup-dir and archive-dir.
 	FS fileutil.FS
-	// FeatureLevel makes the node announce this level as its newest, as an earlier version would. A cluster that it creates begins there.
-	// 0, or a level that this version does not know, means the level of this version.
+	// FeatureLevel makes the node announce this level as its newest, as an earlier version would. A cluster that the node creates starts at
+	// that level. 0, or a level that this version does not know, means this version's level.
 	FeatureLevel uint64
 }
 
-// Check returns the error with which a node would refuse these options, and the warnings that it would log. It opens no port and no store.
+// Check returns the error with which a node would reject these options, and the warnings that it would log. It does not open any port or
+// store.
 func (o Options) Check() (warnings []string, err error) {
 	s, err := o.setup()
 	if err != nil {

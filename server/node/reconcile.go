@@ -14,7 +14,7 @@ import (
 )
 
 // reconcile compares the configuration with the cluster, and may give the cluster its first password. The node must have caught up.
-// wasAlone says that it was the only member at its start.
+// wasAlone is set if it was the only member when it started.
 func reconcile(ctx context.Context, o *setup.Options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) error {
 	adoptPassword(ctx, o, srv, machine, wasAlone, log)
 	if ctx.Err() != nil {
@@ -32,19 +32,19 @@ func reconcile(ctx context.Context, o *setup.Options, srv *server.Server, machin
 	return nil
 }
 
-// adoptTimeout is how long adoptPassword tries. Then comparePassword ends the node.
+// adoptTimeout is how long adoptPassword keeps trying. After that, comparePassword stops the node.
 const adoptTimeout = time.Minute
 
-// mayAdoptPassword reports whether requirepass of this node may become the password of the cluster. The cluster must have none. It must
-// also hold nothing, or this node must have been its only member at the start. Otherwise one node with a wrong file could lock
-// out the clients of all others.
+// mayAdoptPassword reports whether this node's requirepass may become the cluster's password. The cluster must not have a password. It must
+// also be empty, or this node must have been its only member at startup. Otherwise one node with a wrong file could lock out the clients of
+// all the others.
 func mayAdoptPassword(o *setup.Options, machine *fsm.Machine, wasAlone bool) bool {
 	present, _ := machine.Setting(fsm.ParamRequirePass)
 	onlyNodeHasPassword := o.Config.Get(fsm.ParamRequirePass) != "" && present == "" && lacksPassword(machine)
 	return onlyNodeHasPassword && (wasAlone || contents(machine) == "")
 }
 
-// adoptPassword makes requirepass of this node the password of the cluster, if mayAdoptPassword allows it.
+// adoptPassword makes this node's requirepass the cluster's password, if mayAdoptPassword allows it.
 func adoptPassword(ctx context.Context, o *setup.Options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) {
 	password := o.Config.Get(fsm.ParamRequirePass)
 	isSet := func() bool {
@@ -67,7 +67,7 @@ func adoptPassword(ctx context.Context, o *setup.Options, srv *server.Server, ma
 // lacksPassword reports whether the default user of the cluster needs no password.
 func lacksPassword(m *fsm.Machine) bool { return m.Access().Users.Named(acl.Default).NoPass() }
 
-// warnOfProtectedMode says which line is missing if the node listens for clients on other machines, and refuses them all.
+// warnOfProtectedMode says which line is missing if the node listens for clients on other machines, but would reject all of them.
 func warnOfProtectedMode(o *setup.Options, machine *fsm.Machine, log *slog.Logger) {
 	if !o.Config.Bool("protected-mode") || setup.OnLoopback(o.Addresses.Listen) || !lacksPassword(machine) {
 		return
@@ -85,7 +85,8 @@ func compareUsers(srv *server.Server, log *slog.Logger) {
 	}
 }
 
-// comparePassword returns an error if requirepass in the file or the flags is not the password of the cluster. Somebody may rely on it.
+// comparePassword returns an error if requirepass in the file or the flags is not the password of the cluster. This is an error rather than
+// a warning, because somebody may rely on that password.
 func comparePassword(c *config.Config, m *fsm.Machine) error {
 	const name = fsm.ParamRequirePass
 	present, _ := m.Setting(name)
@@ -95,7 +96,7 @@ func comparePassword(c *config.Config, m *fsm.Machine) error {
 	return passwordError(present)
 }
 
-// passwordError returns the error for a node whose requirepass is not present, the password of the cluster.
+// passwordError returns the error for a node whose requirepass differs from the cluster's password, which is given in present.
 func passwordError(present string) error {
 	const name = fsm.ParamRequirePass
 	if present == "" {
@@ -106,8 +107,8 @@ func passwordError(present string) error {
 		"change: give this node that password, and start it again. Afterwards CONFIG SET %s changes it for all nodes", name, name)
 }
 
-// compareParameters compares the other replicated parameters in the file and the flags with the values of the cluster, which are in
-// force. It logs a warning for each difference.
+// compareParameters compares the other replicated parameters in the file and the flags with the cluster's values, which take precedence. It
+// logs a warning for each difference.
 func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) {
 	for _, s := range m.Settings() {
 		isPassword := s.Name == fsm.ParamRequirePass || s.Name == fsm.ParamSourcePassword // this node needs its own masterauth to join

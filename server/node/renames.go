@@ -13,22 +13,23 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// A renaming compares a node's lines of rename-command with those of the cluster, after the node has caught up. No command changes the
-// cluster's: as with Redis, that takes access to a node's configuration, and a restart.
+// A renaming compares a node's rename-command lines with the cluster's, after the node has caught up. No command can change the cluster's
+// lines: as with Redis, that requires access to a node's configuration, and a restart.
 type renaming struct {
 	config   *config.Config
 	machine  *fsm.Machine
-	wasAlone bool // the node was the only member at its start
+	wasAlone bool // the node was the only member when it started
 }
 
-// differences names the commands that only the configuration restricts in its way, and those that only the cluster does.
+// differences lists the commands whose restriction exists only in the configuration, and those whose restriction exists only in the
+// cluster.
 func (r renaming) differences() (onlyHere, onlyCluster string) {
-	here, _ := command.ParseRenames(r.config.Get(fsm.ParamRenames), nil) // the parameter was checked
+	here, _ := command.ParseRenames(r.config.Get(fsm.ParamRenames), nil) // the parameter has been validated
 	cluster := r.machine.Renames()
 	return strings.Join(here.Beyond(cluster), " "), strings.Join(cluster.Beyond(here), " ")
 }
 
-// replaces reports whether the node's lines differ from the cluster's, and are to replace them. A single node may add restrictions without
+// replaces reports whether the node's lines differ from the cluster's, and should replace them. A single node may add restrictions without
 // being told to.
 func (r renaming) replaces() bool {
 	onlyHere, onlyCluster := r.differences()
@@ -36,7 +37,8 @@ func (r renaming) replaces() bool {
 	return onlyHere+onlyCluster != "" && allowed && r.machine.HasLevel(fsm.LevelRedis8)
 }
 
-// check returns an error if the cluster lacks a restriction of the configuration, and is not going to get it. Somebody may rely on it.
+// check returns an error if the cluster lacks a restriction of the configuration, and is not going to get it. Somebody may be relying on
+// that restriction.
 func (r renaming) check() error {
 	onlyHere, _ := r.differences()
 	switch {
@@ -51,7 +53,7 @@ func (r renaming) check() error {
 		fsm.ParamRenames, onlyHere)
 }
 
-// reconcile replaces the cluster's lines if the node is to, and reports the differences that remain.
+// reconcile replaces the cluster's lines if replaces says so, and reports the differences that remain.
 func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.Logger) error {
 	onlyHere, onlyCluster := r.differences()
 	if !r.replaces() {

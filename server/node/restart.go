@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// restartAfter is how long a node must have run before it restarts itself after an error. An error that comes back sooner needs
-// an operator, unless the error says that it cannot come back (AtOnce).
+// restartAfter is how long a node must have run before it restarts itself after an error. An error that recurs sooner needs an operator,
+// unless the error says that it cannot recur (AtOnce).
 const restartAfter = time.Minute
 
 // A startPlan says how a start of the node differs from the first one.
@@ -23,14 +23,14 @@ type startPlan struct {
 	meeting *meeting // the CLUSTER MEET that this start completes; nil for none
 }
 
-// An outcome says how a start of the node has ended.
+// An outcome says how one run of the node ended.
 type outcome struct {
 	err      error // nil after an ordinary shutdown
 	ran      time.Duration
 	wasReady bool
 }
 
-// run starts the node until it ends for good, and returns the error for Wait.
+// run starts and restarts the node until it stops for good, and returns the error for Wait.
 func (n *Node) run() error {
 	var plan startPlan
 	defer func() { plan.meeting.disconnect() }()
@@ -77,10 +77,10 @@ func (n *Node) prepare(plan startPlan) (_ *instance, err error) {
 	return &instance{owner: n, options: s, meeting: plan.meeting}, s.CheckServing()
 }
 
-// next returns the plan for the start that follows an error, or the error with which the node ends for good.
+// next returns the plan for the start that follows an error, or the error with which the node stops for good.
 //
 // A node on its way into another cluster (CLUSTER MEET) always stays in the process, so that its clients stay connected. Any other node
-// starts again only if the error has the method StartAgain.
+// restarts only if the error has the method StartAgain.
 func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
 	plan.again = true
 	isMeeting := plan.meeting != nil && !plan.meeting.failed && !last.wasReady
@@ -88,7 +88,7 @@ func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
 	case errors.As(last.err, &plan.meeting):
 		time.AfterFunc(handoverTimeout, plan.meeting.disconnect)
 		return plan, nil
-	case isMeeting && errors.Is(last.err, link.ErrCluster): // it has got data or a member at the last moment
+	case isMeeting && errors.Is(last.err, link.ErrCluster): // the node received data or gained a member at the last moment
 		plan.meeting.failed = true
 		return plan, nil
 	case isMeeting && isPlanned(last.err):
@@ -109,13 +109,13 @@ func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
 	return startPlan{again: true, join: cmp.Or(string(join), plan.join)}, nil
 }
 
-// isPlanned reports whether a node that has ended with err may start again at once, because the error cannot come back.
+// isPlanned reports whether a node that stopped with err may restart immediately, because the error cannot recur.
 func isPlanned(err error) bool {
 	var planned interface{ AtOnce() bool }
 	return errors.As(err, &planned) && planned.AtOnce()
 }
 
-// joinInstead returns the function for server.Options.Join. It ends the node with end, so that it starts again with --join.
+// joinInstead returns the function for server.Options.Join. That function calls end to stop the node, so that it restarts with --join.
 func joinInstead(m *fsm.Machine, end context.CancelCauseFunc) func(addr string) error {
 	return func(addr string) error {
 		if held := contents(m); held != "" {
@@ -126,7 +126,7 @@ func joinInstead(m *fsm.Machine, end context.CancelCauseFunc) func(addr string) 
 	}
 }
 
-// joinRestart is the error with which a node ends to start again with --join and this address.
+// joinRestart is the error with which a node stops in order to restart with --join and this address.
 type joinRestart string
 
 func (j joinRestart) Error() string { return "after REPLICAOF this node needs --join " + string(j) }

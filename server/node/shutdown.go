@@ -17,7 +17,7 @@ import (
 const (
 	clientsTimeout  = 5 * time.Second
 	snapshotTimeout = 5 * time.Second // for the snapshot of SHUTDOWN SAVE
-	storesTimeout   = 5 * time.Second // after the transfer of the leadership
+	storesTimeout   = 5 * time.Second // after the leadership transfer
 )
 
 // shutdownRequest is the cause of a context that ends because of the program or a client.
@@ -25,8 +25,8 @@ type shutdownRequest struct {
 	why  string
 	save bool   // take a snapshot first
 	now  bool   // do not wait until another node leads
-	kill bool   // end as in a crash
-	join string // start again, and join the cluster of the node with this client address; empty for an ordinary shutdown
+	kill bool   // stop as if the node had crashed
+	join string // restart, and join the cluster of the node with this client address; empty for an ordinary shutdown
 
 	meeting *meeting // like join, but in the same process; nil for none
 }
@@ -48,9 +48,9 @@ func stopError(ctx context.Context) error {
 	return nil
 }
 
-// close stops the parts of the node. The cause of the instance's context says why. The error says that a part may still run.
+// close stops the node's components. The cause of the instance's context says why. An error means that a component may still be running.
 func (in *instance) close() error {
-	in.end(&shutdownRequest{}) // a start that has failed without a fatal error ends like an ordinary shutdown
+	in.end(&shutdownRequest{}) // a start that failed without a fatal error ends like an ordinary shutdown
 	cause := context.Cause(in.ctx)
 	if wanted, ok := errors.AsType[*shutdownRequest](cause); ok && wanted.kill {
 		return in.kill(cause)
@@ -59,14 +59,14 @@ func (in *instance) close() error {
 	in.handOver(cause)
 	backupsErr := in.backups.close(in.log)
 	clusterErr := in.closeCluster(cause)
-	in.http.Close() // last, so that /readyz can say that the node shuts down
+	in.http.Close() // last, so that /readyz can say that the node is shutting down
 	return errors.Join(serverErr, backupsErr, clusterErr)
 }
 
-// kill is close for Node.Kill. The commands that have begun get no time to finish.
+// kill replaces close for Node.Kill. Running commands get no time to finish.
 func (in *instance) kill(cause error) error {
 	in.http.Close()
-	_ = in.server.Close(in.ctx) // the context has ended, so this aborts; closeServer says whether something is left
+	_ = in.server.Close(in.ctx) // the context has ended, so this aborts; closeServer reports whether anything is left
 	return errors.Join(in.backups.close(in.log), in.closeCluster(cause), closeServer(in.log, in.server))
 }
 
@@ -82,7 +82,7 @@ func closeServer(log *slog.Logger, srv *server.Server) error {
 }
 
 // closeCluster transfers the leadership within shutdown-timeout, and closes the stores. SHUTDOWN NOW does not wait for the transfer. After
-// a fatal error the node cannot be trusted any more: it only frees what it holds, and the other nodes elect a leader.
+// a fatal error the node can no longer be trusted: it only releases its resources, and the other nodes elect a leader.
 func (in *instance) closeCluster(cause error) error {
 	if in.node == nil {
 		return nil
@@ -114,7 +114,7 @@ func (in *instance) takeSnapshots() {
 	}
 }
 
-// closeWithin calls closeStores, and leaves it running after the timeout, because a disk may hang for ever.
+// closeWithin calls closeStores, and leaves it running after the timeout, because a disk may hang forever.
 func (in *instance) closeWithin(timeout time.Duration, closeStores func() error) error {
 	closed := make(chan error, 1)
 	go panics.Guard(in.fail, panics.Reply(closed, errors.New("an invariant is broken"), closeStores))()
@@ -130,7 +130,7 @@ func (in *instance) closeWithin(timeout time.Duration, closeStores func() error)
 	}
 }
 
-// logShutdown logs why the node shuts down, if somebody has asked for it. An error has its own line.
+// logShutdown logs why the node is shutting down, if somebody asked it to. Errors are logged separately.
 func logShutdown(log *slog.Logger, cause error) {
 	if wanted := new(shutdownRequest); errors.As(cause, &wanted) {
 		log.Info("this node is shutting down", "reason", wanted.why)

@@ -7,27 +7,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// The automatic balance knows the bytes of groups, but not those of slots. Any slot that it moves may hold nearly all data. If it then
-// moved slots back, that slot could travel for ever. Two rules prevent this, whatever the groups report:
+// Automatic balancing knows the size of each group, but not the size of each slot. Any slot that it moves may hold nearly all the data. If
+// it then moved slots back, that slot could travel back and forth forever. Two rules prevent this, whatever the groups report:
 //
-//  1. A move because of bytes makes the numbers of slots less even: the sum of their squares grows. So no such move undoes another one.
-//  2. It leaves each number within wideTolerance of the mean, and only a number outside of that makes the slots even again.
+//  1. A move made because of size makes the slot counts less even: the sum of their squares grows. So no such move undoes another.
+//  2. Such a move leaves each slot count within wideTolerance of the mean, and only a count outside that range causes the slots to be
+//     evened out again.
 //
-// The price: a group that has got more slots keeps them when its data grow later, until a node is added or an operator asks for a balance.
+// The price is that a group that was given extra slots keeps them when its data grows later, until a node is added or an operator asks for
+// a rebalance.
 const (
-	// Slots are made even if a group's number differs from the mean by more than a tolerance, in percent. The narrow one is for clusters
-	// with less than half of minByteGap, which are far from any move because of bytes.
+	// Slots are evened out if a group's slot count differs from the mean by more than a tolerance, in percent. The narrow tolerance is for
+	// clusters that hold less than half of minByteGap, and so are far from any move because of size.
 	narrowTolerance = 10
 	wideTolerance   = 50
 
-	// Slots move because of bytes if a group has minByteRatio percent of the bytes of another one, and minByteGap bytes more.
+	// Slots move because of size if one group has minByteRatio percent of the bytes of another, and at least minByteGap bytes more.
 	minByteRatio = 150
 	minByteGap   = 128 << 20
-	// minByteMove is the lowest number of slots that is worth such a move.
+	// minByteMove is the smallest number of slots that is worth such a move.
 	minByteMove = 8
 
-	// retryEpochs is the number of changes of the map after which slots whose move has failed are planned again. An idle cluster has
-	// no changes, so the failure cannot repeat itself.
+	// retryEpochs is the number of map changes after which slots whose move failed are planned again. An idle cluster has no changes, so
+	// the failure cannot repeat itself.
 	retryEpochs = 50
 )
 
@@ -44,7 +46,7 @@ func (p *planner) autoBalance(targets []int) {
 	} else {
 		p.balanceBytes(groups)
 	}
-	// The whole plan waits, not only the slots that have failed. The map has only the last failure, so two such slots would take turns.
+	// The whole plan waits, not only the slots that have failed. The map records only the last failure, so two such slots would take turns.
 	if f := &before.Failure; before.Epoch < f.Epoch+retryEpochs && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
 		p.m = before
 		p.steps = nil
@@ -85,7 +87,7 @@ func (p *planner) balanceBytes(groups []*clustermap.Group) {
 			if gap <= widest || from.Status.Bytes*100 < to.Status.Bytes*minByteRatio {
 				continue
 			}
-			// Half of the gap would make the two equal. A third leaves room for reports that are late.
+			// Half of the gap would make the two equal. A third leaves room for late reports.
 			has, other := from.Slots.Len(), to.Slots.Len()
 			n := min(int(int64(has)*gap/3/from.Status.Bytes), has-low, high-other)
 			if n >= minByteMove && n > has-other {

@@ -7,7 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// cleanUp drops the groups that are not needed, takes groups from home nodes that cannot lead them, and removes roles that mean nothing.
+// cleanUp drops the groups that are not needed, takes groups from home nodes that cannot lead them, and removes roles that no longer have
+// an effect.
 func (p *planner) cleanUp() {
 	p.cleanRoles()
 	anyHome := slices.ContainsFunc(p.nodes, func(n Node) bool { return keepsHome(p.m, n) })
@@ -40,7 +41,7 @@ func (p *planner) cleanRoles() {
 	}
 }
 
-// unneeded reports whether a group is to be dropped now. If its home node still wants a group, it adds a new one.
+// unneeded reports whether a group should be dropped now. If its home node still wants a group, it adds a new one.
 func (p *planner) unneeded(g *clustermap.Group) bool {
 	switch {
 	case !g.Slots.IsEmpty():
@@ -76,12 +77,12 @@ func (p *planner) permanent(g *clustermap.Group) bool {
 	return !p.gone(g.Home) && keepsHome(p.m, p.byID[g.Home])
 }
 
-// emptying reports whether all slots of a data group are to move away.
+// emptying reports whether all slots of a data group should move away.
 func (p *planner) emptying(g *clustermap.Group) bool {
 	return p.m.Mode == clustermap.Gathering || !p.usable(g.Home)
 }
 
-// adopt gives groups without a home to nodes without slots. That copies the data once, and no slot moves.
+// adopt assigns groups that have no home to nodes that have no slots. That copies the data once, and no slots move.
 func (p *planner) adopt() {
 	for _, g := range p.groups() {
 		id := p.adopter(g)
@@ -111,7 +112,7 @@ func (p *planner) adopt() {
 	}
 }
 
-// adopter returns the node that is to become the home of a group, or "". A node that was added as a replacement comes before a replica.
+// adopter returns the node that should become the home of a group, or "". A node that was added as a replacement comes before a replica.
 func (p *planner) adopter(g *clustermap.Group) string {
 	if g.Home != "" || !p.majorityUp(g.Status.Voters) {
 		return ""

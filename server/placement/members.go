@@ -6,18 +6,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// A member is exchanged in two changes. The new node is added first. When it is a voter, the group has one member too many, and the least
-// suitable one is removed. So a group never has fewer copies because of an exchange. Only a member that is gone, or that has no vote, is
+// A member is replaced in two changes. The new node is added first. Once it is a voter, the group has one member too many, and the least
+// suitable member is removed. So a replacement never leaves a group with fewer copies. Only a member that is gone, or is not a voter, is
 // removed first.
 //
-// The leader of a group keeps a leaving voter until all members are voters, and while the others are no majority. If a node that is down
-// or gone is the cause, the planner must not wait for that voter to leave: only the planner can replace that node.
+// The leader of a group keeps a leaving voter until all members are voters, and as long as the others do not form a majority. If a node
+// that is down or gone is the cause, the planner must not wait for that voter to leave: only the planner can replace that node.
 
 func (p *planner) setMembers(g *clustermap.Group, home string, members []string) {
 	p.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: home, Members: members}})
 }
 
-// changing reports whether the last change of a group's members is still under way. Nobody waits for a node that is down or gone.
+// changing reports whether the last change to a group's members is still under way. Nobody waits for a node that is down or gone.
 func (p *planner) changing(g *clustermap.Group) bool {
 	return slices.ContainsFunc(g.Leaving, func(id string) bool { return p.up(id) && !p.kept(g, id) }) ||
 		slices.ContainsFunc(g.Members, func(id string) bool { return p.up(id) && p.usable(id) && !isVoter(g, id) })
@@ -29,8 +29,8 @@ func (p *planner) kept(g *clustermap.Group, id string) bool {
 	return isVoter(g, id) && (stalled || !p.majorityUp(without(g.Status.Voters, id)))
 }
 
-// canJoin reports whether a node can be added to a group. A former member has to wait for a report without it. Otherwise it would count
-// as a voter before it has the data.
+// canJoin reports whether a node can be added to a group. A former member has to wait for a report that does not list it. Otherwise it
+// would count as a voter before it has the data.
 func (p *planner) canJoin(g *clustermap.Group, id string) bool {
 	return p.up(id) && p.usable(id) && !g.Hosts(id) && !isVoter(g, id)
 }
@@ -46,7 +46,7 @@ func (p *planner) loads() map[string]int {
 	return loads
 }
 
-// pinned reports whether a node is meant to be a member of this very group.
+// pinned reports whether a node is meant to be a member of this particular group.
 func (p *planner) pinned(g *clustermap.Group, id string) bool {
 	return id == g.Home || p.usable(id) && p.m.Role(id).ReplicaOf == g.Number
 }
@@ -77,7 +77,7 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 			return without(g.Members, id)
 		}
 	}
-	// A group that is being emptied keeps draining members: new ones would copy data that are about to move.
+	// A group that is being emptied keeps draining members: new ones would copy data that is about to move.
 	emptying := p.emptying(g)
 	staying := count(g.Members, func(id string) bool { return emptying || p.usable(id) })
 	pinned := count(g.Members, func(id string) bool { return p.pinned(g, id) })
@@ -114,11 +114,11 @@ func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 	return members
 }
 
-// evenOutMembers begins the exchange that helps most, if nothing else is going on. There is one at a time in the whole cluster, because
-// each copies a group, and changes the loads on which the next one depends.
+// evenOutMembers starts the most helpful member exchange, if nothing else is going on. Only one exchange runs at a time in the whole
+// cluster, because each one copies a group, and changes the loads on which the next one depends.
 //
-// An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So exchanges end.
-// The leader is never exchanged: its successor might be a node that clients for Redis Cluster do not know as a master.
+// An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So the exchanges
+// eventually stop. The leader is never exchanged: its successor might be a node that Redis Cluster clients do not know as a master.
 func (p *planner) evenOutMembers() {
 	groups := p.groups()
 	busy := func(g *clustermap.Group) bool {

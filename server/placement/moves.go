@@ -8,11 +8,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// planMoves plans the moves of a spread cluster.
+// planMoves plans the moves of a sharded cluster.
 func (p *planner) planMoves() {
 	targets, ready := p.targets()
 	if p.m.Balancing && !ready {
-		return // claims wait too, or the balancing would not know them any more
+		return // claims wait too, or the rebalance would forget them
 	}
 	claimed := p.planClaims()
 	if !ready || p.options.PauseMoves && claimed.IsEmpty() {
@@ -40,12 +40,12 @@ func (p *planner) planMoves() {
 	}
 }
 
-// awaitsHome reports whether the home node of a group could lead it, and another node does.
+// awaitsHome reports whether the home node of a group could lead it, but another node does.
 func (p *planner) awaitsHome(g *clustermap.Group) bool {
 	return ledByOther(g) && p.permanent(g) && p.up(g.Home) && p.majorityUp(g.Status.Voters)
 }
 
-// ledByOther reports whether a group with slots has a home node, and another leader.
+// ledByOther reports whether a group with slots has a home node, but a different leader.
 func ledByOther(g *clustermap.Group) bool {
 	return !g.Slots.IsEmpty() && g.Home != "" && g.Status.Leader != "" && g.Status.Leader != g.Home
 }
@@ -55,7 +55,8 @@ func (p *planner) canTake(g *clustermap.Group) bool {
 	return CanTake(p.m, g.Number) && len(g.Members) >= p.size && !slices.ContainsFunc(g.Members, p.gone) && p.majorityUp(g.Members)
 }
 
-// targets returns the numbers of the groups that are to get slots. ready is false if there is none, or if there will soon be more.
+// targets returns the numbers of the groups that should receive slots. ready is false if there are no such groups, or if there will soon be
+// more.
 func (p *planner) targets() (targets []int, ready bool) {
 	for _, g := range filter(p.groups(), p.permanent) {
 		if p.canTake(g) {
@@ -80,7 +81,7 @@ func (p *planner) planClaims() (claimed slots.Set) {
 	return claimed
 }
 
-// gather plans all slots to group 0. When no data group is left, the cluster is no longer spread.
+// gather plans to move all slots to group 0. When no data group is left, the cluster is no longer sharded.
 func (p *planner) gather() {
 	if len(p.m.Groups) == 1 {
 		p.do(clustermap.Step{SetMode: new(clustermap.Single)})
@@ -94,8 +95,8 @@ func (p *planner) gather() {
 	}
 }
 
-// failedLast returns the part of s that is to be planned now. An operator waits for these moves, so they are tried again after a failure.
-// But the slots that have failed come after all others, which they would hold up.
+// failedLast returns the subset of s that should be planned now. An operator waits for these moves, so they are tried again after a
+// failure. But the slots that have failed come after all others, which they would otherwise hold up.
 func (p *planner) failedLast(s slots.Set) slots.Set {
 	if others := s.Minus(p.m.Failure.Slots); !others.IsEmpty() || !p.m.Moving().IsEmpty() {
 		return others
@@ -103,7 +104,7 @@ func (p *planner) failedLast(s slots.Set) slots.Set {
 	return s
 }
 
-// planned returns the slots that a group has when all planned moves are done.
+// planned returns the slots that a group will have when all planned moves are done.
 func (p *planner) planned(g *clustermap.Group) slots.Set {
 	return g.Slots.Minus(p.m.Moving()).Union(g.Incoming)
 }
@@ -114,7 +115,7 @@ func (p *planner) move(s slots.Set, to int) {
 	}
 }
 
-// balance distributes all slots evenly over the targets, except the fixed ones, and those of groups that are only unavailable.
+// balance distributes all slots evenly over the targets, except the fixed ones, and those of groups that are merely unavailable.
 func (p *planner) balance(targets []int, fixed slots.Set) {
 	for _, g := range filter(p.groups(), p.permanent) {
 		if !slices.Contains(targets, g.Number) {
@@ -124,16 +125,16 @@ func (p *planner) balance(targets []int, fixed slots.Set) {
 	p.distribute(targets, slots.All().Minus(fixed))
 }
 
-// A share is a group's part of the movable slots in distribute.
+// A share is a group's portion of the movable slots in distribute.
 type share struct {
 	group int
 	held  slots.Set // the movable slots that it has now
 	has   int       // held.Len()
 	fixed int       // the number of its other slots
-	quota int       // how many movable slots it is to have
+	quota int       // how many movable slots it should have
 }
 
-// distribute gives slots to the targets, so that they have as nearly the same number as possible. It moves as few as possible.
+// distribute assigns slots to the targets, so that their slot counts are as even as possible. It moves as few slots as possible.
 func (p *planner) distribute(targets []int, movable slots.Set) {
 	shares := make([]*share, len(targets))
 	for i, number := range targets {
@@ -141,7 +142,7 @@ func (p *planner) distribute(targets []int, movable slots.Set) {
 		held := all.Intersect(movable)
 		shares[i] = &share{group: number, held: held, has: held.Len(), fixed: all.Len() - held.Len()}
 	}
-	// Each slot counts for the group with the fewest. Among equals, a group that has the slot already comes first, which saves a move.
+	// Each slot goes to the group with the fewest slots. In a tie, a group that already has the slot wins, which saves a move.
 	for range movable.Len() {
 		slices.MinFunc(shares, func(a, b *share) int {
 			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(prefer(a.quota < a.has), prefer(b.quota < b.has)))

@@ -1,14 +1,15 @@
 // Package placement decides which nodes are members of which groups, and which groups have which slots.
 //
 // The leader of group 0 calls Plan whenever the cluster map or the nodes change, and carries out the Decision. Plan is a pure function: it
-// has no clock and no memory, so a new leader continues where the last one stopped. Each call takes the steps that are safe now. If nothing
-// else changes, the calls reach a map for which Plan decides nothing.
+// has no clock and no memory, so a new leader continues where its predecessor stopped. Each call takes the steps that are safe now. If
+// nothing else changes, the calls reach a map for which Plan decides nothing.
 //
-// A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is only
+// A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is merely
 // down keeps its groups and its slots.
 //
 // homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and
-// voters.go for the voters of group 0. waits.go says what a plan waits for, and requests.go how requests of operators end earlier ones.
+// voters.go for the voters of group 0. waits.go says what a plan waits for, and requests.go how an operator's request supersedes earlier
+// ones.
 package placement
 
 import (
@@ -21,7 +22,7 @@ import (
 const (
 	// GroupSize is the number of members of a data group, if there are that many usable nodes. While a member is exchanged, there is one more.
 	GroupSize = 3
-	// MaxVoters is the largest number of voters that group 0 keeps in a spread cluster.
+	// MaxVoters is the largest number of voters that group 0 keeps in a sharded cluster.
 	MaxVoters = 5
 )
 
@@ -30,19 +31,20 @@ type Node struct {
 	ID   string
 	Host string // nodes with the same Host are likely to fail together
 	Up   bool
-	// Voter and Leader are about group 0. The leader is never demoted.
+	// Voter and Leader refer to group 0. The leader is never demoted.
 	Voter, Leader bool
-	// ReadOnlyReplica is set for a node that never votes. It is a member of no data group.
+	// ReadOnlyReplica is set for a node that never votes. It is not a member of any data group.
 	ReadOnlyReplica bool
 }
 
-// A Decision is what the leader of group 0 is to do.
+// A Decision is what the leader of group 0 should do.
 type Decision struct {
-	// Change is to be proposed if it has steps. It fails if the map has changed meanwhile.
+	// Change should be proposed if it has steps. It fails if the map has changed meanwhile.
 	Change clustermap.Change
-	// Promote are the nodes that are to get a vote in group 0, once they have caught up. Demote are those that are to lose it.
+	// Promote lists the nodes that should become voters in group 0 once they have caught up. Demote lists the nodes that should stop being
+	// voters.
 	Promote, Demote []string
-	// Seal are the groups in which fsm.Seal is to be proposed. They are dropped when they have reported that they are sealed.
+	// Seal lists the groups in which fsm.Seal should be proposed. They are dropped once they report that they are sealed.
 	Seal []int
 }
 
@@ -54,18 +56,18 @@ func (d Decision) IsEmpty() bool {
 // Plan returns the next steps for a map. nodes are all members of group 0, in any order. autoBalance is the parameter cluster-auto-balance.
 // Plan changes neither m nor nodes. It decides nothing while an abandoned group waits to be salvaged.
 //
-// For some seconds after a move, the caller should pass false for autoBalance, until the groups have reported their new sizes. With old
-// sizes the balance still ends, but it may move more slots than is good.
+// For a few seconds after a move, the caller should pass false for autoBalance, until the groups have reported their new sizes. With
+// outdated sizes the rebalance still finishes, but it may move more slots than necessary.
 func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 	return Options{AutoBalance: autoBalance}.Plan(m, nodes)
 }
 
-// Options are what the caller of Plan decides, because it has a clock.
+// Options holds the decisions that the caller of Plan makes, because only the caller has a clock.
 type Options struct {
 	// AutoBalance is the argument of the function Plan.
 	AutoBalance bool
-	// PauseMoves keeps a balance, a drain and a gathering from planning moves. They try failed moves again, so the caller should set it for
-	// a while after a failure.
+	// PauseMoves stops a rebalance, a drain or a gather from planning moves. These operations retry failed moves, so the caller should set
+	// it for a while after a failure.
 	PauseMoves bool
 }
 
@@ -101,12 +103,12 @@ func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
 	return d
 }
 
-// WantsHome reports whether a node is to add a home group for itself. It ignores node.Up.
+// WantsHome reports whether a node should add a home group for itself. It ignores node.Up.
 func WantsHome(m *clustermap.Map, node Node) bool {
 	return m.Mode == clustermap.Spread && keepsHome(m, node) && m.HomeGroup(node.ID) == nil && len(m.Groups) < clustermap.MaxGroups
 }
 
-// CanTake reports whether slots may move into the group with a number. Group 0 can always take slots. A data group can if it is
+// CanTake reports whether slots may move into the group with the given number. Group 0 can always take slots. A data group can if it is
 // neither new, sealed nor abandoned, all its members are voters, and it has enough of them. Enough is GroupSize. In a smaller cluster it is
 // the number of usable nodes that have a home group or Role.ReplicaOf.
 func CanTake(m *clustermap.Map, group int) bool {
@@ -152,7 +154,7 @@ type planner struct {
 	seal  []int           // see Decision.Seal
 	nodes []Node          // ordered by ID
 	byID  map[string]Node // a node that is gone has the zero value, so it is not up
-	size  int             // the number of members that a data group is to have
+	size  int             // the number of members that a data group should have
 
 	options Options
 }
@@ -167,7 +169,7 @@ func newPlanner(m *clustermap.Map, nodes []Node) *planner {
 	return p
 }
 
-// do adds steps, unless the map refuses them. So one invalid step cannot make the whole change fail.
+// do adds steps, unless the map rejects them, so that one invalid step cannot make the whole change fail.
 func (p *planner) do(steps ...clustermap.Step) {
 	if next, err := p.m.Apply(clustermap.Do(steps...)); err == nil {
 		p.m = next
@@ -191,7 +193,7 @@ func (p *planner) usable(id string) bool {
 	return !p.gone(id) && !p.byID[id].ReadOnlyReplica && !p.m.Role(id).Draining
 }
 
-// majorityUp reports whether more than half of some voters are up.
+// majorityUp reports whether more than half of the given voters are up.
 func (p *planner) majorityUp(voters []string) bool { return 2*count(voters, p.up) > len(voters) }
 
 // sharedHosts returns the number of pairs of nodes that are on the same host.

@@ -6,13 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// forgotten is the reason of a failure without slots, which stands for none. No step removes a failure.
+// forgotten is the reason of a failure without slots, which means that there is no failure. It is needed because no step removes a failure.
 const forgotten = "none since the last request"
 
-// Request returns the steps of an operator's request, followed by those that end what it replaces:
+// Request returns the steps of an operator's request, followed by the steps that end whatever the request supersedes:
 //
-//   - A request that makes slots move ends the last failure. So a failure in the map is not older than the request.
-//   - A move that is planned or cancelled by hand ends a balance that has begun, which would undo it. The planned moves go on.
+//   - A request that makes slots move clears the last failure. So a failure in the map is not older than the request.
+//   - A move that is planned or cancelled by hand ends a running rebalance, which would otherwise undo it. The moves that are already
+//     planned continue.
 func Request(m *clustermap.Map, steps ...clustermap.Step) []clustermap.Step {
 	var moves, byHand bool
 	for _, s := range steps {
@@ -34,7 +35,7 @@ func Request(m *clustermap.Map, steps ...clustermap.Step) []clustermap.Step {
 	return steps
 }
 
-// LastFailure returns the last move that has failed since an operator's last request, or the zero Failure.
+// LastFailure returns the last move that failed since an operator's last request, or the zero Failure.
 func LastFailure(m *clustermap.Map) clustermap.Failure {
 	if m.Failure.Slots.IsEmpty() {
 		return clustermap.Failure{}

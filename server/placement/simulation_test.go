@@ -39,7 +39,7 @@ func newWorld(t *testing.T, seed uint64, nodes int) *world {
 	return w
 }
 
-// spreadWorld returns a cluster that is spread and balanced.
+// spreadWorld returns a cluster that is sharded and balanced.
 func spreadWorld(t *testing.T, nodes int) *world {
 	w := newWorld(t, 1, nodes)
 	w.balance()

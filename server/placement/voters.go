@@ -7,7 +7,7 @@ func (p *planner) possibleVoters() []Node {
 	return filter(p.nodes, func(n Node) bool { return n.Up && !n.Voter && !n.ReadOnlyReplica })
 }
 
-// planVoters promotes or demotes one node of group 0. A voter is exchanged for a better one in two calls: the first demotes it.
+// planVoters promotes or demotes one node of group 0. A voter is replaced by a better one in two calls: the first demotes it.
 func (p *planner) planVoters() (promote, demote []string) {
 	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
 	others := ids(p.possibleVoters())

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// A Wait is something that has to happen before the plans of a map can go on.
+// A Wait is something that has to happen before the plans of a map can proceed.
 type Wait struct {
 	// Group is the number of the data group that waits, or 0 if the cluster as a whole does.
 	Group int
@@ -17,8 +17,8 @@ type Wait struct {
 	Text string
 }
 
-// Waits returns what the unfinished work in a map waits for, at most once for each group. Moves that can go on are left out. nodes are
-// those of Plan. name returns what operators call a node.
+// Waits returns what the unfinished work in a map is waiting for, with at most one Wait per group. Moves that can proceed are left out.
+// nodes is as for Plan. name returns the name by which operators know a node.
 func Waits(m *clustermap.Map, nodes []Node, name func(id string) string) (waits []Wait) {
 	if !m.IsSpread() {
 		return nil
@@ -41,7 +41,7 @@ type waiting struct {
 	name func(id string) string
 }
 
-// ofCluster returns what a balance, a drain or a gathering waits for, or "".
+// ofCluster returns what a rebalance, a drain or a gather waits for, or "".
 func (w waiting) ofCluster() string {
 	f := &w.m.Failure
 	retries := w.m.Balancing || slices.ContainsFunc(filter(w.groups(), w.emptying), func(g *clustermap.Group) bool {
@@ -110,7 +110,7 @@ func (w waiting) ofSlots(g *clustermap.Group) string {
 	return ""
 }
 
-// advice returns a further sentence about the first of some nodes that is down, or "".
+// advice returns an additional sentence about the first of the given nodes that is down, or "".
 func (w waiting) advice(nodes ...string) string {
 	for _, id := range nodes {
 		if !w.up(id) && !w.gone(id) {

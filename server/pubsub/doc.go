@@ -1,8 +1,7 @@
-// Package pubsub delivers messages of PUBLISH and keyspace events to the subscribers of a node.
+// Package pubsub delivers PUBLISH messages and keyspace events to the subscribers of a node.
 //
-// PUBLISH is an entry of the log, so every node applies it and calls Hub.Publish for its own subscribers. Everybody gets all
-// messages in the order of the log. Keyspace events are not in the log: each node makes them while it applies entries and
-// executes reads (Hub.Observer).
+// PUBLISH is a log entry, so every node applies it and calls Hub.Publish for its own subscribers. Everybody gets all messages in the order
+// of the log. Keyspace events are not in the log: each node generates them while it applies entries and executes reads (Hub.Observer).
 //
 // The Hub knows who has subscribed to what. It is called with the machine's lock held, so nobody may wait for the machine while
 // holding the mutex of the Hub. A Subscriber holds the subscriptions of one client.

@@ -16,15 +16,15 @@ import (
 
 const (
 	patternCost    = 5           // units of push.Budget for each pattern, in addition to the bytes that are compared
-	unsubscribeMax = 256         // subscriptions that end while the Hub is locked once
-	listedMax      = 4096        // names that are listed while the Hub is locked once
+	unsubscribeMax = 256         // subscriptions to end per acquisition of the Hub's lock
+	listedMax      = 4096        // names to list per acquisition of the Hub's lock
 	maxCompared    = 400_000_000 // bytes that Matching compares: one or two seconds
 )
 
-// Hub has the subscriptions of a node and delivers messages.
+// Hub holds the subscriptions of a node and delivers messages.
 type Hub struct {
 	log   *slog.Logger
-	len   atomic.Int64 // subscriptions. Publish does not lock the mutex if there are none
+	len   atomic.Int64 // number of subscriptions. Publish does not lock the mutex if there are none
 	bytes atomic.Int64 // see Size
 
 	// OnChange, if not nil, is called when the number of a topic's subscribers changes, with the Hub locked. It must not call the Hub.
@@ -44,7 +44,7 @@ type topic struct {
 	element *list.Element // in Hub.patterns
 }
 
-// An entry is an entry of the log of one group. Each group has a budget of its own.
+// An entry identifies an entry in the log of one group. Each group has its own budget.
 type entry struct {
 	budget *push.Budget
 	index  uint64
@@ -53,7 +53,7 @@ type entry struct {
 // NewHub returns a Hub without subscriptions.
 func NewHub(log *slog.Logger) *Hub { return &Hub{log: log} }
 
-// Subscribe adds a subscription unless there is one already. It calls confirm before the client can get a message because of it.
+// Subscribe adds a subscription unless it already exists. It calls confirm before the client can get a message because of it.
 func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *Hub) Unsubscribe(s *Subscriber, kind Kind, name string, confirm func())
 	confirm()
 }
 
-// remove removes a subscription from its topic. The Hub is locked.
+// remove removes a subscription from its topic. The caller holds the Hub's lock.
 func (h *Hub) remove(sub *subscription, kind Kind) {
 	t, s := sub.to, sub.of
 	last := len(t.members) - 1
@@ -142,7 +142,7 @@ func (h *Hub) UnsubscribeAll(s *Subscriber) {
 	s.mode.Store(false)
 }
 
-// removeAll removes subscriptions. Now and then it unlocks the Hub, so that entries that publish do not wait for long.
+// removeAll removes subscriptions. Now and then it unlocks the Hub, so that entries that publish do not have to wait long.
 func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 	if len(subs) == 0 {
 		return
@@ -167,7 +167,7 @@ func (h *Hub) Publish(p fsm.Publication, budget *push.Budget) (receivers int) {
 	return h.PublishTo(Everyone, p, budget)
 }
 
-// PublishTo is Publish for some of the subscribers.
+// PublishTo is like Publish, but for some of the subscribers.
 func (h *Hub) PublishTo(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.len.Load() == 0 {
 		return 0
@@ -181,7 +181,7 @@ func (h *Hub) PublishTo(to Audience, p fsm.Publication, budget *push.Budget) (re
 	return receivers + h.publishToPatterns(to, p, budget)
 }
 
-// publishToPatterns delivers a message to the subscribers of patterns. The Hub is locked.
+// publishToPatterns delivers a message to the subscribers of patterns. The caller holds the Hub's lock.
 func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.patterns.Len() == 0 || h.isCutOff(budget, Pattern) {
 		return 0
@@ -209,8 +209,8 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 	return receivers
 }
 
-// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two elements are the
-// channel and the text. The Hub is locked.
+// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two elements are the channel
+// and the text. The caller holds the Hub's lock.
 func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word string, elements ...[]byte) (receivers int) {
 	if t == nil || h.isCutOff(budget, kind) {
 		return 0
@@ -260,8 +260,7 @@ func (h *Hub) cutOffKind(budget *push.Budget, kind Kind, why string, channel []b
 	h.disconnect(kind)
 }
 
-// DisconnectAll disconnects all subscribers, because this node does not have some messages. It is called with the machine's lock
-// held.
+// DisconnectAll disconnects all subscribers, because this node has missed some messages. It is called with the machine's lock held.
 func (h *Hub) DisconnectAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -270,7 +269,7 @@ func (h *Hub) DisconnectAll() {
 	}
 }
 
-// disconnect disconnects the subscribers of a kind. The Hub is locked.
+// disconnect disconnects the subscribers of a kind. The caller holds the Hub's lock.
 func (h *Hub) disconnect(kind Kind) {
 	for _, t := range h.topics[kind] {
 		for _, sub := range t.members {
@@ -279,8 +278,8 @@ func (h *Hub) disconnect(kind Kind) {
 	}
 }
 
-// Names returns the names of a kind that have subscribers, in no particular order. Now and then it unlocks the Hub, so that entries
-// that publish do not wait for long.
+// Names returns the names of a kind that have subscribers, in no particular order. Now and then it unlocks the Hub, so that entries that
+// publish do not have to wait long.
 func (h *Hub) Names(kind Kind) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -296,8 +295,8 @@ func (h *Hub) Names(kind Kind) []string {
 	return names
 }
 
-// Matching returns the names that match a pattern, in alphabetical order and each once. A nil pattern matches all. It changes names.
-// ok is false if the comparison takes too long.
+// Matching returns the names that match a pattern, in alphabetical order and without duplicates. A nil pattern matches everything. Matching
+// modifies names. ok is false if the comparison takes too long.
 func Matching(names []string, pattern []byte) (matching []string, ok bool) {
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -332,7 +331,7 @@ func (h *Hub) Count(kind Kind) int {
 	return len(h.topics[kind])
 }
 
-// Len returns the number of all subscriptions.
+// Len returns the total number of subscriptions.
 func (h *Hub) Len() int64 { return h.len.Load() }
 
 // Size returns the approximate memory of all subscriptions in bytes.

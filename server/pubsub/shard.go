@@ -6,7 +6,7 @@ import (
 )
 
 // EndShardChannels ends the subscriptions of clients in cluster mode to the shard channels for which match returns true. Each client gets
-// the confirmation of SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take long.
+// the confirmation of SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take a long time.
 func (h *Hub) EndShardChannels(match func(name string) bool) {
 	for _, name := range h.Names(ShardChannel) {
 		if !match(name) {

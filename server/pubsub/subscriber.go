@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// Kind is what a name in a subscription means. The kinds have separate names: a message to a channel does not reach the
-// subscribers of the shard channel of the same name.
+// Kind is what a name in a subscription means. The kinds have separate namespaces: a message to a channel does not reach the subscribers of
+// the shard channel of the same name.
 type Kind byte
 
 // The kinds.
@@ -27,7 +27,7 @@ type Audience byte
 // The audiences.
 const (
 	Plain     Audience = 1 << iota // subscribers that are not in cluster mode
-	Clustered                      // those that are
+	Clustered                      // subscribers that are in cluster mode
 	Everyone  = Plain | Clustered
 )
 
@@ -38,15 +38,15 @@ func (s *Subscriber) isIn(a Audience) bool {
 	return a&Plain != 0
 }
 
-// Client is the connection of a subscriber. The methods are called with the mutex of the Hub locked, and must not wait.
+// Client is the connection of a subscriber. The methods are called with the mutex of the Hub locked, and must not block.
 type Client interface {
 	Push(m *push.Message)
 	// Disconnect closes the connection. It may be called several times.
 	Disconnect()
 }
 
-// Subscriber holds the subscriptions of one client. There can be millions of them, and while the Hub is locked, entries wait. So
-// functions that look at all subscriptions of a client lock the Subscriber, and the Hub only for moments.
+// Subscriber holds the subscriptions of one client. There can be millions of them, and while the Hub is locked, entries wait. So functions
+// that look at all subscriptions of a client lock the Subscriber, and the Hub only briefly.
 type Subscriber struct {
 	// Clustered is set if the client is in cluster mode. It must not change after the first subscription.
 	Clustered bool
@@ -55,7 +55,7 @@ type Subscriber struct {
 
 	mu     sync.Mutex // locked before the mutex of the Hub
 	topics [Kinds]map[string]*subscription
-	next   uint64 // subscription.order of the next one
+	next   uint64 // subscription.order of the next subscription
 
 	count [Kinds]atomic.Int32
 	bytes atomic.Int64
@@ -79,7 +79,7 @@ func NewSubscriber(c Client) *Subscriber { return &Subscriber{client: c} }
 // Len returns the number of subscriptions of a kind.
 func (s *Subscriber) Len(kind Kind) int { return int(s.count[kind].Load()) }
 
-// Total returns the number that SUBSCRIBE and UNSUBSCRIBE reply: of shard channels, or of channels and patterns together.
+// Total returns the number that SUBSCRIBE and UNSUBSCRIBE reply with: the number of shard channels, or of channels and patterns together.
 func (s *Subscriber) Total(kind Kind) int64 {
 	if kind == ShardChannel {
 		return int64(s.Len(ShardChannel))
@@ -90,8 +90,8 @@ func (s *Subscriber) Total(kind Kind) int64 {
 // Size returns the approximate memory of the subscriptions in bytes.
 func (s *Subscriber) Size() int64 { return s.bytes.Load() }
 
-// Subscribed reports whether the client is in subscriber mode. In that mode a client of RESP2 can use few other commands, and the
-// limit "pubsub" of client-output-buffer-limit applies.
+// Subscribed reports whether the client is in subscriber mode. In that mode a RESP2 client can use few other commands, and the limit
+// "pubsub" of client-output-buffer-limit applies.
 func (s *Subscriber) Subscribed() bool { return s.mode.Load() }
 
 // UpdateMode starts subscriber mode if there are subscriptions, and ends it if there are none.

@@ -5,13 +5,13 @@ import (
 	"sync/atomic"
 )
 
-// Budget limits the time that it takes to notify the clients of this node while one entry is applied. All other clients wait for
-// that entry, and on the leader the writes of the whole cluster do. Pub/sub, client-side caching and MONITOR share one Budget for each group.
+// Budget limits the time that it takes to notify the clients of this node while one entry is applied. All other clients wait for that
+// entry, and on the leader so do the writes of the whole cluster. Pub/sub, client-side caching and MONITOR share one Budget per group.
 //
-// When the budget is used up, messages must not be dropped silently. Subscribers and clients that monitor are disconnected, and
-// clients that cache are told that any key may have changed.
+// When the budget is used up, messages must not be dropped silently. Subscribers and monitors are disconnected, and clients that cache are
+// told that any key may have changed.
 //
-// Costs are in units of about 10 ns. The methods are called with the machine's lock held, also by several reads at the same time.
+// Costs are in units of about 10 ns. The methods are called with the machine's lock held, possibly by several concurrent reads.
 type Budget struct {
 	// Limit is the budget of an entry, in units.
 	Limit int
@@ -26,18 +26,18 @@ const DefaultLimit = 200_000_000
 
 // The costs of notifying clients.
 const (
-	ClientCost    = 40 // of each client
-	BytesEncoded  = 8  // that are encoded or copied for one unit
-	BytesCompared = 64 // that are compared for one unit
+	ClientCost    = 40 // per client
+	BytesEncoded  = 8  // bytes encoded or copied per unit
+	BytesCompared = 64 // bytes compared per unit
 )
 
-// Share is a percentage of the budget that one kind of notification can use up. Because of it, the patterns of one client do not
-// cost others the messages of their channels.
+// Share is a percentage of the budget that one kind of notification can use up. It keeps one client's patterns from making other clients
+// miss the messages of their channels.
 type Share int
 
 // The shares.
 const (
-	CountShare    Share = 25 // to count the subscribers at other nodes
+	CountShare    Share = 25 // for counting the subscribers on other nodes
 	MonitorShare  Share = 50
 	PatternShare  Share = 75
 	TrackingShare Share = 75
@@ -52,7 +52,7 @@ func NewBudget(applying func() uint64) *Budget {
 // Entry returns the index of the entry that is being applied, or 0 if none is.
 func (b *Budget) Entry() uint64 { return b.applying() }
 
-// Left returns the units that a share has left for the current entry. Without one there is no limit, since nobody waits.
+// Left returns the units that a share has left for the current entry. Outside an entry there is no limit, since nobody waits.
 func (b *Budget) Left(share Share) int {
 	entry := b.applying()
 	if b.entry.Load() != entry {
@@ -68,7 +68,7 @@ func (b *Budget) Left(share Share) int {
 // Spend uses up units that Left returned.
 func (b *Budget) Spend(units int) { b.spent.Add(int64(units)) }
 
-// Allow spends units and reports true if the share has enough left.
+// Allow spends units and returns true if the share has enough left.
 func (b *Budget) Allow(share Share, units int) bool {
 	if units > b.Left(share) {
 		return false

@@ -2,21 +2,21 @@ package push
 
 import "github.com/redraftdb/redraft/server/resp"
 
-// Message is a message for several clients. It is encoded once for each version of the protocol that they speak. Only one
-// goroutine may use it at a time.
+// Message is a message for several clients. It is encoded once per protocol version that they speak. Only one goroutine may use it at a
+// time.
 type Message struct {
 	encode  func(w *resp.Writer)
 	encoded [2][]byte // in RESP2 and RESP3; nil until needed
-	size    int       // a lower bound of their lengths
+	size    int       // a lower bound on their lengths
 }
 
-// NewMessage returns a message that encode writes. encode is called at most once for each version of the protocol, by Bytes.
+// NewMessage returns a message that encode writes. encode is called at most once per protocol version, by Bytes.
 func NewMessage(encode func(w *resp.Writer)) *Message { return &Message{encode: encode} }
 
-// largeFrom is the size from which on a message is large.
+// largeFrom is the size at which a message counts as large.
 const largeFrom = 256 << 10
 
-// NewSizedMessage is NewMessage for a message with strings of size bytes.
+// NewSizedMessage is like NewMessage, for a message whose strings total size bytes.
 func NewSizedMessage(size int, encode func(w *resp.Writer)) *Message {
 	return &Message{encode: encode, size: size}
 }

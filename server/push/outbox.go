@@ -9,15 +9,15 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Client is the connection that an Outbox belongs to. The Outbox calls all methods but Write with its mutex locked.
+// Client is the connection that an Outbox belongs to. The Outbox calls all methods except Write with its mutex locked.
 type Client interface {
-	// Write sends bytes. The Outbox ignores errors: after one, the client is to be disconnected.
+	// Write sends bytes. The Outbox ignores errors: after an error, the client must be disconnected.
 	Write(b []byte) (int, error)
 	// Closed reports whether the client will not get any more messages.
 	Closed() bool
 	// Overflows reports whether n more bytes are too much to keep for the client.
 	Overflows(n int) bool
-	// CutOff closes the connection, because too much waits for the client. It must not wait.
+	// CutOff closes the connection, because too much output is pending for the client. It must not block.
 	CutOff()
 }
 
@@ -28,31 +28,31 @@ type Client interface {
 // the messages itself:
 //
 //  1. Hold, before it executes commands.
-//  2. Take, when a reply is made: the messages so far go in front of it. A reply that is made with the machine's lock held needs
-//     Take under that same lock.
+//  2. Take, when a reply is made: the pending messages go before it. A reply that is made with the machine's lock held needs Take under
+//     that same lock.
 //  3. Release, after the replies have been sent. Later messages follow them.
 //
-// At other times a goroutine sends the messages. It exists only while there are any.
+// At other times a goroutine sends the messages. It exists only while there are messages to send.
 //
 // A session that waits, for example in BLPOP, has called Release. Then the goroutine that makes the reply calls Fence.
 type Outbox struct {
-	// Fatal gets a panic of a goroutine that the Outbox has started; nil means that the panic goes on. Set it before the first use.
+	// Fatal receives the panics of goroutines that the Outbox has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
 
 	client Client
 	active atomic.Bool // see Enable
 
 	writing waitlock.Mutex // held while messages or replies are written
-	size    atomic.Int64   // of earlier and pending
+	size    atomic.Int64   // total size of earlier and pending
 
 	mu      sync.Mutex
 	earlier [][]byte // precede pending: large messages, which are shared with other clients, and the runs of messages between them
 	pending []byte
 	resp3   bool // the protocol of new messages
-	fenced  bool // Fence was called, and
-	before  int  // the first so many bytes precede the reply
+	fenced  bool // Fence was called
+	before  int  // if fenced, this many leading bytes precede the reply
 	held    bool // the session sends the messages
-	sending bool // the goroutine does
+	sending bool // the goroutine is sending the messages
 	closed  bool
 }
 
@@ -69,7 +69,7 @@ func (o *Outbox) Enable() {
 // Active reports whether Enable has been called or there have been messages.
 func (o *Outbox) Active() bool { return o.active.Load() }
 
-// Size returns the number of bytes that wait to be sent.
+// Size returns the number of bytes that are waiting to be sent.
 func (o *Outbox) Size() int64 { return o.size.Load() }
 
 // Push adds a message. It does not wait, so it may be called with the machine's lock held. A client that has too many messages
@@ -82,7 +82,7 @@ func (o *Outbox) Push(m *Message) {
 	}
 }
 
-// PushRESP3 is Push for messages that only clients of RESP3 understand. Others do not get them.
+// PushRESP3 is like Push, but for messages that only RESP3 clients understand. Other clients do not get them.
 func (o *Outbox) PushRESP3(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -91,19 +91,19 @@ func (o *Outbox) PushRESP3(m *Message) {
 	}
 }
 
-// PushBytes is Push for a message that is encoded already.
+// PushBytes is like Push, but for a message that is already encoded.
 func (o *Outbox) PushBytes(b []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.push(b, false)
 }
 
-// deaf reports whether messages are to be discarded. The mutex is locked.
+// deaf reports whether messages must be discarded. The caller holds the mutex.
 func (o *Outbox) deaf() bool { return o.closed || o.client.Closed() }
 
-// admits reports whether n more bytes may wait. Otherwise it cuts the client off. The mutex is locked.
+// admits reports whether n more bytes may wait. Otherwise it cuts the client off. The caller holds the mutex.
 func (o *Outbox) admits(n int) bool {
-	o.active.Store(true) // a client to which another one redirects its invalidations did not call Enable
+	o.active.Store(true) // a client to which another client redirects its invalidations did not call Enable
 	if !o.client.Overflows(n) {
 		return true
 	}
@@ -113,7 +113,7 @@ func (o *Outbox) admits(n int) bool {
 	return false
 }
 
-// push adds an encoded message, and copies it unless it is shared. The mutex is locked.
+// push adds an encoded message, and copies it unless it is shared. The caller holds the mutex.
 func (o *Outbox) push(b []byte, shared bool) {
 	switch {
 	case o.deaf() || !o.admits(len(b)):
@@ -130,7 +130,7 @@ func (o *Outbox) push(b []byte, shared bool) {
 	o.startSending()
 }
 
-// join copies all messages into pending. The mutex is locked.
+// join copies all messages into pending. The caller holds the mutex.
 func (o *Outbox) join() {
 	all := bigcopy.Reserve(int(o.size.Load()))
 	for _, b := range o.earlier {
@@ -140,7 +140,7 @@ func (o *Outbox) join() {
 	o.pending = bigcopy.Append(all, o.pending)
 }
 
-// takeFirst removes and returns the first messages, without copying them. The mutex is locked.
+// takeFirst removes and returns the first messages, without copying them. The caller holds the mutex.
 func (o *Outbox) takeFirst() (b []byte) {
 	if len(o.earlier) == 0 {
 		b = o.pending
@@ -156,7 +156,7 @@ func (o *Outbox) takeFirst() (b []byte) {
 	return b
 }
 
-// discard empties the outbox and frees its memory. The mutex is locked.
+// discard empties the outbox and frees its memory. The caller holds the mutex.
 func (o *Outbox) discard() {
 	o.earlier = nil
 	o.pending = nil
@@ -165,7 +165,8 @@ func (o *Outbox) discard() {
 	o.size.Store(0)
 }
 
-// Take removes and returns the messages that precede the next reply: after Fence those until then, otherwise all.
+// Take removes and returns the messages that precede the next reply: the messages up to the Fence if there is one, and otherwise all of
+// them.
 func (o *Outbox) Take() []byte {
 	if !o.active.Load() {
 		return nil
@@ -192,7 +193,8 @@ func (o *Outbox) take() []byte {
 	return b
 }
 
-// SetProtocol sets the version of the protocol for later messages. With take it returns those in the old version, as Take does.
+// SetProtocol sets the version of the protocol for later messages. If take is set, it returns the messages in the old version, as Take
+// does.
 func (o *Outbox) SetProtocol(version int, take bool) (pending []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -213,8 +215,8 @@ func (o *Outbox) Hold() {
 	o.held = true
 }
 
-// Fence is called by the goroutine that has made the reply for a waiting session, with the machine's lock held. Messages that
-// come later are sent after the reply.
+// Fence is called by the goroutine that wrote the reply for a waiting session, with the machine's lock held. Messages that come later are
+// sent after the reply.
 func (o *Outbox) Fence() {
 	if !o.active.Load() {
 		return
@@ -237,7 +239,7 @@ func (o *Outbox) Release() {
 	o.startSending()
 }
 
-// startSending starts the goroutine that sends messages, if it is needed. The mutex is locked.
+// startSending starts the goroutine that sends messages, if it is needed. The caller holds the mutex.
 func (o *Outbox) startSending() {
 	if o.size.Load() > 0 && !o.held && !o.sending && !o.deaf() {
 		o.sending = true
@@ -274,7 +276,7 @@ func (o *Outbox) WriteReplies(b []byte, beforeWait func()) error {
 	return err
 }
 
-// Close discards the messages of a closed connection and waits for the goroutine that sends.
+// Close discards the messages of a closed connection and waits for the sending goroutine.
 func (o *Outbox) Close() {
 	o.mu.Lock()
 	o.discard()

@@ -1,11 +1,11 @@
 // Package rediscluster writes a topology.Map in the formats of Redis Cluster 7.0.15: the replies to CLUSTER SLOTS, SHARDS, NODES, REPLICAS,
-// INFO and LINKS, and the error MOVED.
+// INFO and LINKS, and the MOVED error.
 //
 // A group is a shard. Its leader is the master, and its other members are replicas. Its term is the configuration epoch, and the index that a
 // node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which a
 // slot has no master.
 //
-// In a spread cluster, the groups of the Map are not Raft groups. topology.Shards makes them, so that each node is in only one.
+// In a sharded cluster, the groups of the Map are not Raft groups. topology.Shards builds them, so that each node is in only one.
 package rediscluster
 
 import (
@@ -24,7 +24,7 @@ func Moved(slot int, master topology.Node) string {
 	return "MOVED " + strconv.Itoa(slot) + " " + master.Host + ":" + strconv.Itoa(master.Port)
 }
 
-// Find returns the node with a name (topology.Node.Name), and its group.
+// Find returns the node with the given name (topology.Node.Name), and its group.
 func Find(m topology.Map, name string) (g topology.Group, n topology.Node, ok bool) {
 	for _, g := range m.Groups {
 		for _, n := range g.Nodes {
@@ -62,7 +62,7 @@ func countSlots(g topology.Group) (count int) {
 	return count
 }
 
-// hasFailed reports whether a node is the master of lost slots, and is down or has no others.
+// hasFailed reports whether a node is the master of lost slots, and is down or has no other slots.
 func hasFailed(g topology.Group, n topology.Node) bool {
 	leadsLostSlots := n.ID == g.Leader && g.Lost > 0
 	return leadsLostSlots && (n.Down || g.Lost == countSlots(g))
@@ -234,8 +234,8 @@ func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	return strings.Join(list, ",")
 }
 
-// Info returns the text of CLUSTER INFO. ok says whether cluster_state is ok. The nodes send no messages of Redis' cluster bus, so
-// those counters are 0.
+// Info returns the text of CLUSTER INFO. ok says whether cluster_state is ok. The nodes send no messages on a Redis cluster bus, so those
+// counters are 0.
 func Info(m topology.Map, ok bool) string {
 	var assigned, suspected, failed, size int
 	var epoch, ownEpoch uint64

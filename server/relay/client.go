@@ -15,15 +15,15 @@ type Route struct {
 	Members []string
 }
 
-// A Client has the streams on which members keep something for one client: watched keys, or keys that they track. All other requests use
-// any stream of the Pool. The client's session calls the methods. Only Subscribe and Retain may run on another goroutine meanwhile.
+// A Client holds the streams on which members keep state for one client: its watched keys or tracked keys. All other requests use any
+// stream of the Pool. The client's session calls the methods. Only Subscribe and Retain may run concurrently on another goroutine.
 type Client struct {
 	pool      *Pool
-	watched   *Stream // on which the client watches keys; nil if there is none
+	watched   *Stream // the stream on which the client watches keys, or nil
 	watchedIn int     // the group of these keys
 
 	mu         sync.Mutex
-	invalidate func(keys [][]byte) // nil unless the client tracks
+	invalidate func(keys [][]byte) // nil unless the client tracks keys
 	broadcast  bool
 	tracked    map[int]trackedStream // by group
 }
@@ -39,15 +39,15 @@ func (t trackedStream) serves(r Route) bool {
 	return t.works() && len(r.Members) > 0 && t.leader == r.Members[0]
 }
 
-// NewClient returns the Client for a session. At its end, the session calls Unwatch and Untrack.
+// NewClient returns the Client for a session. When the session ends, it must call Unwatch and Untrack.
 func (p *Pool) NewClient() *Client { return &Client{pool: p} }
 
 // Acquire returns a stream for one request, which ends with Release. It returns an error if no member can be reached.
 //
 // A client that watches keys gets the same stream for their group, so that it reads nothing older than what it watches.
 //
-// A client that tracks always gets the same stream for a group, until that breaks or the group has another leader. The old member may be
-// cut off from the group then, and learn of no more changes.
+// A client that tracks keys always gets the same stream for a group, until the stream breaks or the group has a new leader. In that case
+// the old member may be cut off from the group, and may not learn of further changes.
 func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
 	s := c.watched
 	if s == nil || c.watchedIn != r.Group || len(r.Members) == 0 || !s.works() {
@@ -68,7 +68,7 @@ func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
 	return s, nil
 }
 
-// trackedOn returns the stream on which the client tracks the keys of a group, if that is still to be used.
+// trackedOn returns the stream on which the client tracks the keys of a group, if that stream should still be used.
 func (c *Client) trackedOn(r Route) *Stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,13 +78,13 @@ func (c *Client) trackedOn(r Route) *Stream {
 	return nil
 }
 
-// keep makes s the stream on which the client tracks the keys of a group. The mutex is locked.
+// keep makes s the stream on which the client tracks the keys of a group. The caller holds the mutex.
 func (c *Client) keep(r Route, s *Stream) {
 	if old, ok := c.tracked[r.Group]; ok {
 		old.retire()
 	}
 	s.track(c.invalidate)
-	if c.broadcast { // keys may have changed while no member reported it
+	if c.broadcast { // keys may have changed while no member was reporting changes
 		s.invalidateAllLater()
 	}
 	c.tracked[r.Group] = trackedStream{s, r.Members[0]}
@@ -94,7 +94,7 @@ func (c *Client) keep(r Route, s *Stream) {
 // them. If the answer has not been read to its end, the stream is closed.
 func (c *Client) Release(group int, s *Stream) {
 	s.release()
-	if p, ended := s.Next(); ended && errors.Is(p.Err, ErrNotRun) { // after release, only a stream that has ended has a part
+	if p, ended := s.Next(); ended && errors.Is(p.Err, ErrNotRun) { // after release, only a stream that has ended still has a Part
 		c.pool.decline(s.peer.id, group)
 	} else if !ended && s != c.watched {
 		c.giveUp(s)
@@ -118,7 +118,7 @@ func (c *Client) Watch(group int, s *Stream) { c.watched, c.watchedIn = s, group
 // Watched returns the stream of Watch, or nil. It may have broken.
 func (c *Client) Watched() *Stream { return c.watched }
 
-// Unwatch gives up the stream of Watch, on which no request may be open. The member forgets the keys with the next request.
+// Unwatch releases the stream passed to Watch, on which no request may be open. The member forgets the keys with the next request.
 func (c *Client) Unwatch() {
 	s := c.watched
 	c.watched = nil
@@ -127,8 +127,8 @@ func (c *Client) Unwatch() {
 	}
 }
 
-// Track turns tracking on for the client, unless it is on. From now on invalidate gets the keys that members report, or nil if any key
-// may have changed. It is called on any goroutine, and must neither wait nor call this package.
+// Track turns tracking on for the client, unless it is already on. From then on, invalidate receives the keys that members report, or nil
+// if any key may have changed. It is called on any goroutine, and must neither block nor call this package.
 //
 // A client with broadcast also needs a request with its prefixes for each group. Track calls first to send them. After that, all keys
 // are invalidated whenever a group gets another stream.
@@ -162,7 +162,7 @@ func (c *Client) Untrack() {
 	c.tracked = nil
 }
 
-// Subscribe makes a member report the changes in a group, unless one does already. h has the client's prefixes.
+// Subscribe makes a member report the changes in a group, unless a member already does. h holds the client's prefixes.
 func (c *Client) Subscribe(ctx context.Context, r Route, h Header) {
 	if c.trackedOn(r) != nil {
 		return
@@ -173,7 +173,7 @@ func (c *Client) Subscribe(ctx context.Context, r Route, h Header) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t, ok := c.tracked[r.Group]; ok && t.serves(r) { // the session has been faster
+	if t, ok := c.tracked[r.Group]; ok && t.serves(r) { // the session got there first
 		s.Close()
 		return
 	}
@@ -190,7 +190,7 @@ func (p *Pool) Ask(ctx context.Context, r Route, h Header) (Result, error) {
 	return result, err
 }
 
-// ask is Ask, but returns the stream.
+// ask is like Ask, but also returns the stream.
 func (p *Pool) ask(ctx context.Context, r Route, h Header) (*Stream, Result, error) {
 	s, err := p.get(ctx, r.Group, r.Members)
 	if err != nil {
@@ -209,7 +209,7 @@ func (p *Pool) ask(ctx context.Context, r Route, h Header) (*Stream, Result, err
 	return nil, Result{}, cmp.Or(answer.Err, ErrLost)
 }
 
-// await waits for the next part. It closes the stream if ctx ends first.
+// await waits for the next Part. It closes the stream if ctx ends first.
 func (s *Stream) await(ctx context.Context) Part {
 	for {
 		if p, ok := s.Next(); ok {

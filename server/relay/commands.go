@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// MaxCommands is the largest size of the commands of a request, in bytes. It leaves room for the header in a frame.
+// MaxCommands is the maximum size of the commands of a request, in bytes. It leaves room for the header in a frame.
 const MaxCommands = maxFrame + 1 - 1<<20
 
 // Commands are the commands of a request, each as its arguments. They are encoded while they are sent, so that a large one is not copied.
@@ -30,7 +30,7 @@ func headerSize(n int) int {
 	return size
 }
 
-// A frameWriter collects the short parts of a frame, and writes long ones directly. After an error it writes nothing.
+// A frameWriter collects the short pieces of a frame, and writes long ones directly. After an error it writes nothing.
 type frameWriter struct {
 	conn io.Writer
 	buf  []byte

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	heartbeatInterval = 250 * time.Millisecond // at least
+	heartbeatInterval = 250 * time.Millisecond // the minimum
 	memberSilence     = 4                      // intervals for which the origin waits for an answer
 	originSilence     = 6                      // intervals for which the member waits for the next heartbeat
 )
@@ -18,15 +18,15 @@ func intervalFor(patience time.Duration) time.Duration {
 	return max(heartbeatInterval, patience/memberSilence)
 }
 
-// sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one heartbeat is under way at a time, so
+// sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one heartbeat is in flight at a time, so
 // the write does not block.
 func sendHeartbeat(conn net.Conn) bool {
 	_, err := conn.Write([]byte{0})
 	return err == nil
 }
 
-// awaitHeartbeat reports whether a heartbeat or its answer arrives within so many intervals. It waits for each interval by itself. So if
-// this process is stopped for a while, that counts as one interval, and the other node is not blamed.
+// awaitHeartbeat reports whether a heartbeat or its answer arrives within the given number of intervals. It waits for each interval
+// separately, so if this process is stopped for a while, that counts as one interval, and the other node is not blamed.
 func awaitHeartbeat(conn net.Conn, interval time.Duration, intervals int) bool {
 	var b [1]byte
 	for range intervals {

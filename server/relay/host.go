@@ -16,22 +16,22 @@ import (
 
 const (
 	openingTimeout = 5 * time.Second
-	closingTimeout = time.Second // for the origin to close a stream after the notice that the member does
+	closingTimeout = time.Second // how long the origin has to close a stream after the member's closing notice
 )
 
-// A Session runs the requests of one stream at the member.
+// A Session runs the requests of one stream on the member.
 type Session interface {
 	// Run runs requests until Conn.Next returns false, or the session ends for another reason.
 	Run()
-	// Unblock ends the waiting of the present command, if it waits. It must not wait itself.
+	// Unblock ends the wait of the current command, if it is waiting. Unblock itself must not block.
 	Unblock(withError bool)
 	// Kill ends the session, because the stream has ended. It may be called more than once, and after Run has returned.
 	Kill()
 }
 
-// A Host serves the connections of origins at a member. The zero Host is ready to use, from any goroutine.
+// A Host serves the connections of origins on a member. The zero Host is ready to use, from any goroutine.
 type Host struct {
-	// Fatal gets a panic of a goroutine that the Host has started; nil means that the panic goes on. Set it before the first use.
+	// Fatal receives the panics of goroutines that the Host has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
 
 	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
@@ -40,8 +40,8 @@ type Host struct {
 	// Patience is how long an origin waits for a silent member. It waits at least a second. The value must be the same on all nodes.
 	Patience time.Duration
 
-	interval time.Duration // of heartbeats; 0 means that Patience decides
-	streams  atomic.Int64  // open streams, and connections that have not said yet what they are
+	interval time.Duration // heartbeat interval; 0 means that it is derived from Patience
+	streams  atomic.Int64  // open streams, and connections that have not announced their kind yet
 
 	mu      sync.Mutex
 	origins map[origin]map[*Conn]struct{} // the streams of each heartbeat connection
@@ -82,7 +82,7 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 }
 
 // Drain waits until the origins have closed their streams, for a second at most. A member that stops calls it after it has ended its
-// sessions, and before it closes the connections: an origin that loses them before the closing notice cannot repeat its request.
+// sessions, and before it closes the connections: an origin that loses them before the closing notice cannot retry its request.
 func (h *Host) Drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closingTimeout)
 	defer cancel()
@@ -92,7 +92,7 @@ func (h *Host) Drain(ctx context.Context) {
 }
 
 // answerHeartbeats answers the heartbeats of an origin. When they stop, it closes the origin's streams. Otherwise a waiting command could
-// take an element for a client that cannot get it.
+// pop an element for a client that cannot receive it.
 func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 	h.mu.Lock()
 	if h.origins == nil {
@@ -135,7 +135,7 @@ func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
 	reader.Wait()
 }
 
-// add adds a stream to those of its heartbeat connection. It returns false if that has ended.
+// add adds a stream to those of its heartbeat connection. It returns false if that connection has ended.
 func (h *Host) add(o origin, c *Conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -153,15 +153,15 @@ func (h *Host) remove(o origin, c *Conn) {
 }
 
 // A Conn is the member's end of a stream. The session gets requests from Next, and writes replies and notices to the Conn as it would to a
-// client. Writes have no deadline: the origin reads as fast as its client does, and has the limits for that.
+// client. Writes have no deadline: the origin reads as fast as its client does, and enforces the output limits.
 type Conn struct {
 	net.Conn
 	requests chan Request
-	proceed  chan struct{} // gets a value when the origin answers Confirm
+	proceed  chan struct{} // receives a value when the origin answers Confirm
 	closing  chan struct{} // closed by Close
 
 	mu      sync.Mutex
-	running bool // a request has begun, and is not answered completely
+	running bool // a request has started, and has not been fully answered
 	closed  bool
 	orderly bool // no request was running at Close
 }
@@ -176,7 +176,7 @@ func (c *Conn) Next() (Request, bool) {
 	}
 }
 
-// Begin reports whether the commands of the request may run. They may not if the Conn is closed.
+// Begin reports whether the commands of the request may run. They must not run if the Conn is closed.
 func (c *Conn) Begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,7 +184,7 @@ func (c *Conn) Begin() bool {
 	return c.running
 }
 
-// Confirm asks the origin whether a write of the present request is still wanted, and waits for the answer. It returns false if the stream
+// Confirm asks the origin whether a write of the current request is still wanted, and waits for the answer. It returns false if the stream
 // ends instead. notify sends a notice. The request must have Header.Confirms.
 func (c *Conn) Confirm(notify func(notice []byte)) bool {
 	notify([]byte(noticeConfirm))
@@ -203,8 +203,8 @@ func (c *Conn) End() {
 	c.running = false
 }
 
-// Close ends the stream without waiting. Unless it is called between Begin and End, the origin is told that no further request has run,
-// so that it can repeat one at another member. Any goroutine may call it.
+// Close ends the stream without waiting. Unless it is called between Begin and End, the origin is told that no further request has run, so
+// that it can retry its request on another member. Any goroutine may call it.
 func (c *Conn) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,7 +220,7 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// Read implements net.Conn, for code that checks whether the client has left. It returns no bytes, and does not wait.
+// Read implements net.Conn, for code that checks whether the client has left. It returns no bytes, and does not block.
 func (c *Conn) Read([]byte) (int, error) {
 	select {
 	case <-c.closing:
@@ -257,7 +257,7 @@ func (c *Conn) dispatch(session Session, kind byte, body []byte) bool {
 		select {
 		case c.proceed <- struct{}{}:
 			return true
-		default: // nobody has asked
+		default: // no confirmation was requested
 			return false
 		}
 	}

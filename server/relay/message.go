@@ -12,7 +12,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A connection begins with the version, its kind, and the token of the heartbeat connection that it is or belongs to.
+// A connection starts with the version, its kind, and a token. The token identifies the heartbeat connection: either this connection, or
+// the one that it belongs to.
 const (
 	version       = 1
 	kindHeartbeat = 1
@@ -53,7 +54,7 @@ func readFrame(r io.Reader) (kind byte, body []byte, err error) {
 // A Header says for which client the commands of a request run.
 type Header struct {
 	Group, DB int
-	// User and Generation identify the ACL user. The origin knew all changes of users up to ACLIndex in the log of group 0.
+	// User and Generation identify the ACL user. The origin knew of all changes to users up to ACLIndex in the log of group 0.
 	User                 string
 	Generation, ACLIndex uint64
 	// Addr is the address of the client.
@@ -63,23 +64,23 @@ type Header struct {
 	// WroteAt is the index of the client's last write in the log of the group, or 0.
 	WroteAt uint64
 	NoTouch bool
-	// Watching says that the keys which earlier requests on the stream have watched still count. Otherwise the member forgets them.
+	// Watching is set if the keys that earlier requests on the stream watched are still being watched. Otherwise the member forgets them.
 	Watching bool
-	// Tracks says that the client has CLIENT TRACKING on, with the options Broadcast, NoLoop and Prefixes. Remember says that the keys
-	// which this request reads are tracked.
+	// Tracks says that the client has CLIENT TRACKING on, with the options Broadcast, NoLoop and Prefixes. Remember says that the keys that
+	// this request reads are tracked.
 	Tracks, Broadcast, NoLoop, Remember bool
 	Prefixes                            []string
 	// Multi says that a transaction begins before the first command. The origin does not send MULTI itself: the member could refuse that,
-	// and would then run the commands outside of a transaction.
+	// and would then run the commands outside a transaction.
 	Multi bool
 	// Copies asks for the fields of the Result that say which nodes have the entry at WroteAt.
 	Copies bool
-	// Confirms says that the origin answers Conn.Confirm. Origins of earlier versions do not.
+	// Confirms says that the origin answers Conn.Confirm. Origins that run earlier versions do not.
 	Confirms bool
 	// Imports says that the client has sent CLIENT IMPORT-SOURCE ON.
 	Imports bool
-	// MarksScriptErrors asks the member to mark the errors that scripts return, so that the origin can tell them from errors of the
-	// cluster. Members of earlier versions ignore it.
+	// MarksScriptErrors asks the member to mark the errors that scripts return, so that the origin can tell them from cluster errors.
+	// Members that run earlier versions ignore it.
 	MarksScriptErrors bool
 }
 
@@ -118,7 +119,7 @@ func appendRequest(dst []byte, h *Header, size int) []byte {
 	return dst
 }
 
-// parseRequest decodes the body of a request frame. The commands are a part of it.
+// parseRequest decodes the body of a request frame. The commands are slices of body.
 func parseRequest(body []byte) (q Request, err error) {
 	r := wire.NewReader(body)
 	q.Group = int(r.Uvarint())
@@ -152,30 +153,31 @@ type Result struct {
 	WroteAt uint64
 	// Applied is the index of the last entry that the member has applied. The replies show nothing newer, except the write at WroteAt.
 	Applied uint64
-	// Dropped says that the member has given up its copy of the group while the commands ran.
+	// Dropped says that the member dropped its copy of the group while the commands ran.
 	Dropped bool
-	// Delayed says that the commands have waited for a leader.
+	// Delayed says that the commands had to wait for a leader.
 	Delayed bool
-	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have.
+	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have it.
 	Local, Replicas int64
-	// RepeatWith is the command in RESP with which to repeat one that was refused after it had waited; empty if that is the same.
+	// RepeatWith is the command, in RESP, to use when retrying a command that was refused after it had waited. It is empty if the command
+	// is unchanged.
 	RepeatWith []byte
-	// Times are the execution times of the commands in ns, in the order in which they have finished.
+	// Times are the execution times of the commands in ns, in the order in which they finished.
 	Times []int64
 }
 
-// The member sends replies, and between them notices: pushes of RESP3, whichever protocol the replies have. No reply is a push, so no
-// client can cause a notice.
+// The member sends replies, and notices between them. Notices are RESP3 pushes, whichever protocol the replies use. No reply is a push, so
+// a client cannot forge a notice.
 const (
-	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // and a bulk string
-	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // and an array of keys, or a null
+	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // followed by a bulk string
+	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // followed by an array of keys, or a null
 	noticeWaiting  = ">1\r\n$7\r\nwaiting\r\n"
 	noticeConfirm  = ">1\r\n$7\r\nconfirm\r\n"
 	noticeClosing  = ">1\r\n$7\r\nclosing\r\n"
 	noticeOverflow = ">1\r\n$8\r\noverflow\r\n"
 )
 
-// AppendWaiting appends the notice that the present command has begun to wait.
+// AppendWaiting appends the notice that the current command has begun to wait.
 func AppendWaiting(dst []byte) []byte { return append(dst, noticeWaiting...) }
 
 // AppendOverflow appends the notice that the replies exceed the member's limit. The member closes the stream after it.

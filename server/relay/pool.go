@@ -14,21 +14,21 @@ import (
 
 const (
 	maxIdle     = 256              // idle streams to one member
-	idleTimeout = 30 * time.Second // after which an idle stream is closed, and then a heartbeat connection without streams
+	idleTimeout = 30 * time.Second // idle time after which a stream is closed, and then a heartbeat connection without streams
 	dialTimeout = 2 * time.Second
 	redialPause = 250 * time.Millisecond // between attempts to reach a member that has failed
-	declineTime = time.Second            // for how long a member that has declined a request is tried last
+	declineTime = time.Second            // how long a member that has declined a request is tried last
 )
 
 var errUnreachable = errors.New("no member of the group can be reached")
 
-// A Pool has the connections of an origin to other nodes. Its methods may be called from any goroutine.
+// A Pool holds an origin's connections to other nodes. Its methods may be called from any goroutine.
 type Pool struct {
-	// Fatal gets a panic of a goroutine that the Pool has started; nil means that the panic goes on. Set it before the first use.
+	// Fatal receives the panics of goroutines that the Pool has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
 
 	dial     func(ctx context.Context, id string) (net.Conn, error)
-	interval time.Duration // of heartbeats
+	interval time.Duration // heartbeat interval
 	idleTime time.Duration
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -36,11 +36,11 @@ type Pool struct {
 
 	mu       sync.Mutex
 	peers    map[string]*peer
-	failedAt map[string]time.Time // by ID: when a member has last failed, until it answers again
+	failedAt map[string]time.Time // when each member last failed, by ID; cleared when it answers again
 	declined map[memberGroup]time.Time
 }
 
-// memberGroup is a group at a member.
+// memberGroup is a group on a member.
 type memberGroup struct {
 	member string
 	group  int
@@ -59,8 +59,8 @@ type peer struct {
 	usedAt  time.Time
 }
 
-// NewPool returns a Pool that opens connections with dial. They must reach Host.Serve of the node with that ID. patience is as in Host.
-// The caller calls Close.
+// NewPool returns a Pool that opens connections with dial. They must reach Host.Serve of the node with that ID. patience is as in Host. The
+// caller must call Close.
 func NewPool(patience time.Duration, dial func(ctx context.Context, id string) (net.Conn, error)) *Pool {
 	p := &Pool{dial: dial, interval: intervalFor(patience), idleTime: idleTimeout,
 		peers: map[string]*peer{}, failedAt: map[string]time.Time{}, declined: map[memberGroup]time.Time{}}
@@ -76,7 +76,7 @@ func (p *Pool) Close() {
 	p.done.Wait()
 }
 
-// get returns a stream to the first of members that can be reached. Members that have failed or declined lately come last.
+// get returns a stream to the first of members that can be reached. Members that have failed or declined recently come last.
 func (p *Pool) get(ctx context.Context, group int, members []string) (*Stream, error) {
 	var doubtful []string
 	for _, id := range members {
@@ -117,8 +117,8 @@ func (p *Pool) decline(id string, group int) {
 	p.declined[memberGroup{id, group}] = time.Now()
 }
 
-// peer returns the peer for a member, and starts one if there is none. It returns nil if the member has just failed, or the Pool is
-// closed. The mutex is locked.
+// peer returns the peer for a member, and starts one if there is none. It returns nil if the member has just failed, or the Pool is closed.
+// The caller holds the mutex.
 func (p *Pool) peer(id string) *peer {
 	if m := p.peers[id]; m != nil || p.ctx.Err() != nil || time.Since(p.failedAt[id]) < redialPause {
 		return m
@@ -176,7 +176,7 @@ func (p *Pool) takeIdle(id string) (*peer, *Stream) {
 	return m, nil
 }
 
-// open dials a connection of a kind. It gives up when the peer ends.
+// open dials a connection of the given kind. It gives up when the peer ends.
 func (p *Pool) open(ctx context.Context, m *peer, kind byte) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -192,7 +192,7 @@ func (p *Pool) open(ctx context.Context, m *peer, kind byte) (net.Conn, error) {
 	return conn, nil
 }
 
-// add makes a stream of a connection. It returns nil if the member has failed meanwhile.
+// add turns a connection into a stream. It returns nil if the member has failed meanwhile.
 func (p *Pool) add(m *peer, conn net.Conn) *Stream {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -247,8 +247,8 @@ func (p *Pool) watch(m *peer) {
 	}
 }
 
-// answered records that a member has answered a heartbeat, and closes streams that have been idle for long. It returns false, and gives
-// up the peer, if that has not been used for long.
+// answered records that a member has answered a heartbeat, and closes streams that have been idle for too long. If the peer itself has been
+// unused for too long, answered drops it and returns false.
 func (p *Pool) answered(m *peer) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -258,7 +258,7 @@ func (p *Pool) answered(m *peer) bool {
 		close(m.ready)
 	}
 	for len(m.idle) > 0 && time.Since(m.idle[0].idleSince) > p.idleTime {
-		m.idle[0].Close() // no client tracks there, so it calls nothing
+		m.idle[0].Close() // no client tracks keys on it, so Close calls no callback
 		m.idle = slices.Delete(m.idle, 0, 1)
 	}
 	if len(m.streams) == 0 && time.Since(m.usedAt) > p.idleTime {
@@ -268,7 +268,7 @@ func (p *Pool) answered(m *peer) bool {
 	return true
 }
 
-// end ends a peer and its streams. The member counts as failed, unless answered has given up the peer.
+// end ends a peer and its streams. The member counts as failed, unless answered has dropped the peer.
 func (p *Pool) end(m *peer) {
 	p.mu.Lock()
 	if p.peers[m.id] == m {

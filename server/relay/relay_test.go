@@ -294,7 +294,7 @@ func TestOutcomes(t *testing.T) {
 	})
 }
 
-// TestDrain: Drain must wait neither for heartbeat connections, nor for ever.
+// TestDrain: Drain must wait neither for heartbeat connections, nor forever.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

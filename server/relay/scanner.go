@@ -2,10 +2,10 @@ package relay
 
 // A scanner finds the ends of RESP values in bytes that arrive in pieces. It keeps none of them, so a value may have any size.
 type scanner struct {
-	open     int64 // values that are missing of the present top-level value; 0 between two of them
-	skip     int64 // bytes that are missing of a string, with the end of its line
-	kind     byte  // first byte of the present line; 0 between lines
-	number   int64 // in the present line so far
+	open     int64 // values still missing from the current top-level value; 0 between top-level values
+	skip     int64 // bytes still missing from a string, including its line ending
+	kind     byte  // first byte of the current line; 0 between lines
+	number   int64 // the number read so far in the current line
 	negative bool
 }
 
@@ -15,7 +15,7 @@ const maxNumber = 1 << 40
 // between reports whether the next byte begins a top-level value.
 func (s *scanner) between() bool { return s.open == 0 }
 
-// scan consumes b up to the end of the present top-level value. It returns the number of bytes, and whether the value has ended.
+// scan consumes b up to the end of the current top-level value. It returns the number of bytes, and whether the value has ended.
 func (s *scanner) scan(b []byte) (n int, ended bool) {
 	s.open = max(s.open, 1)
 	for n < len(b) && s.open > 0 {

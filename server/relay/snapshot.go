@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// A connection of the kind kindSnapshot lets the origin read a snapshot of a group at a member. The origin asks for each piece, so nothing
-// waits in the connection while the origin reads other snapshots.
+// A kindSnapshot connection lets the origin read a member's snapshot of a group. The origin asks for each piece, so nothing waits in the
+// connection while the origin reads other snapshots.
 
 const (
-	// maxPiece is the largest number of bytes in an answer.
+	// maxPiece is the maximum number of bytes in an answer.
 	maxPiece = 1 << 20
-	// snapshotTimeout limits the wait for the first answer, before which the member takes the snapshot. pieceTimeout limits the others.
+	// snapshotTimeout limits the wait for the first answer, before which the member takes the snapshot. pieceTimeout limits the wait for
+	// later answers.
 	snapshotTimeout = 30 * time.Minute
 	pieceTimeout    = time.Minute
 )
@@ -29,11 +30,11 @@ const (
 // An OpenFunc opens a snapshot of a group, and returns its size in bytes.
 type OpenFunc func(group int) (io.ReadCloser, int64, error)
 
-// serveSnapshot answers with the size of a snapshot, and then with a piece for each request. An empty piece is the end.
+// serveSnapshot answers with the size of a snapshot, and then with a piece for each request. An empty piece marks the end.
 func serveSnapshot(conn net.Conn, group int, open OpenFunc) {
 	file, size, err := open(group)
 	if err == nil {
-		defer func() { _ = file.Close() }() // it was only read
+		defer func() { _ = file.Close() }() // the file was only read
 	}
 	for data, buf := binary.BigEndian.AppendUint64(nil, uint64(size)), []byte(nil); sendAnswer(conn, data, err); {
 		var request [4]byte
@@ -47,13 +48,13 @@ func serveSnapshot(conn net.Conn, group int, open OpenFunc) {
 		var n int
 		n, err = io.ReadFull(file, buf[:want])
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = nil // the origin finds out from the checksum whether that was all
+			err = nil // the origin finds out from the checksum whether the snapshot is complete
 		}
 		data = buf[:n]
 	}
 }
 
-// sendAnswer sends data or the text of problem, and reports whether the connection goes on.
+// sendAnswer sends data or the text of problem, and reports whether the connection can still be used.
 func sendAnswer(conn net.Conn, data []byte, problem error) bool {
 	kind := byte(answerData)
 	if problem != nil {
@@ -64,8 +65,8 @@ func sendAnswer(conn net.Conn, data []byte, problem error) bool {
 	return err == nil && problem == nil
 }
 
-// OpenSnapshot asks the member at the other end of a new connection for a snapshot of a group. It returns a reader of its bytes, and their
-// number. The caller closes conn.
+// OpenSnapshot asks the member at the other end of a new connection for a snapshot of a group. It returns a reader for the snapshot, and
+// its size. The caller closes conn.
 func OpenSnapshot(conn net.Conn, group int) (io.Reader, int64, error) {
 	var size [8]byte
 	r := snapshotReader{conn}

@@ -11,21 +11,20 @@ import (
 )
 
 const (
-	readSize    = 16 << 10  // bytes of a buffer into which replies are read
-	minRead     = 1 << 10   // bytes that must be left in it for another read
-	maxQueued   = 256 << 10 // bytes of replies that nobody has taken, after which a stream stops reading
+	readSize    = 16 << 10  // size of a buffer into which replies are read
+	minRead     = 1 << 10   // free bytes that the buffer needs for another read
+	maxQueued   = 256 << 10 // bytes of unconsumed replies at which a stream stops reading
 	maxCopied   = 64 << 10  // bytes of commands that are copied, to be written together with their header
-	maxHeldKeys = 1024      // invalidated keys that wait for replies to be taken; more become one invalidation of all keys
+	maxHeldKeys = 1024      // invalidated keys that are held until the replies are taken; any more become a single invalidation of all keys
 )
 
 // PartKind says what a Part is.
 type PartKind byte
 
-// The answer to a request consists of Reply parts, perhaps with Waiting and Question parts between two replies, and then one Done or
-// Failed.
+// The answer to a request consists of Reply Parts, possibly with Waiting and Question Parts between replies, and then one Done or Failed.
 const (
 	Reply    PartKind = iota // Data is a reply, or a piece of one
-	Waiting                  // the present command has begun to wait
+	Waiting                  // the current command has begun to wait
 	Done                     // all replies have been returned; see Result
 	Failed                   // see Err
 	Question                 // a write has waited for a leader, and the member holds it back until Stream.Proceed or Stream.Close
@@ -34,15 +33,15 @@ const (
 // A Part is a piece of the answer to a request.
 type Part struct {
 	Kind   PartKind
-	Data   []byte // is never changed
+	Data   []byte // never modified
 	Last   bool   // Data ends a reply
 	Result Result
 	Err    error // ErrNotRun, ErrLost or ErrOverflow
 }
 
-// A Stream is the origin's end of a stream to a member. One goroutine at a time uses it for a request: Send, Next until a part is Done
-// or Failed, and then Client.Release. A goroutine of the stream reads from the connection all the time, so the stream knows when the
-// member has closed it.
+// A Stream is the origin's end of a stream to a member. One goroutine at a time uses it for a request: Send, Next until a Part is Done or
+// Failed, and then Client.Release. The stream's own goroutine reads from the connection continuously, so the stream knows when the member
+// has closed it.
 type Stream struct {
 	peer      *peer
 	conn      net.Conn
@@ -51,18 +50,18 @@ type Stream struct {
 	idleSince time.Time // protected by the mutex of the Pool
 
 	mu      sync.Mutex
-	hasRoom sync.Cond // queued has fallen, or err is set
+	hasRoom sync.Cond // queued has dropped, or err is set
 	parts   []Part
 	taken   int   // number of parts that Next has returned
 	queued  int   // bytes of the parts that it has not returned
 	open    bool  // a request was sent, and Next has not returned its result
-	retired bool  // no further request is sent
+	retired bool  // no further requests will be sent
 	err     error // why the stream has ended; nil while it works
 
-	// An invalidation must not reach the client before a reply that the member has sent earlier. So from the first reply to a request
-	// until release, invalidations are held.
-	invalidate func(keys [][]byte) // nil if no client tracks here
-	hasTracked bool                // a client has tracked here, so no other one may use the stream
+	// An invalidation must not reach the client before a reply that the member sent earlier. So from the first reply to a request until
+	// release, invalidations are held.
+	invalidate func(keys [][]byte) // nil if no client tracks keys on this stream
+	hasTracked bool                // a client has tracked keys on this stream, so no other client may use it
 	holding    bool
 	heldKeys   [][]byte
 	heldAll    bool
@@ -74,12 +73,12 @@ func newStream(p *peer, conn net.Conn) *Stream {
 	return s
 }
 
-// Send sends a request. If that fails, Next says so. It may wait for the network.
+// Send sends a request. If that fails, Next reports the error. Send may block on the network.
 func (s *Stream) Send(h *Header, commands []byte) {
 	s.send(h, len(commands), func() { s.frame.write(commands) })
 }
 
-// SendCommands is Send for commands that are not encoded yet.
+// SendCommands is like Send, but for commands that are not encoded yet.
 func (s *Stream) SendCommands(h *Header, commands Commands) {
 	s.send(h, commands.Size(), func() { s.frame.writeCommands(commands) })
 }
@@ -108,7 +107,7 @@ func (s *Stream) send(h *Header, size int, writeCommands func()) {
 	}
 }
 
-// Unblock asks the member to end the waiting of the present command, as CLIENT UNBLOCK does. The command still gets a reply.
+// Unblock asks the member to end the wait of the current command, as CLIENT UNBLOCK does. The command still gets a reply.
 func (s *Stream) Unblock(withError bool) {
 	if withError {
 		s.sendEmpty(frameUnblockError)
@@ -128,8 +127,8 @@ func (s *Stream) sendEmpty(kind byte) {
 	}
 }
 
-// Next returns the next part of the answer. It returns false if that has not arrived; then Arrivals gets a value when it may have.
-// Replies that arrived before the stream broke come before the part that says so.
+// Next returns the next Part of the answer. It returns false if no Part has arrived yet; Arrivals then receives a value when one may have
+// arrived. Replies that arrived before the stream broke come before the Part that reports the failure.
 func (s *Stream) Next() (Part, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +166,7 @@ func (s *Stream) works() bool {
 	return s.err == nil
 }
 
-// fail ends the stream, unless it has ended. The member forgets what it tracks, so all keys are invalidated.
+// fail ends the stream, unless it has already ended. The member forgets what it tracks, so all keys are invalidated.
 func (s *Stream) fail(err error) {
 	s.mu.Lock()
 	first := s.err == nil
@@ -190,7 +189,7 @@ func (s *Stream) signal() {
 	}
 }
 
-// track sets the function that gets invalidations; nil discards them.
+// track sets the function that receives invalidations; nil discards them.
 func (s *Stream) track(invalidate func(keys [][]byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -198,7 +197,7 @@ func (s *Stream) track(invalidate func(keys [][]byte)) {
 	s.hasTracked = true
 }
 
-// tracking reports whether a client tracks on the stream, and whether one ever has.
+// tracking reports whether a client is tracking keys on the stream, and whether any client ever has.
 func (s *Stream) tracking() (now, ever bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -223,7 +222,7 @@ func (s *Stream) invalidateAllLater() {
 	s.heldAll = true
 }
 
-// changed passes on or holds an invalidation; nil stands for all keys. The mutex is locked.
+// changed passes on or holds an invalidation; nil stands for all keys. The caller holds the mutex.
 func (s *Stream) changed(keys [][]byte) {
 	switch {
 	case s.invalidate == nil:
@@ -260,7 +259,7 @@ func (s *Stream) read() {
 	var in incoming
 	for buf := []byte(nil); s.awaitRoom(); {
 		if len(buf) < minRead {
-			buf = make([]byte, readSize) // parts refer to the old one
+			buf = make([]byte, readSize) // existing Parts refer to the old buffer
 		}
 		n, err := s.conn.Read(buf)
 		if failure := s.receive(&in, buf[:n]); failure != nil {
@@ -285,11 +284,11 @@ func (s *Stream) awaitRoom() bool {
 // incoming is the state of the goroutine that reads.
 type incoming struct {
 	scanner
-	isNotice bool   // the present value is a notice
+	isNotice bool   // the current value is a notice
 	notice   []byte // its bytes so far
 }
 
-// receive handles bytes from the member. It returns the error with which the stream ends, if they end it.
+// receive handles bytes from the member. It returns the error with which the stream ends, if they cause it to end.
 func (s *Stream) receive(in *incoming, b []byte) error {
 	defer s.signal()
 	s.mu.Lock()
@@ -320,7 +319,7 @@ func (s *Stream) receive(in *incoming, b []byte) error {
 	return nil
 }
 
-// noticed handles a notice. Those of later versions are ignored. The mutex is locked.
+// noticed handles a notice. Notices from later versions are ignored. The caller holds the mutex.
 func (s *Stream) noticed(notice []byte) error {
 	if value, ok := bytes.CutPrefix(notice, []byte(noticeResult)); ok {
 		result, err := parseResult(value)

@@ -2,28 +2,28 @@ package replicas
 
 import "github.com/redraftdb/redraft/snapshot/bigcopy"
 
-// blockBytes is the size of a block of the stream. A replica gets at most one block with one write.
+// blockBytes is the size of a block of the stream. A replica gets at most one block per write.
 const blockBytes = 32 << 10
 
 // Position is a place in a replication stream.
 type Position struct {
-	ID     string // of the stream; empty while it is off
+	ID     string // ID of the stream; empty while the stream is off
 	Offset int64  // number of bytes before this place
 }
 
-// A block is a part of the stream. Bytes are only appended to it, so a slice of data may be read without a lock.
+// A block is a section of the stream. Bytes are only appended to it, so a slice of data may be read without a lock.
 //
 // The blocks form a list from old to new. The garbage collector frees a block when neither the backlog nor a cursor reaches it.
 type block struct {
-	offset int64  // of the first byte
-	index  uint64 // the entry that was being appended when the block was begun
+	offset int64  // offset of the first byte
+	index  uint64 // the entry that was being appended when the block was started
 	data   []byte
 	next   *block
 }
 
 func (b *block) end() int64 { return b.offset + int64(len(b.data)) }
 
-// A cursor is a place in the list of blocks. It keeps the stream from there on in memory. The zero value is no place.
+// A cursor is a place in the list of blocks. It keeps the stream from there on in memory. The zero value is invalid.
 type cursor struct {
 	block  *block
 	offset int64
@@ -50,7 +50,7 @@ type backlog struct {
 	id          string
 	size        int64 // bytes to keep
 	first, last *block
-	index       uint64 // of the last entry that has added bytes
+	index       uint64 // index of the last entry that added bytes
 }
 
 func (l *backlog) on() bool { return l.id != "" }
@@ -91,14 +91,14 @@ func (l *backlog) append(index uint64, data []byte) {
 	l.trim()
 }
 
-// trim gives up the blocks that are no longer needed.
+// trim releases the blocks that are no longer needed.
 func (l *backlog) trim() {
 	for l.on() && l.first.next != nil && l.first.end() <= l.start() {
 		l.first = l.first.next
 	}
 }
 
-// find returns a cursor at an offset. It is not valid if the backlog does not have all bytes from there on.
+// find returns a cursor at an offset. The cursor is invalid if the backlog does not have all bytes from there on.
 func (l *backlog) find(offset int64) cursor {
 	if !l.on() || offset < l.start() || offset > l.last.end() {
 		return cursor{}

@@ -3,13 +3,13 @@
 // The machine turns each entry of the log into bytes of the replication stream, the same bytes on every node. The [Hub] keeps the
 // newest of them in a backlog, whether or not this node has replicas, so that a replica of any node can continue here.
 //
-// A client that has sent SYNC or PSYNC becomes a [Replica]. A goroutine of its own writes to it:
+// A client that has sent SYNC or PSYNC becomes a [Replica]. A dedicated goroutine writes to it:
 //
-//  1. If the backlog has the offset that the replica asks for, it gets +CONTINUE, and goes on with step 4.
+//  1. If the backlog has the offset that the replica asks for, it gets +CONTINUE, and continues at step 4.
 //  2. Otherwise it waits for an export: a snapshot that Hub.Run writes to a temporary file. Replicas that wait at the same time
 //     share one. Meanwhile they get a newline every second.
 //  3. It gets the file, at its own pace. The machine's frozen view was released when the file was complete.
-//  4. It gets the stream. All replicas read the same blocks of memory, each with a cursor of its own.
+//  4. It gets the stream. All replicas read the same blocks of memory, each with its own cursor.
 //
-// Nothing waits for a replica but its own goroutine. A replica that is too slow is disconnected (Settings.Limit).
+// Only a replica's own goroutine ever waits for it. A replica that is too slow is disconnected (Settings.Limit).
 package replicas

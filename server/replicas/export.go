@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// failurePause is the time between an export that has failed and the next one. Replicas ask again every second, and each attempt
-// may fill the disk up to its reserve.
+// failurePause is the time between a failed export and the next one. Replicas ask again every second, and each attempt may fill the disk up
+// to its reserve.
 const failurePause = 5 * time.Second
 
-// errAbandoned ends an export that nobody waits for any more.
+// errAbandoned ends an export that nobody waits for anymore.
 var errAbandoned = errors.New("all its replicas have left")
 
 // Content says what a snapshot contains.
@@ -28,13 +28,13 @@ const (
 	Nothing
 )
 
-// OwnShard is the Content for a master of a spread cluster: the functions, and the keys of its slots. No stream follows it.
+// OwnShard is the Content for a master in a sharded cluster: the functions, and the keys in the master's slots. No stream follows it.
 const OwnShard = Nothing + 1
 
 // Node is what a Hub needs from its node: the data, and the ids that replicas see.
 type Node interface {
-	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases them.
-	// It returns the error of use, or the error that kept it from calling use.
+	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases the data. It
+	// returns the error of use, or the error that kept it from calling use.
 	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
 	// IDMapper returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
 	// that function with its mutex locked.
@@ -45,7 +45,7 @@ type Node interface {
 
 // Snapshot is the frozen data of a Node.
 type Snapshot struct {
-	Position Position                // of the stream; Hub.Append has been called for all bytes before it
+	Position Position                // in the stream; Hub.Append has been called for all bytes before it
 	DB       int                     // the database that the stream has selected there; negative if it will select one
 	Write    func(w io.Writer) error // writes the data as an RDB file
 }
@@ -53,10 +53,10 @@ type Snapshot struct {
 // An export is a snapshot in a temporary file, which the replicas that asked at the same time share.
 type export struct {
 	content Content
-	users   atomic.Int32 // the replicas that have it, and Run while it writes. The last one closes the file
+	users   atomic.Int32 // the replicas that are using it, and Run while it writes. The last one closes the file
 
 	frozen   chan struct{} // closed when the next three fields are final
-	taken    bool          // the data were frozen
+	taken    bool          // the data has been frozen
 	position Position
 	db       int
 
@@ -69,7 +69,7 @@ type export struct {
 // release ends one use of the export.
 func (e *export) release() {
 	if e.users.Add(-1) == 0 && e.file != nil {
-		_ = e.file.Close() // that deletes it
+		_ = e.file.Close() // closing deletes the file
 	}
 }
 
@@ -98,7 +98,7 @@ func (h *Hub) Run(ctx context.Context) {
 	}
 }
 
-// needsExport reports whether the replica waits for an export that has not begun. The mutex is locked.
+// needsExport reports whether the replica waits for an export that has not begun. The caller holds the mutex.
 func (r *Replica) needsExport() bool { return r.state == Waiting && r.export == nil }
 
 // nextExport returns what the next export contains, and how long it is until then. found is false if no replica needs one.
@@ -126,7 +126,7 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 	return content, wait, found
 }
 
-// joinExport lets a new replica share the export that is being written, or else wakes Run. The mutex is locked.
+// joinExport lets a new replica share the export that is being written, or otherwise wakes Run. The caller holds the mutex.
 //
 // Such an export is older than the request. So only a replica that catches up with the stream afterwards, and has sent PSYNC, can use it.
 // The new replica copies the cursor of another replica of the export.
@@ -141,14 +141,14 @@ func (h *Hub) joinExport(r *Replica) {
 	r.use(e)
 }
 
-// use gives the replica its export. The mutex is locked.
+// use gives the replica its export. The caller holds the mutex.
 func (r *Replica) use(e *export) {
 	r.export = e
 	e.users.Add(1)
 	signal(r.wake)
 }
 
-// export writes one export, for all replicas that wait for this content when the data are frozen.
+// export writes one export, for all replicas that wait for this content when the data is frozen.
 func (h *Hub) export(ctx context.Context, content Content) error {
 	e := &export{content: content, frozen: make(chan struct{}), written: make(chan struct{})}
 	e.users.Store(1)
@@ -158,7 +158,7 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 		return h.writeFile(ctx, e, s)
 	})
 	if !e.taken {
-		h.assignExport(e) // they get the error
+		h.assignExport(e) // so that the replicas get the error
 		close(e.frozen)
 	}
 	h.mu.Lock()
@@ -171,7 +171,7 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 	return e.err
 }
 
-// assignExport gives an export to the replicas that wait for its content, just before the data are frozen. Their cursors keep the stream
+// assignExport gives an export to the replicas that wait for its content, just before the data is frozen. Their cursors keep the stream
 // from here on, however small the backlog is.
 func (h *Hub) assignExport(e *export) {
 	h.mu.Lock()
@@ -186,7 +186,7 @@ func (h *Hub) assignExport(e *export) {
 	}
 }
 
-// begin moves the cursors of an export's replicas to where the data were frozen.
+// begin moves the cursors of an export's replicas to where the data was frozen.
 func (h *Hub) begin(e *export, s Snapshot) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// node is a Node with a Hub. Its data are the bytes of its stream so far, and so is its snapshot.
+// node is a Node with a Hub. Its data is the bytes of its stream so far, and so is its snapshot.
 type node struct {
 	t   *testing.T
 	hub *Hub
@@ -101,7 +101,7 @@ func (n *node) ReservedBytes() int64 { return n.reserved.Load() }
 
 func (n *node) status() Status { return n.hub.Status(time.Now()) }
 
-// holdExports makes exports wait after the data were frozen. Each sends a value to frozen, and goes on when release was called.
+// holdExports makes exports wait after the data was frozen. Each sends a value to frozen, and goes on when release was called.
 func (n *node) holdExports() (frozen <-chan struct{}, release func()) {
 	began, released := make(chan struct{}, 10), make(chan struct{})
 	n.beforeWrite = func() {

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// spaceCheckBytes is the number of bytes of an export between two measurements of the free space.
+// spaceCheckBytes is the number of bytes of an export between measurements of the free space.
 const spaceCheckBytes = 1 << 20
 
 // writeFile writes a snapshot to the file of an export.
@@ -31,7 +31,7 @@ func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) 
 	return nil
 }
 
-// createUnnamed creates a file without a name in a directory. The system deletes it when it is closed, or the process ends.
+// createUnnamed creates a file without a name in a directory. The system deletes it when it is closed, or the process exits.
 func createUnnamed(dir string) (*os.File, error) {
 	if f, err := openTmpfile(dir); err == nil {
 		return f, nil
@@ -47,7 +47,7 @@ func createUnnamed(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// fileWriter writes the file of an export. It fails when nobody needs the file any more, or the disk gets full.
+// fileWriter writes the file of an export. It fails when nobody needs the file anymore, or the disk fills up.
 type fileWriter struct {
 	ctx     context.Context
 	export  *export
@@ -77,11 +77,12 @@ func (w *fileWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// checkSpace returns an error if n bytes, and those until the next measurement, would use the space that the node has reserved.
+// checkSpace returns an error if n bytes, plus the bytes written before the next measurement, would use the space that the node has
+// reserved.
 func (w *fileWriter) checkSpace(n int64) error {
 	var st unix.Statfs_t
 	if unix.Fstatfs(int(w.export.file.Fd()), &st) != nil || st.Blocks == 0 {
-		return nil // the file system does not say; a write fails if it is full
+		return nil // the file system does not report its free space; a write fails if it is full
 	}
 	if reserved := w.node.ReservedBytes(); int64(st.Bavail)*int64(st.Bsize)-n-spaceCheckBytes < reserved {
 		return fmt.Errorf("the disk is too full after %d bytes, since %d are reserved for the log and its snapshot; "+

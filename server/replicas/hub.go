@@ -16,13 +16,13 @@ import (
 type Settings struct {
 	BacklogBytes int64         // repl-backlog-size
 	Timeout      time.Duration // repl-timeout
-	Limit        Limit         // client-output-buffer-limit of the class replica
+	Limit        Limit         // client-output-buffer-limit for the replica class
 	Delay        time.Duration // repl-diskless-sync-delay
 	MaxWaiting   int           // repl-diskless-sync-max-replicas: the delay ends when this many replicas wait; 0 for no limit
 }
 
-// Limit limits the bytes of the stream that wait for a replica. The replica is disconnected above Hard bytes, or if it stays at Soft bytes
-// or more for longer than SoftFor. 0 bytes mean no limit. A hard limit below the size of the backlog counts as that size.
+// Limit limits the stream bytes that are pending for a replica. The replica is disconnected above Hard bytes, or if it stays at Soft bytes
+// or more for longer than SoftFor. 0 bytes means no limit. A hard limit below the size of the backlog counts as that size.
 type Limit struct {
 	Hard, Soft int64
 	SoftFor    time.Duration
@@ -38,13 +38,13 @@ var (
 // Hub holds the backlog and the replicas of a node. Its methods may be called from any goroutine. It never calls its Node with its
 // mutex locked, so Append may be called under a lock that the Node needs.
 type Hub struct {
-	// Fatal gets a panic of a goroutine that the Hub has started; nil means that the panic goes on. Set it before the first use.
+	// Fatal receives the panics of goroutines that the Hub has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
 
 	node Node
 	dir  string
 	log  *slog.Logger
-	wake chan struct{}  // tells Run that a replica waits
+	wake chan struct{}  // tells Run that a replica is waiting
 	done sync.WaitGroup // the goroutines of the replicas
 	sent atomic.Int64   // see SentBytes
 
@@ -61,7 +61,7 @@ func NewHub(node Node, dir string, log *slog.Logger) *Hub {
 	return &Hub{node: node, dir: dir, log: log, wake: make(chan struct{}, 1)}
 }
 
-// Configure puts settings into force.
+// Configure applies settings.
 func (h *Hub) Configure(s Settings) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,10 +71,10 @@ func (h *Hub) Configure(s Settings) {
 	signal(h.wake)
 }
 
-// Append copies the bytes that the entry at index has added to the stream; they begin at from. It does not wait for replicas.
+// Append copies the bytes that the entry at index added to the stream; they begin at from. It does not wait for replicas.
 //
-// If from is not the end of the backlog, the backlog begins anew there, and the replicas that were reading it are disconnected. So a call
-// without data announces a new position. An empty from.ID switches the backlog off.
+// If from is not the end of the backlog, the backlog restarts at that position, and the replicas that were reading it are disconnected. So
+// a call without data announces a new position. An empty from.ID switches the backlog off.
 func (h *Hub) Append(index uint64, from Position, data []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -96,8 +96,8 @@ func (h *Hub) Append(index uint64, from Position, data []byte) {
 	}
 }
 
-// Attach makes a client a replica, and starts the goroutine that writes to it. Nobody else may write to conn afterwards. The caller
-// must call Replica.Close when the connection ends. If the request is for the stream, that must be on.
+// Attach makes a client a replica, and starts the goroutine that writes to it. Nobody else may write to conn afterwards. The caller must
+// call Replica.Close when the connection ends. If the request is for the stream, the stream must be on.
 func (h *Hub) Attach(conn Conn, q Request) *Replica {
 	now := time.Now()
 	r := &Replica{hub: h, conn: conn, request: q, wake: make(chan struct{}, 1), gone: make(chan struct{}), asked: now, heard: now}
@@ -131,7 +131,8 @@ func (h *Hub) CanContinue(q Request) bool {
 	return c.valid()
 }
 
-// find returns the place in the backlog at which a request continues. It is not valid if there is none. The mutex is locked.
+// find returns the place in the backlog at which a request continues. The cursor is invalid if there is no such place. The caller holds the
+// mutex.
 func (h *Hub) find(q Request, publicID func(id string) string) cursor {
 	if !q.PSYNC || q.OnlySnapshot || !strings.EqualFold(q.From.ID, publicID(h.backlog.id)) {
 		return cursor{}
@@ -139,7 +140,7 @@ func (h *Hub) find(q Request, publicID func(id string) string) cursor {
 	return h.backlog.find(q.From.Offset)
 }
 
-// Check disconnects the replicas that exceed the soft limit or the timeout. It is to be called several times a second.
+// Check disconnects the replicas that exceed the soft limit or the timeout. It should be called several times a second.
 func (h *Hub) Check(now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -165,7 +166,7 @@ func (h *Hub) HasStreamReplicas() bool {
 func (h *Hub) Wait() { h.done.Wait() }
 
 // dropIf removes the replicas that meet a condition, and disconnects them. why is the reason to log, or nil if nothing went wrong. The
-// mutex is locked.
+// caller holds the mutex.
 func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
 	h.replicas = slices.DeleteFunc(h.replicas, func(r *Replica) bool {
 		if !condition(r) {
@@ -179,7 +180,7 @@ func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
 	})
 }
 
-// signal sends a value to a channel with room for one, unless it has one already.
+// signal sends a value to a channel of capacity 1, unless the channel is already full.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

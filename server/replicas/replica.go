@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	keepAlive = time.Second // between the newlines for a replica that waits for an export
+	keepAlive = time.Second // interval between the newlines sent to a replica that is waiting for an export
 	fileChunk = 64 << 10    // bytes of an export that a replica has to accept within the timeout
 )
 
 // errGone ends the goroutine of a replica that the Hub has removed.
 var errGone = errors.New("the connection was closed")
 
-// Conn is the connection of a replica. The Hub calls all methods but Write with its mutex locked, so they must not wait.
+// Conn is the connection of a replica. The Hub calls all methods except Write with its mutex locked, so they must not block.
 type Conn interface {
 	// Write sends all of b, or returns an error. It needs no deadline, but must return after Disconnect.
 	Write(b []byte) (int, error)
@@ -29,17 +29,17 @@ type Conn interface {
 	LastReceived() time.Time
 }
 
-// Request is what a client has said with REPLCONF, and then with SYNC or PSYNC.
+// Request holds what a client has sent with REPLCONF, and then with SYNC or PSYNC.
 type Request struct {
 	Host, Port   string  // where the replica listens
-	Content      Content // of its snapshot
+	Content      Content // what its snapshot contains
 	OnlySnapshot bool    // it does not want the stream: REPLCONF rdb-only
 	PSYNC2       bool    // it understands an id after +CONTINUE: REPLCONF capa psync2
 	Urgent       bool    // its export begins without Settings.Delay
 
-	// PSYNC is false for SYNC. Such a client knows no offsets, and acknowledges nothing.
+	// PSYNC is false for SYNC. Such a client does not know about offsets, and acknowledges nothing.
 	PSYNC bool
-	// From is how much of which stream the replica has, with the id that replicas see. The id is "?" if it has nothing.
+	// From is the replica's position, with the stream ID that replicas see. The ID is "?" if the replica has no data.
 	From Position
 }
 
@@ -49,17 +49,17 @@ type Replica struct {
 	conn    Conn
 	request Request
 	asked   time.Time
-	wake    chan struct{} // it has got an export, or the stream has grown
+	wake    chan struct{} // signals that the replica has an export, or that the stream has grown
 	gone    chan struct{} // closed when the Hub removes it
 
 	// The mutex of the Hub guards these.
 	state        State
-	export       *export   // from when it gets one until it has been sent
+	export       *export   // set from when the replica gets an export until it has been sent
 	cursor       cursor    // the next byte of the stream for it; valid from the start of its export on
 	acknowledged int64     // offset
-	heard        time.Time // when it last accepted a part of its export, or acknowledged an offset
-	overSoft     time.Time // since when it is at the soft limit; zero if it is not
-	why          error     // the reason for which it was removed; nil if nothing went wrong
+	heard        time.Time // when it last accepted a chunk of its export, or acknowledged an offset
+	overSoft     time.Time // when the replica reached the soft limit; zero if it is below the limit
+	why          error     // why the replica was removed; nil if nothing went wrong
 }
 
 // Acknowledge records REPLCONF ACK.
@@ -96,7 +96,7 @@ func (r *Replica) pending() int64 {
 	return r.hub.backlog.last.end() - r.cursor.offset
 }
 
-// exceedsSoft reports whether the replica has been at the soft limit for too long. The mutex is locked.
+// exceedsSoft reports whether the replica has been at the soft limit for too long. The caller holds the mutex.
 func (r *Replica) exceedsSoft(l Limit, now time.Time) bool {
 	switch {
 	case l.Soft == 0 || r.pending() < l.Soft:
@@ -108,7 +108,7 @@ func (r *Replica) exceedsSoft(l Limit, now time.Time) bool {
 	return now.Sub(r.overSoft) > l.SoftFor
 }
 
-// lastHeard returns the time of the replica's last sign of life. The mutex is locked.
+// lastHeard returns the time of the replica's last sign of life. The caller holds the mutex.
 func (r *Replica) lastHeard() time.Time {
 	if t := r.conn.LastReceived(); r.state == Online && t.After(r.heard) {
 		return t
@@ -116,7 +116,7 @@ func (r *Replica) lastHeard() time.Time {
 	return r.heard
 }
 
-// silence returns for how long the replica has shown no sign of life, or 0 if none is expected. The mutex is locked.
+// silence returns how long the replica has shown no sign of life, or 0 if none is expected. The caller holds the mutex.
 func (r *Replica) silence(now time.Time) time.Duration {
 	if r.state == Waiting || r.state == Online && !r.request.PSYNC {
 		return 0
@@ -126,7 +126,7 @@ func (r *Replica) silence(now time.Time) time.Duration {
 
 // The functions below run on the goroutine of the replica.
 
-// resume continues the stream from the backlog. id is that of the stream, as replicas see it.
+// resume continues the stream from the backlog. id is the ID of the stream, as replicas see it.
 func (r *Replica) resume(id string) error {
 	r.hub.log.Info("a replica continues from the backlog", "replica", r.addr(), "offset", r.request.From.Offset, "bytes", r.Pending())
 	line := "+CONTINUE\r\n"
@@ -156,7 +156,7 @@ func (r *Replica) synchronize(publicID func(id string) string) error {
 	}
 	r.releaseExport()
 	r.advance(Online)
-	if !r.request.PSYNC && e.db >= 0 { // it does not count bytes, and may not read the database from the snapshot
+	if !r.request.PSYNC && e.db >= 0 { // such a client does not count bytes, and may not read the database from the snapshot
 		db := strconv.Itoa(e.db)
 		if err := r.write(fmt.Appendf(nil, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%s\r\n", len(db), db)); err != nil {
 			return err
@@ -261,7 +261,7 @@ func (r *Replica) sendStream() error {
 	}
 }
 
-// next moves the cursor over the bytes that were sent, and returns some that follow. ok is false if the replica was removed.
+// next moves the cursor past the bytes that were sent, and returns the next bytes. ok is false if the replica was removed.
 func (r *Replica) next(sent int) (data []byte, ok bool) {
 	r.hub.mu.Lock()
 	defer r.hub.mu.Unlock()
@@ -289,7 +289,7 @@ func (r *Replica) releaseExport() {
 	}
 }
 
-// end removes the replica, and logs why. err is what has ended its goroutine.
+// end removes the replica, and logs why. err is the error that ended its goroutine.
 func (r *Replica) end(err error) {
 	r.Close()
 	r.releaseExport()

@@ -2,12 +2,12 @@ package replicas
 
 import "time"
 
-// State says how far a replica is.
+// State says how far a replica has progressed.
 type State byte
 
 // The states of a replica, in their order.
 const (
-	Waiting  State = iota // for an export to be written
+	Waiting  State = iota // waiting for an export to be written
 	Fetching              // the export is being sent
 	Online                // the stream is being sent
 )
@@ -26,21 +26,21 @@ type Counters struct {
 // Status describes a Hub at one moment.
 type Status struct {
 	Counters
-	End      Position // of the stream, with the id that replicas see
+	End      Position // the end of the stream, with the ID that replicas see
 	Backlog  int64    // bytes before End from which a replica can continue
-	Memory   int64    // bytes of the stream in memory: the backlog, and older ones that replicas still need
+	Memory   int64    // bytes of the stream in memory: the backlog, and older bytes that replicas still need
 	Replicas []Info   // oldest first
 }
 
 // Info describes a replica.
 type Info struct {
-	Host, Port string // where it says that it listens
+	Host, Port string // where the replica says it listens
 	State      State
-	Offset     int64         // the highest that it has acknowledged
-	Lag        time.Duration // since it was last heard; 0 unless it is online
+	Offset     int64         // the highest offset that it has acknowledged
+	Lag        time.Duration // time since the replica was last heard from; 0 unless it is online
 }
 
-// Status returns the present state.
+// Status returns the current state.
 func (h *Hub) Status(now time.Time) Status {
 	publicID := h.node.IDMapper()
 	h.mu.Lock()

@@ -23,7 +23,8 @@ func ParseCommand(batch []byte, buf [][]byte) (args [][]byte, rest []byte, ok bo
 	return args, rest, complete && err == nil
 }
 
-// DecodeCommand returns the arguments of what AppendCommand has appended, without copying their bytes. It returns nil for any other bytes.
+// DecodeCommand returns the arguments of a command that AppendCommand encoded, without copying their bytes. It returns nil for any other
+// bytes.
 func DecodeCommand(b []byte) (args [][]byte) {
 	count, b := cutHeader(b, '*')
 	for range count {
@@ -41,8 +42,8 @@ func DecodeCommand(b []byte) (args [][]byte) {
 	return args
 }
 
-// cutHeader removes the first line from b, and returns its number. That is -1 if the line is of another kind, or if the number is negative
-// or larger than len(rest).
+// cutHeader removes the first line from b, and returns its number. The number is -1 if the line is of another kind, or if the number is
+// negative or larger than len(rest).
 func cutHeader(b []byte, kind byte) (n int, rest []byte) {
 	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
 	digits, ok := bytes.CutPrefix(line, []byte{kind})

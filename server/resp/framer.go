@@ -8,15 +8,15 @@ import (
 
 // Limits of the protocol itself.
 const (
-	maxLine         = 64 << 10 // bytes of a header or an inline command, without the end of the line
+	maxLine         = 64 << 10 // bytes of a header or an inline command, without the line ending
 	maxArgsNoAuth   = 10       // arguments of a command before the client has authenticated
 	maxBulkNoAuth   = 16 << 10 // bytes of an argument before the client has authenticated
 	maxMultibulk    = math.MaxInt32
 	maxAddressable  = math.MaxInt / 2 // so that an offset plus a length does not overflow
-	maxLengthDigits = 20              // of a number in a header, with its sign
+	maxLengthDigits = 20              // digits of a number in a header, including its sign
 )
 
-// The errors of Redis for invalid input.
+// Redis' errors for invalid input.
 const (
 	errPrefix       = "Protocol error: "
 	errInlineTooBig = errPrefix + "too big inline request"
@@ -42,12 +42,12 @@ const (
 	foundError                // invalid input; there is no way to continue
 )
 
-// framer finds the boundaries of commands in the input of one client. It gets the same buffer again and again, with more bytes
-// at its end, and continues where it stopped: it reads each header once and skips arguments by their length. It does no I/O and
-// stores only offsets. The owner of the buffer calls shift when it moves the bytes.
+// framer finds the boundaries of commands in the input of one client. It is given the same buffer repeatedly, with more bytes at the end,
+// and continues where it stopped: it reads each header once and skips arguments by their length. It does no I/O and stores only offsets.
+// The owner of the buffer calls shift when it moves the bytes.
 //
-// Redis does not check the bytes that it skips: the byte after a header's CR, and the two after an argument. The framer accepts
-// any, and overwrites them with the correct CR LF, since the parser behind it is stricter.
+// Redis does not check the bytes that it skips: the byte after a header's CR, and the two after an argument. The framer accepts any bytes
+// there, and overwrites them with the correct CR LF, because the parser that runs next is stricter.
 //
 // A NUL in a line hides the rest of the line from Redis, which waits for the end of the line until the line is too long. The
 // framer does the same.
@@ -57,15 +57,15 @@ type framer struct {
 	line  int // start of the current header; undefined within an argument
 	pos   int // the next byte to read; undefined within an argument
 	end   int // end of the current argument with its CR LF; 0 before its header is complete
-	args  int // arguments to come, with the current one; 0 between commands
+	args  int // arguments still to come, including the current one; 0 between commands
 
 	name, nameEnd int  // the first argument of the current command; valid once its header is complete
-	first         bool // the next header is that of the first argument
+	first         bool // the next header belongs to the first argument
 
 	hidden bool   // the current line has a NUL
 	err    string // text of the error, after needAuth and foundError
 	excess string // the size and the limit, if that is what the error is about
-	failed bool   // after foundError
+	failed bool   // set after foundError
 }
 
 // next returns the next event in b. After foundCommand, foundInline and foundEmpty the bytes are b[f.from:f.start].

@@ -8,11 +8,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// This file serves clients that send very much before they read: up to the limits, and beyond them until they can read the error.
+// This file serves clients that send a very large amount of data before they read. It reads up to the limits, and discards input beyond
+// them until the client can read the error.
 
-// ReadPipeline is ReadAhead while a write waits for a client that reads nothing, probably because it sends its whole pipeline first.
-// Each call reads up to 64 MiB more, and reports whether Limits.MaxQuery is reached. The write does not time out while the client sends.
-// It does nothing for a client that has not authenticated.
+// ReadPipeline is like ReadAhead, but for use while a write is blocked on a client that is not reading, probably because it sends its whole
+// pipeline first. Each call reads up to 64 MiB more, and reports whether Limits.MaxQuery is reached. The write does not time out while the
+// client sends. It does nothing for a client that has not authenticated.
 func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
@@ -25,14 +26,15 @@ func (c *Conn) ReadPipeline() (full bool) {
 	return int64(c.unread()) >= limit
 }
 
-// DropPipeline gives up on a client that waits for room in a full query buffer. The commands that Commands has not returned are dropped,
-// as is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like ReadAhead.
+// DropPipeline gives up on a client that is waiting for room in a full query buffer. The commands that Commands has not returned are
+// dropped, as is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like
+// ReadAhead.
 func (c *Conn) DropPipeline() {
 	c.overflow("commands that were sent without reading replies")
 	c.Discard()
 }
 
-// refuseInput is called instead of a read beyond Limits.MaxQuery. The error has to wait while earlier commands are not answered.
+// refuseInput is called instead of a read beyond Limits.MaxQuery. The error has to wait until the earlier commands have been answered.
 func (c *Conn) refuseInput() error {
 	if c.lent {
 		return nil
@@ -55,8 +57,8 @@ func (c *Conn) overflow(what string) {
 	c.overflowed = true
 }
 
-// ExceededLimit reports whether the client was sent an error that names a limit. It is probably still sending then. If the connection is
-// closed with unread input, TCP resets it, and the client cannot read the error. See Discard.
+// ExceededLimit reports whether the client was sent an error that names a limit. The client is then probably still sending. If the
+// connection is closed with unread input, TCP resets it, and the client cannot read the error. See Discard.
 func (c *Conn) ExceededLimit() bool { return c.namesLimit() && c.closeErr.Load() != nil }
 
 func (c *Conn) namesLimit() bool {

@@ -11,7 +11,7 @@ const (
 	maxBackoff = time.Second
 )
 
-// Listener accepts connections of clients.
+// Listener accepts client connections.
 type Listener struct {
 	net.Listener
 	options *Options
@@ -25,8 +25,8 @@ func NewListener(ln net.Listener, o Options) *Listener {
 	return &Listener{Listener: ln, options: &o, closed: make(chan struct{})}
 }
 
-// AcceptConn waits for the next connection. After an error it may be called again at once: it waits longer with each successive
-// error, up to a second, since errors such as a lack of file descriptors last. The error of a closed Listener is net.ErrClosed.
+// AcceptConn waits for the next connection. After an error it may be called again immediately: it backs off with each consecutive error, up
+// to a second, because errors such as a lack of file descriptors persist. The error of a closed Listener is net.ErrClosed.
 func (l *Listener) AcceptConn() (*Conn, error) {
 	conn, err := l.Accept()
 	if err == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Receive reads once what the client has sent, and reports whether more may have arrived. It does not wait for data, unless the
+// Receive performs one read of the client's input, and reports whether more may have arrived. It does not wait for data, unless the
 // underlying connection has only blocking reads, as in tests.
 func (c *Conn) Receive() (more bool, err error) {
 	n, full, err := c.receive()
@@ -17,8 +17,8 @@ func (c *Conn) Receive() (more bool, err error) {
 }
 
 // ReadAhead reads what has arrived while the commands that Commands has returned are still in use. It reports whether the client has
-// disconnected. At 64 MiB or Limits.MaxQuery it stops reading, and no longer notices that. For a client that has not authenticated, it stops
-// at 4 KiB.
+// disconnected. At 64 MiB or Limits.MaxQuery it stops reading, and no longer notices a disconnect. For a client that has not authenticated,
+// it stops at 4 KiB.
 func (c *Conn) ReadAhead() (gone bool) {
 	limit := min(maxReadAhead, c.options.Limits.Load().MaxQuery)
 	if !c.authenticated.Load() {
@@ -45,8 +45,8 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 	return false
 }
 
-// ReceiveRest is called when Receive or ReceiveAhead has reported that more may have arrived, and no commands are in use. It reads on, up to
-// 256 KiB, so that a pipeline is not cut where the query buffer happens to end. It treats an error as ReceiveAhead does.
+// ReceiveRest is called when Receive or ReceiveAhead has reported that more may have arrived, and no commands are in use. It keeps reading,
+// up to 256 KiB, so that a pipeline is not cut where the query buffer happens to end. It treats an error as ReceiveAhead does.
 func (c *Conn) ReceiveRest() (more bool) {
 	for c.authenticated.Load() && c.unread() < maxBuffer {
 		if more, err := c.Receive(); !more || err != nil {
@@ -56,8 +56,8 @@ func (c *Conn) ReceiveRest() (more bool) {
 	return true
 }
 
-// ReceiveAhead is Receive while the commands that Commands has returned are still in use. It reads only into the free part of the query
-// buffer. After an error it reports that there is more, and the next call of Receive returns the error.
+// ReceiveAhead is like Receive, but for use while the commands that Commands has returned are still in use. It reads only into the free
+// part of the query buffer. After an error it reports that there is more, and the next call of Receive returns the error.
 func (c *Conn) ReceiveAhead() (more bool) {
 	if len(c.buf) == cap(c.buf) || c.overflowed || int64(c.unread()) >= c.options.Limits.Load().MaxQuery {
 		return true
@@ -121,7 +121,8 @@ func (c *Conn) noteBuffer() {
 	c.free.Store(int64(cap(c.buf) - len(c.buf)))
 }
 
-// Tidy frees the query buffer of an idle client, unless a part of a command is in it. It must not be called while another goroutine reads.
+// Tidy frees the query buffer of an idle client, unless it holds a partial command. It must not be called while another goroutine is
+// reading.
 func (c *Conn) Tidy() {
 	if len(c.buf) == c.framer.start && c.buf != nil {
 		c.buf = nil
@@ -132,7 +133,7 @@ func (c *Conn) Tidy() {
 	}
 }
 
-// fitSize fits the size of the buffer to a read of n bytes into space bytes: it doubles at once, and halves after 16 small reads.
+// fitSize adapts the buffer size to a read of n bytes into space bytes: it doubles immediately, and halves after 16 small reads.
 func (c *Conn) fitSize(n, space int) {
 	switch {
 	case n == space:
@@ -150,9 +151,8 @@ func (c *Conn) fitSize(n, space int) {
 	}
 }
 
-// makeRoom makes room for at least one more byte. It moves what has not been returned yet to the start of the buffer, and grows
-// the buffer if that is full then. It allocates a new buffer if this one is much larger than needed, or if it is full
-// and ReadAhead must not change it.
+// makeRoom makes room for at least one more byte. It moves what has not been returned yet to the start of the buffer, and grows the buffer
+// if it is still full. It allocates a new buffer if this one is much larger than needed, or if it is full and ReadAhead must not change it.
 func (c *Conn) makeRoom(size int) {
 	live := c.unread()
 	alreadyCompact := live > 0 && c.framer.start == 0
@@ -181,10 +181,10 @@ func (c *Conn) makeRoom(size int) {
 	c.framer.shift()
 }
 
-// trustFactor is how many times larger than what has arrived the buffer becomes because of an announced length.
+// trustFactor limits how far an announced length can grow the buffer: to this multiple of the bytes that have arrived.
 const trustFactor = 16
 
-// grownSize returns the next size of a full buffer: twice its bytes, or enough for a long argument of which a fair part has arrived.
+// grownSize returns the next size of a full buffer: twice its size, or enough for a long argument once a fair share of it has arrived.
 func (c *Conn) grownSize() int {
 	live := c.unread()
 	size := 2 * live

@@ -10,7 +10,7 @@ import (
 // a script, a flag, or another node.
 
 // OneLine returns text with a space in place of each character at which a client may split lines, or which it cannot decode: control
-// characters, Unicode's separators of lines and paragraphs, and bytes that are not UTF-8.
+// characters, Unicode line and paragraph separators, and bytes that are not UTF-8.
 func OneLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' || r == utf8.RuneError {
@@ -20,8 +20,7 @@ func OneLine(text string) string {
 	}, text)
 }
 
-// InfoName returns text as the name of a field of INFO. Characters that have a meaning there become
-// underscores, as in Redis.
+// InfoName returns text as the name of an INFO field. Characters that have a meaning there become underscores, as in Redis.
 func InfoName(text string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" #:,=", r) {

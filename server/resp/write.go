@@ -9,8 +9,8 @@ import (
 
 var errTaken = errors.New("another writer has taken the connection")
 
-// TakeWrites returns the only way to write to the connection from now on. Write fails afterwards, and invalid input gets no reply.
-// The writer has no deadline, and counts for Options.Sent. One goroutine at a time may use it.
+// TakeWrites returns a writer that becomes the only way to write to the connection. Write fails afterwards, and invalid input gets no
+// reply. The writer has no deadline, and counts toward Options.Sent. One goroutine at a time may use it.
 func (c *Conn) TakeWrites() io.Writer {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
@@ -59,7 +59,7 @@ func (c *Conn) write(p []byte) (int, error) {
 	}
 	timeout := c.options.Limits.Load().WriteTimeout
 	total := 0
-	if c.direct != nil { // this nearly always writes everything; with a deadline it would take half as long again (BenchmarkConnWrite)
+	if c.direct != nil { // this nearly always writes everything; with a deadline it would take 50% longer (BenchmarkConnWrite)
 		total = c.direct.WriteNow(p)
 	}
 	c.countSent(total)
@@ -76,7 +76,7 @@ func (c *Conn) write(p []byte) (int, error) {
 		c.countSent(n)
 		if err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
-				_ = c.Close() // the caller learns it from the error
+				_ = c.Close() // the caller learns of it from the error
 				return total, c.fail(CloseWriteTimeout, "the client does not read its replies", nil)
 			}
 			return total, err
@@ -96,7 +96,7 @@ func (c *Conn) startTimeout(timeout time.Duration) error {
 	return c.stopTimeout()
 }
 
-// restartTimeout gives a write that waits on another goroutine its full time again.
+// restartTimeout gives a write that is blocked on another goroutine its full timeout again.
 func (c *Conn) restartTimeout() {
 	c.timedMu.Lock()
 	defer c.timedMu.Unlock()

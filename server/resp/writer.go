@@ -33,7 +33,7 @@ func (w *Writer) Reset() {
 	w.Buf = w.Buf[:0]
 }
 
-// WriteRaw appends replies that are encoded already, for example by another node.
+// WriteRaw appends replies that are already encoded, for example by another node.
 func (w *Writer) WriteRaw(b []byte) { w.Buf = bigcopy.Append(w.Buf, b) }
 
 // writeHeader appends the header of a string or an aggregate.
@@ -57,7 +57,7 @@ func (w *Writer) Status(s string) {
 // Error implements reply.Sink.
 func (w *Writer) Error(text string) { w.Buf = AppendError(w.Buf, text) }
 
-// AppendError appends an error reply. Line breaks in text become spaces, since one would start a new reply.
+// AppendError appends an error reply. Line breaks in text become spaces, because a line break would start a new reply.
 func AppendError(dst []byte, text string) []byte {
 	dst = append(dst, '-')
 	at := len(dst)

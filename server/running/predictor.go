@@ -6,18 +6,18 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// Predictor predicts whether a script will write, from earlier attempts to run it as a read. A script that usually writes is
-// proposed at once. A wrong prediction costs time and nothing else. Any goroutine may use it. The zero value is ready to use.
+// Predictor predicts whether a script will write, from earlier attempts to run it as a read. A script that usually writes is proposed
+// immediately. A wrong prediction only costs time. Any goroutine may use it. The zero value is ready to use.
 type Predictor struct {
 	mu    sync.Mutex
 	known map[string]int  // by the name in EVAL or EVALSHA: how often it wrote, minus how often it did not
-	wrote map[string]bool // whether it ever has
+	wrote map[string]bool // whether it has ever written
 }
 
 const (
 	mostKnown = 1024 // number of scripts that are remembered
-	certain   = 4    // value of Predictor.known from which on a script is expected to write
-	tryAgain  = 64   // how often a script is proposed at once before it is tried as a read again
+	certain   = 4    // value of Predictor.known at which a script is expected to write
+	tryAgain  = 64   // how many times a script is proposed directly before it is tried as a read again
 )
 
 // Writes reports whether the script with this name in EVAL, EVALSHA or FCALL is expected to write.
@@ -44,7 +44,7 @@ func (p *Predictor) HasWritten(name string) bool {
 	return p.wrote[name]
 }
 
-// Record records whether a script has written when it was run as a read.
+// Record records whether a script wrote when it was run as a read.
 func (p *Predictor) Record(name string, wrote bool) {
 	name = stats.Truncate(name) // clients can send any name, of any length
 	p.mu.Lock()

@@ -1,5 +1,5 @@
-// Package running keeps track of the scripts and functions that run on a node. They run as reads of the node's clients, or as part of
-// entries of the log. A script that is part of an entry cannot be stopped, because it runs on all nodes.
+// Package running keeps track of the scripts and functions that run on a node. They run as reads of the node's clients, or as part of log
+// entries. A script that is part of an entry cannot be stopped, because it runs on all nodes.
 package running
 
 import (
@@ -29,7 +29,7 @@ type Script struct {
 // Killed reports whether Kill was called for the script.
 func (s *Script) Killed() bool { return s.killed.Load() }
 
-// Begin registers a script that starts. args is the command that runs it, and must stay as it is until End.
+// Begin registers a script that is starting. args is the command that runs it, and must not change until End.
 func (r *Registry) Begin(function, logged bool, args [][]byte) *Script {
 	s := &Script{Function: function, Logged: logged, began: time.Now(), args: args}
 	r.mu.Lock()
@@ -51,7 +51,7 @@ func (r *Registry) End(s *Script) {
 	}
 }
 
-// first returns the script that started first among those that match, or nil. r.mu is locked.
+// first returns the script that started first among those that match, or nil. The caller holds r.mu.
 func (r *Registry) first(match func(*Script) bool) *Script {
 	var first *Script
 	for _, s := range r.all {
@@ -62,8 +62,8 @@ func (r *Registry) first(match func(*Script) bool) *Script {
 	return first
 }
 
-// Function returns the command of the function that has been running for longest, and when it started. words is nil if no function
-// is running.
+// Function returns the command of the function that has been running the longest, and when it started. words is nil if no function is
+// running.
 func (r *Registry) Function() (words []string, began time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +77,7 @@ func (r *Registry) Function() (words []string, began time.Time) {
 	return words, first.began
 }
 
-// Overdue returns the script that has been running for longest if it exceeds the limit, else nil. A limit of 0 is none. It takes no
+// Overdue returns the script that has been running the longest if it exceeds the limit, else nil. A limit of 0 means no limit. It takes no
 // lock: the server calls it before each command.
 func (r *Registry) Overdue(limit time.Duration) *Script {
 	oldest := r.oldest.Load()
@@ -94,10 +94,11 @@ func (r *Registry) Kill(functions bool, limit time.Duration) {
 	r.kill(functions, limit)
 }
 
-// TryKill calls Kill if that ends what makes the node busy, and reports whether it has. Otherwise obstacle is an overdue script that is
-// part of a log entry, or the oldest one if that is of the other kind, or nil if none is overdue. A limit of 0 is none.
+// TryKill calls Kill if that would end what makes the node busy, and reports whether it did. Otherwise obstacle is an overdue script that
+// is part of a log entry, or the oldest overdue script if that is of the other kind, or nil if no script is overdue. A limit of 0 means no
+// limit.
 //
-// TryKill and End exclude each other. So after End, Script.Killed says for good whether the script was killed.
+// TryKill and End are mutually exclusive. So after End, the result of Script.Killed is final.
 func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, obstacle *Script) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +116,7 @@ func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, ob
 	return true, nil
 }
 
-// kill is Kill. r.mu is locked.
+// kill implements Kill. The caller holds r.mu.
 func (r *Registry) kill(functions bool, limit time.Duration) {
 	for _, s := range r.all {
 		if s.Function == functions && !s.Logged && time.Since(s.began) >= limit {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// library is the client library, as CLIENT SETINFO has named it.
+// library is the client library, as CLIENT SETINFO named it.
 type library struct{ name, version string }
 
 func clientCommands() []*command.Spec {
@@ -36,7 +36,7 @@ func clientID(c *client, _ [][]byte) { c.out.Int(c.id) }
 
 func clientInfo(c *client, _ [][]byte) { c.out.Verbatim("txt", c.describe(c.userName())+"\n") }
 
-// describe returns the line of CLIENT INFO, without its end, for the client as a user.
+// describe returns the line of CLIENT INFO, without its line ending, for the client as the given user.
 func (c *client) describe(user string) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, len(c.subscriptions.channels), len(c.subscriptions.patterns),
@@ -56,7 +56,7 @@ func clientSetinfo(c *client, args [][]byte) {
 
 func clientSetname(c *client, args [][]byte) { c.replyErrorOrOK(setName(&c.name, args[2])) }
 
-// setName stores a name. It returns an error text if the name does not fit into the format of CLIENT INFO.
+// setName stores a name. It returns an error text if the name would break the format of CLIENT INFO.
 func setName(field *string, name []byte) string {
 	switch {
 	case len(name) > maxNameBytes:
@@ -68,7 +68,7 @@ func setName(field *string, name []byte) string {
 	return ""
 }
 
-// replyErrorOrOK replies with an error text, or with OK if that is empty.
+// replyErrorOrOK replies with an error text, or with OK if the text is empty.
 func (c *client) replyErrorOrOK(text string) {
 	if text != "" {
 		c.out.Error(text)

@@ -61,7 +61,7 @@ func authCommand(c *client, args [][]byte) {
 	}
 }
 
-// login authenticates the client if the password is right, and reports whether it is. The comparison takes constant time.
+// login authenticates the client if the password is correct, and reports whether it is. The comparison takes constant time.
 func (c *client) login(user string, password []byte) bool {
 	if user != defaultUser {
 		return c.loginNamed(user, password)

@@ -29,7 +29,7 @@ func pubsubCommands() []*command.Spec {
 // subscriptions are what a client listens for.
 type subscriptions struct {
 	channels, patterns []string
-	feed               *feed // nil while there are none
+	feed               *feed // nil while there are no subscriptions
 }
 
 func (s *subscriptions) count() int { return len(s.channels) + len(s.patterns) }
@@ -66,7 +66,7 @@ func (c *client) subscribe(word string, list *[]string, names [][]byte) {
 	}
 }
 
-// unsubscribe removes names from the channels or the patterns. Without names it removes all.
+// unsubscribe removes names from the channels or the patterns. Without names it removes all of them.
 func (c *client) unsubscribe(word string, list *[]string, names [][]byte) {
 	if len(names) == 0 {
 		for _, name := range *list {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// failoverTimeout is how long SENTINEL FAILOVER waits for the transfer of the leadership.
+// failoverTimeout is how long SENTINEL FAILOVER waits for the leadership transfer.
 const failoverTimeout = 10 * time.Second
 
 func sentinelCommands() []*command.Spec {
@@ -67,7 +67,7 @@ func refusedCommands() (specs []*command.Spec) {
 	return specs
 }
 
-// freshState is stateAfterElection, but first finds out which members are down.
+// freshState is like stateAfterElection, but first finds out which members are down.
 func (s *Server) freshState() *state {
 	s.node.Refresh()
 	return s.stateAfterElection()
@@ -86,7 +86,8 @@ func withMaster(f func(c *client, st *state)) handler {
 	}
 }
 
-// masterAddr replies with the address of the leader. If the node knows none, it replies with null, and clients ask the next Sentinel.
+// masterAddr replies with the address of the leader. If the node does not know a leader, it replies with null, and clients ask the next
+// Sentinel.
 func masterAddr(c *client, args [][]byte) {
 	if string(args[2]) == c.srv.options.MasterName {
 		if st := c.srv.stateAfterElection(); st.leader == leaderKnown && !c.steerToFollower(st) {

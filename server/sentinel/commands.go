@@ -13,7 +13,7 @@ func commands() []*command.Spec {
 	return slices.Concat(sentinelCommands(), connectionCommands(), clientCommands(), pubsubCommands(), infoCommands(), commandCommands())
 }
 
-// inGroup sets Group of commands and their subcommands. It also sets Since where that is empty.
+// inGroup sets the Group of commands and their subcommands. It also sets Since where that is empty.
 func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 	for _, spec := range specs {
 		spec.Group = group
@@ -26,7 +26,7 @@ func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 // refuseWith returns a handler that replies with an error.
 func refuseWith(text string) handler { return func(c *client, _ [][]byte) { c.out.Error(text) } }
 
-// helpCommand is the subcommand HELP of any container.
+// helpCommand is the HELP subcommand of any container.
 func helpCommand(c *client, args [][]byte) {
 	lines := command.Help(c.srv.commands.Named(string(args[0])))
 	c.out.Array(len(lines))
@@ -47,7 +47,7 @@ func commandCommands() []*command.Spec {
 		}}})
 }
 
-// namedCommands returns the commands that follow the subcommand, with nil for an unknown one. Without names it returns all.
+// namedCommands returns the commands that follow the subcommand, with nil for an unknown one. Without names it returns all commands.
 func (c *client) namedCommands(args [][]byte) (specs []*command.Spec) {
 	if len(args) <= 2 {
 		return slices.Clone(c.srv.commands.Public())

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// checkInterval is how often the publisher looks for members that have joined, failed or returned. It learns of a new leader at once.
+// checkInterval is how often the publisher looks for members that have joined, failed or returned. It learns of a new leader immediately.
 const checkInterval = time.Second
 
 // An event is a message to the subscribers of a channel.
@@ -29,7 +29,7 @@ type publisher struct {
 
 	mu    sync.Mutex
 	feeds map[*feed]bool
-	stop  context.CancelFunc // ends watch
+	stop  context.CancelFunc // stops watch
 }
 
 // openFeed returns a feed with all events from now on.
@@ -101,7 +101,7 @@ type publishedState struct {
 	others []instance // replicas and Sentinels
 }
 
-// update records a new state, and returns the events that describe the change. An election that is under way causes none.
+// update records a new state, and returns the events that describe the change. An election that is under way causes no events.
 func (p *publishedState) update(st *state) (events []event) {
 	neverHadMaster := st.leader == leaderLost && p.master == nil
 	if st.leader == leaderUnknown || st.leader == leaderElecting || neverHadMaster {

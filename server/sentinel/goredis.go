@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// This file keeps clients of the library go-redis away from the Sentinel port of the leader.
+// This file keeps go-redis clients away from the Sentinel port of the leader.
 //
 // Such a client uses one Sentinel: the first that answers. With its default settings, it tries a dead one for 3.4 s before it asks
 // another. If the leader dies, its Sentinel port dies too. So a client of that port notices the failover 3.4 s late. Two steps avoid this:
 //
 //  1. The leader delays its first answer on a connection, so that the client chooses a follower.
-//  2. If that follower becomes the leader, it answers null on the connections that have chosen it. The client then asks all Sentinels
-//     again, on new connections.
+//  2. If that follower becomes the leader, it replies with null on the connections that chose it. The client then asks all Sentinels again,
+//     on new connections.
 //
 // A new connection always gets the address, so a client that reaches only this node loses nothing but the delay.
 

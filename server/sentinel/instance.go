@@ -57,7 +57,7 @@ func (i instance) flags() string {
 	return "s_down," + i.kind + ",disconnected"
 }
 
-// fields describes an instance: names and values in turn, in the order of Redis Sentinel 7.0.
+// fields describes an instance: alternating names and values, in the order of Redis Sentinel 7.0.
 type fields []string
 
 func (f *fields) text(name, value string)            { *f = append(*f, name, value) }
@@ -133,7 +133,7 @@ func (f *fields) addMaster(st *state) {
 	f.number("num-other-sentinels", len(st.sentinels()))
 	f.number("quorum", st.quorum())
 	f.ms("failover-timeout", failoverTimeout)
-	f.number("parallel-syncs", max(1, len(st.replicas()))) // all of them follow a new leader at once
+	f.number("parallel-syncs", max(1, len(st.replicas()))) // all of them follow a new leader immediately
 }
 
 func (f *fields) addReplica(st *state, i instance) {

@@ -1,12 +1,12 @@
 // Package sentinel speaks the protocol of Redis Sentinel 7.0, so that clients that are configured for Sentinel find the leader.
 //
-// It monitors nothing and decides nothing. Raft elects the leader, and this package describes the result in Sentinel's words: the leader is
+// It monitors nothing and decides nothing. Raft elects the leader, and this package describes the result in Sentinel's terms: the leader is
 // the master, the other members are replicas, and each member with a Sentinel port is a Sentinel. A node is in one of four states:
 //
 //  1. It knows the leader, and names it.
-//  2. It has lost the leader less than Options.ElectionTime ago. Commands that ask for the master wait for the election.
-//  3. It has been without a leader for longer, and may be cut off. It gives no address of the master, and reports the master and all
-//     replicas as down. Clients then ask the next Sentinel.
+//  2. It lost the leader less than Options.ElectionTime ago. Commands that ask for the master wait for the election.
+//  3. It has been without a leader for longer, and may be cut off. It gives no master address, and reports the master and all replicas as
+//     down. Clients then ask the next Sentinel.
 //  4. It is starting or was removed, and reports no master at all.
 //
 // Each connection has a goroutine, and a second one while it has subscriptions. One more goroutine turns changes of the cluster into
@@ -33,7 +33,7 @@ type Node interface {
 	View() View
 	// Refresh finds out which members are down, for the next View. Clients wait for it, so it must return well within 100 ms.
 	Refresh()
-	// Transfer asks the leader of a term to transfer the leadership to the voter with an ID, and waits for the result.
+	// Transfer asks the leader of a term to transfer the leadership to the voter with the given ID, and waits for the result.
 	Transfer(ctx context.Context, term uint64, id string) error
 	// Access returns what a client at an address may do now.
 	Access(remote net.Addr) Access
@@ -56,11 +56,11 @@ type Access struct {
 	MayFailOver bool   // the client may send SENTINEL FAILOVER
 }
 
-// A User has the rights of one client that has logged in with a name. They may change at any time. One goroutine at a time uses it.
+// A User holds the permissions of one client that logged in with a user name. They may change at any time. One goroutine at a time uses it.
 type User interface {
 	// Name returns the name of the user.
 	Name() string
-	// Valid reports whether the login still holds. If not, the client is disconnected.
+	// Valid reports whether the login is still valid. If not, the client is disconnected.
 	Valid() bool
 	// Refusal returns the error for a command that the user may not run, or an empty string.
 	Refusal(spec *command.Spec, args [][]byte) string
@@ -74,32 +74,32 @@ type User interface {
 type Options struct {
 	// MasterName is the name under which clients ask for the leader.
 	MasterName string
-	// DownAfter is the silence after which a node counts as down. It is only shown to clients.
+	// DownAfter is how long a node must be silent to count as down. It is only shown to clients.
 	DownAfter time.Duration
 	// ElectionTime is how long a node expects a new leader. It counts from the last contact with the old one; see View.Silence.
 	ElectionTime time.Duration
 	// RedisVersion, Version (of redraft), RunID and Port are shown by INFO.
 	RedisVersion, Version, RunID string
 	Port                         int
-	// CurrentRedisVersion, if not nil, is asked each time in place of RedisVersion.
+	// CurrentRedisVersion, if not nil, is called each time instead of using RedisVersion.
 	CurrentRedisVersion func() string
-	// Login checks the password of a user other than the default one. It returns nil if that is wrong. client describes the connection,
-	// as CLIENT INFO does. If Login is nil, there are no such users.
+	// Login checks the password of a user other than the default one. It returns nil if the password is wrong. client describes the
+	// connection, as CLIENT INFO does. If Login is nil, there are no such users.
 	Login func(name string, password []byte, client string) User
 	// Log is required.
 	Log *slog.Logger
-	// Fatal gets a panic of a goroutine that the Server has started; nil means that the panic goes on.
+	// Fatal receives the panics of goroutines that the Server has started. If it is nil, the panic propagates.
 	Fatal func(error)
 }
 
-// Limits of a connection. The commands of Sentinel are short, and by default anybody may send them.
+// Limits of a connection. Sentinel commands are short, and by default anybody may send them.
 const (
 	maxArguments     = 64
 	maxArgumentBytes = 16 << 10
 	maxCommandBytes  = 32 << 10
-	maxNameBytes     = 256 // of a channel, a pattern, or the name of a client
+	maxNameBytes     = 256 // length of a channel, a pattern, or a client name
 	maxSubscriptions = 128
-	maxPendingEvents = 64               // changes of the cluster that wait for a subscriber
+	maxPendingEvents = 64               // cluster changes that may be pending for a subscriber
 	flushBytes       = 16 << 10         // buffered replies are sent at this size, even in the middle of a pipeline
 	networkTimeout   = 10 * time.Second // for a TLS handshake, and for a client to accept replies
 )
@@ -136,8 +136,8 @@ func New(node Node, o Options) (*Server, error) {
 	return s, nil
 }
 
-// Serve serves a connection in the background, and closes it in the end. If conn has the method HandshakeContext, as tls.Conn does, that
-// is called first. Serve must not be called during or after Close.
+// Serve serves a connection in the background, and eventually closes it. If conn has the method HandshakeContext, as tls.Conn does, that is
+// called first. Serve must not be called during or after Close.
 func (s *Server) Serve(conn net.Conn) {
 	c := newClient(s, conn, s.accepted.Add(1))
 	s.clients.Add(1)

@@ -7,12 +7,12 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// leaderState says what a node knows of the leader. The package comment describes the states.
+// leaderState says what a node knows about the leader. The package comment describes the states.
 type leaderState int
 
 const (
 	leaderUnknown  leaderState = iota // the node is starting or was removed, or has seen no leader; state.master is not set
-	leaderKnown                       // state.master leads
+	leaderKnown                       // state.master is the leader
 	leaderElecting                    // state.master was the leader until a moment ago
 	leaderLost                        // state.master was the leader, and no new one was elected in time
 )
@@ -27,7 +27,7 @@ type state struct {
 	electionLeft time.Duration
 }
 
-// state returns the present state.
+// state returns the current state.
 func (s *Server) state() *state {
 	st := &state{View: s.node.View()}
 	if len(st.Map.Groups) == 0 {

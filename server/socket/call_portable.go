@@ -4,9 +4,9 @@ package socket
 
 import "syscall"
 
-// Only Linux has stable numbers for its system calls. The race detector needs package syscall as well:
-// it learns from these calls alone that what happens before something is written to a socket
-// happens before it is read there. Without that every test that talks to a server in its own process would race.
+// Only Linux has stable system call numbers. The race detector also needs package syscall: only these calls tell it that whatever happens
+// before a write to a socket happens before the matching read. Without that, every test that talks to a server in its own process would
+// report a race.
 
 func readSocket(fd uintptr, p []byte) (int, error) { return syscall.Read(int(fd), p) }
 

@@ -1,10 +1,9 @@
-// Package socket makes system calls of connections cheap where many threads compete for few processors.
+// Package socket makes the system calls on connections cheap when many threads compete for few CPUs.
 //
-// Go's scheduler is told of each read and write of a net.Conn. While one is under way it may give its processor to
-// another thread, and does when the call takes long; on a node under load it takes long because the thread itself
-// waits for a processor, and a good part of what a short command costs is then such changes of threads. But a
-// socket that does not block is read and written at once, or not at all. So nobody is told here
-// (see docs/internals/decisions/sockets.md).
+// Go's scheduler is notified of each read and write on a net.Conn. If the call takes a while, the scheduler hands the calling thread's
+// processor to another thread. On a loaded node calls do take a while, because the thread itself is waiting for a CPU, so these thread
+// switches make up a good share of the cost of a short command. But a read or write on a non-blocking socket either completes immediately
+// or does nothing. So this package does not notify the scheduler (see docs/internals/decisions/sockets.md).
 package socket
 
 import (
@@ -22,18 +21,18 @@ type Conn struct {
 	in, out transfer
 }
 
-// A transfer is what is being read or written.
+// A transfer is a read or a write in progress.
 type transfer struct {
 	mu   sync.Mutex
 	work func(fd uintptr) (done bool)
-	p    []byte // what is left of it
-	now  bool   // without waiting
+	p    []byte // the bytes that remain
+	now  bool   // do not wait
 	err  error
 
 	beforeWait func() // see OnWriteWait; nil for none
 }
 
-// Of is a connection's Conn, or the connection itself if it has no socket of its own.
+// Of returns a Conn for a connection, or the connection itself if it has no socket of its own.
 func Of(conn net.Conn) net.Conn {
 	has, ok := conn.(syscall.Conn)
 	if !ok {
@@ -74,14 +73,14 @@ func (c *Conn) OnWriteWait(f func()) {
 	c.out.beforeWait = f
 }
 
-// WriteNow writes what the socket takes without waiting, and returns how much that is. It says nothing of errors:
-// the next Write meets them.
+// WriteNow writes as much as the socket accepts without blocking, and returns the number of bytes. It does not report errors: the next
+// Write will run into them.
 func (c *Conn) WriteNow(p []byte) int {
 	n, _ := c.out.run(c.raw.Write, p, true)
 	return n
 }
 
-// run has do call the work until it is done, and returns how much of p that was.
+// run lets do call the transfer's work function until it is done, and returns how many bytes of p were transferred.
 func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, now bool) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,7 +96,8 @@ func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, now bool)
 	return n, err
 }
 
-// read is the work of a read: it is done with the first bytes, or the end. Without waiting, it takes all that has arrived.
+// read is the work function of a read. It is done once it has read some bytes, or reached the end of the input. In non-waiting mode, it
+// takes everything that has arrived.
 func (t *transfer) read(fd uintptr) (done bool) {
 	n, err := t.call(readSocket, fd)
 	for t.now && n == callMost && len(t.p) > 0 {
@@ -116,7 +116,7 @@ func (t *transfer) read(fd uintptr) (done bool) {
 	return true
 }
 
-// write is the work of a write: it is done when nothing is left.
+// write is the work function of a write. It is done when nothing is left.
 func (t *transfer) write(fd uintptr) (done bool) {
 	for len(t.p) > 0 {
 		switch _, err := t.call(writeSocket, fd); {
@@ -133,10 +133,10 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	return true
 }
 
-// callMost bounds the bytes of one system call, so that it takes no longer than the scheduler can spare a processor.
+// callMost limits the bytes per system call, so that the call does not hold a processor for longer than the scheduler can spare it.
 const callMost = 64 << 10
 
-// call makes a system call on what is left, again if a signal came between, and takes off what it has done.
+// call makes a system call on the remaining bytes, retrying if a signal interrupts it, and advances past the bytes that were transferred.
 func (t *transfer) call(system func(fd uintptr, p []byte) (int, error), fd uintptr) (int, error) {
 	for {
 		n, err := system(fd, t.p[:min(len(t.p), callMost)])

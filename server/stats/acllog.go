@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// MaxClientInfo is the length in bytes at which ACLLog cuts ACLLogEntry.Client. CLIENT LIST shows names of any length.
+	// MaxClientInfo is the length in bytes at which ACLLog truncates ACLLogEntry.Client. CLIENT LIST shows names of any length.
 	MaxClientInfo = 1 << 10
 
-	aclLogWindow = time.Minute // within which equal denials are one entry
-	aclLogScan   = 10          // newest entries that are compared for that
+	aclLogWindow = time.Minute // equal denials within this time share an entry
+	aclLogScan   = 10          // number of newest entries that are checked for an equal denial
 )
 
 // ACLLog keeps the newest denials by access control lists, for ACL LOG. The zero ACLLog is empty.
@@ -34,11 +34,11 @@ type Denial struct {
 type ACLLogEntry struct {
 	Denial
 	Count  int64
-	Time   time.Time // of the last one
+	Time   time.Time // time of the last denial
 	Client string    // as CLIENT LIST showed it at that time
 
-	ID      int64     // entries are numbered from 0; Reset does not start again
-	Created time.Time // of the first denial
+	ID      int64     // entries are numbered from 0; Reset does not restart the numbering
+	Created time.Time // time of the first denial
 }
 
 // Add adds a denial. If that needs a new entry, at most maxLen entries are kept.

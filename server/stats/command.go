@@ -2,7 +2,7 @@ package stats
 
 import "sync/atomic"
 
-// Command counts the calls of one command. The fields are counters of their own and may be out of step with each other.
+// Command counts the calls of one command. The fields are independent counters and may be out of step with each other.
 type Command struct {
 	Calls    atomic.Uint64
 	Nanos    atomic.Uint64 // total execution time

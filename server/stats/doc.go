@@ -2,9 +2,9 @@
 //
 //   - Command counts the calls of one command and measures how long they run.
 //   - Errors counts error replies by their first word.
-//   - Throughput and Buffers keep samples of the last seconds.
-//   - Latencies keeps the events that took long: LATENCY HISTORY, GRAPH and DOCTOR.
-//   - Slowlog keeps the commands that took long.
+//   - Throughput and Buffers keep samples from the last few seconds.
+//   - Latencies keeps slow events: LATENCY HISTORY, GRAPH and DOCTOR.
+//   - Slowlog keeps slow commands.
 //   - ACLLog keeps what access control lists have denied.
 //
 // Everything is local to a node and in memory. All methods may be called from any goroutine.
@@ -12,10 +12,10 @@ package stats
 
 import "strings"
 
-// MaxText is the length in bytes at which Truncate cuts a text.
+// MaxText is the length in bytes at which Truncate cuts a string.
 const MaxText = 128
 
-// Truncate returns the first MaxText bytes of a text that a client chose. Statistics keep many such texts, so the result does not
+// Truncate returns the first MaxText bytes of a string that a client supplied. Statistics keep many such strings, so the result does not
 // refer to the memory of a longer one.
 func Truncate(text string) string {
 	if len(text) <= MaxText {

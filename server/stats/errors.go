@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-const maxErrorKinds = 128 // further ones count in the total only, unless they are the server's own
+const maxErrorKinds = 128 // further kinds count only in the total, unless they are the server's own
 
 // isOwnKind reports whether the server itself sends errors with this first word. Alerts depend on their counts, so they are kept even if
 // scripts have made up maxErrorKinds others.
@@ -28,7 +28,7 @@ type Errors struct {
 	byKind map[string]uint64
 }
 
-// errorKind returns the first word of an error. Scripts can make errors with a first word of any length.
+// errorKind returns the first word of an error. Scripts can produce errors with a first word of any length.
 func errorKind(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	return Truncate(word)
@@ -72,7 +72,7 @@ func (e *Errors) Reset() {
 	e.byKind = nil
 }
 
-// Total returns the number of all errors.
+// Total returns the total number of errors.
 func (e *Errors) Total() uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

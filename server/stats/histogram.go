@@ -76,7 +76,7 @@ func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	}
 }
 
-// AtMost returns how many durations took ns or less. It may leave out those within 1 % of ns. ns must be below 1 s.
+// AtMost returns how many durations were ns or less. It may leave out those within 1 % of ns. ns must be below 1 s.
 func (d *Distribution) AtMost(ns int64) (count uint64) {
 	for _, n := range d.counts[:bucketOf(ns+1)] {
 		count += n

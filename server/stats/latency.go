@@ -9,15 +9,15 @@ import (
 
 // The events that LATENCY shows. The first three and the last are also Redis' events.
 const (
-	EventCommand   = "command"          // a command without the flag fast
-	EventFast      = "fast-command"     // a command with the flag fast
+	EventCommand   = "command"          // a command without the fast flag
+	EventFast      = "fast-command"     // a command with the fast flag
 	EventExpire    = "expire-cycle"     // removing expired keys at the start of an entry
 	EventCommit    = "log-commit"       // a write, from its proposal until it is applied
 	EventReadIndex = "read-index"       // a read that waits until its consistency level is met
 	EventLogSync   = "aof-fsync-always" // a write to this node's log, with its sync
 )
 
-const maxSamples = 160 // of each event
+const maxSamples = 160 // per event
 
 // Latencies keeps the events that took longer than a threshold. The zero Latencies has no threshold and keeps nothing.
 type Latencies struct {
@@ -27,10 +27,10 @@ type Latencies struct {
 	series map[string]*Series
 }
 
-// Series are the latencies of one event.
+// Series holds the latencies of one event.
 type Series struct {
-	Samples []Sample // oldest first, at most one a second
-	Max     int64    // ms; of all, including samples that have been dropped
+	Samples []Sample // oldest first, at most one per second
+	Max     int64    // ms; the maximum of all samples, including those that have been dropped
 }
 
 // Sample is the highest latency of an event within one second.
@@ -39,7 +39,7 @@ type Sample struct{ Unix, Millis int64 }
 // SetThreshold sets latency-monitor-threshold, in ms. 0 turns the monitoring off.
 func (l *Latencies) SetThreshold(ms int64) { l.threshold.Store(ms) }
 
-// Threshold returns the value of SetThreshold.
+// Threshold returns the value passed to SetThreshold.
 func (l *Latencies) Threshold() int64 { return l.threshold.Load() }
 
 // Add adds an event if it has reached the threshold.
@@ -126,7 +126,7 @@ type Summary struct {
 	Samples        int
 	Min, Max, Mean int64 // ms
 	Deviation      int64 // ms; the mean absolute deviation
-	Period         int64 // s since the oldest sample
+	Period         int64 // seconds since the oldest sample
 }
 
 // Summary returns the summary of the samples.

@@ -28,7 +28,7 @@ type throughputSample struct {
 	Totals
 }
 
-// Sample adds a sample. It is to be called every 100 ms, or less often while all rates are 0.
+// Sample adds a sample. It should be called every 100 ms, or less often while all rates are 0.
 func (t *Throughput) Sample(now time.Time, totals Totals) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

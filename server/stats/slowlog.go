@@ -14,9 +14,9 @@ const (
 	slowlogBytes = 128 // bytes of each argument
 )
 
-// Slowlog keeps the newest commands that took long. SetThreshold and SetMaxLen must be called first.
+// Slowlog keeps the most recent slow commands. SetThreshold and SetMaxLen must be called first.
 //
-// It also serves as the log of large requests or of large replies. Then bytes take the place of µs.
+// It also serves as the log of large requests or of large replies. In that case bytes take the place of µs.
 type Slowlog struct {
 	threshold atomic.Int64 // µs
 
@@ -26,20 +26,20 @@ type Slowlog struct {
 	nextID  int64
 }
 
-// SlowlogEntry is a command that took long.
+// SlowlogEntry records a slow command.
 type SlowlogEntry struct {
 	ID     int64
 	Time   time.Time
 	Micros int64    // execution time
-	Args   [][]byte // shortened if they are many or long
-	Addr   string   // of the client
-	Name   string   // of the client, from CLIENT SETNAME
+	Args   [][]byte // shortened if there are many, or if they are long
+	Addr   string   // the client's address
+	Name   string   // the client's name, from CLIENT SETNAME
 }
 
 // SetThreshold sets slowlog-log-slower-than, in µs. A negative value turns the log off.
 func (l *Slowlog) SetThreshold(micros int64) { l.threshold.Store(micros) }
 
-// Threshold returns the value of SetThreshold. The caller compares it with the time of a command before it calls Add.
+// Threshold returns the value passed to SetThreshold. The caller compares it with the time of a command before it calls Add.
 func (l *Slowlog) Threshold() int64 { return l.threshold.Load() }
 
 // Wants reports whether a value reaches the threshold.
@@ -75,7 +75,7 @@ func (l *Slowlog) trim() {
 	}
 }
 
-// shorten copies the arguments and replaces what is too much by a note, as Redis does.
+// shorten copies the arguments and replaces the excess with a note, as Redis does.
 func shorten(args [][]byte) [][]byte {
 	kept := make([][]byte, 0, min(len(args), slowlogArgs))
 	for i, a := range args {

@@ -8,20 +8,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// epochSteps is how many configuration epochs there are for each epoch of the cluster map: one for each master.
+// epochSteps is how many configuration epochs there are per epoch of the cluster map: one for each master.
 const epochSteps = 2 * clustermap.MaxGroups
 
-// Shards returns the shards of a spread cluster. Clients lose track of a node that is listed twice, so each node is in one shard:
+// Shards returns the shards of a sharded cluster. Clients lose track of a node that is listed twice, so each node is in one shard:
 //
 //  1. A node that leads groups with slots is the master of all these slots.
-//  2. A node that is to be a replica of a group belongs to the master of that group.
+//  2. A node that is configured as a replica of a group belongs to the master of that group.
 //  3. A node whose home group has no slots is a master without slots.
 //  4. Any other node is a replica: of the master of its home group, or of a group of which it is a member, or else of the first master.
 //
-// root describes group 0, whose members are all nodes. leaderOf returns the ID of the leader of a data group, or of its last one while
-// it is electing.
+// root describes group 0, whose members are all nodes. leaderOf returns the ID of the leader of a data group, or of its last leader during
+// an election.
 //
-// The Term of a shard is its configuration epoch. It differs from those of the other shards, and grows with each change of the map.
+// The Term of a shard is its configuration epoch. It differs from the terms of the other shards, and grows with each change of the map.
 func Shards(m *clustermap.Map, root Group, leaderOf func(*clustermap.Group) (id string, electing bool)) []Group {
 	b := builder{m: m, root: root, leaders: map[int]string{}, slots: map[string]slots.Set{}, electing: map[string]bool{}}
 	for i := range m.Groups {
@@ -54,12 +54,13 @@ func Shards(m *clustermap.Map, root Group, leaderOf func(*clustermap.Group) (id 
 type builder struct {
 	m        *clustermap.Map
 	root     Group
-	leaders  map[int]string       // by the number of the group
+	leaders  map[int]string       // by group number
 	slots    map[string]slots.Set // by the ID of each master
-	electing map[string]bool      // the same
+	electing map[string]bool      // by the ID of each master
 }
 
-// addGroup gives the slots of a group to its leader. If that is no longer a node, another member takes its place until the next report.
+// addGroup gives the slots of a group to its leader. If the leader is no longer in the cluster, another member takes its place until the
+// next report.
 func (b *builder) addGroup(g *clustermap.Group, leader string, electing bool) {
 	candidates := slices.Concat([]string{leader, g.Home}, g.Members)
 	for _, n := range b.root.Nodes {

@@ -1,7 +1,7 @@
 // Package topology describes a cluster as one node sees it: its groups, the slots and the nodes of each group, and who leads.
 //
-// Clients that route by themselves get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: a node that
-// is cut off has an old one. A client with an old description is redirected or gets an error, but never a wrong answer.
+// Clients that do their own routing get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: a node that is
+// cut off has an outdated one. A client with an outdated description is redirected or gets an error, but never a wrong answer.
 package topology
 
 import (
@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// A Map lists the groups of a cluster. Each slot belongs to one of them. A Map does not change after it was made.
+// A Map lists the groups of a cluster. Each slot belongs to one of them. A Map does not change once it has been built.
 type Map struct {
-	Self   string // ID of the node that has made the Map
+	Self   string // ID of the node that built the Map
 	Groups []Group
 }
 
-// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a spread cluster it is what
+// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a sharded cluster it is what
 // Shards makes of the Raft groups.
 type Group struct {
 	Slots []Range // in ascending order
@@ -33,19 +33,19 @@ type Group struct {
 	Nodes []Node // in the order of the membership
 }
 
-// A Range is the slots from First to Last, both included.
+// A Range covers the slots from First to Last, inclusive.
 type Range struct{ First, Last int }
 
 // A Node is a member of a group.
 type Node struct {
 	ID       string
-	Host     string // at which clients reach it
+	Host     string // host at which clients reach the node
 	Port     int    // for clients
 	PeerPort int    // for other nodes
 	Voter    bool
 	// SentinelPort is the port at which the node speaks Sentinel's protocol; 0 if it has none, or has not reported it yet.
 	SentinelPort int
-	// Down is set if the node has not answered lately.
+	// Down is set if the node has not answered recently.
 	Down bool
 	// Applied is the index of the last entry that the node has applied. Age is the time since the node reported it. Both are 0 if the
 	// node has never answered.
@@ -56,9 +56,9 @@ type Node struct {
 // A Link is a connection for requests between this node and another one.
 type Link struct {
 	Node     string // ID of the other node
-	Outgoing bool   // this node has opened it
+	Outgoing bool   // this node opened the connection
 	Created  time.Time
-	Queued   int // bytes of messages that wait to be sent
+	Queued   int // bytes of messages waiting to be sent
 }
 
 // GroupOf returns the index in Groups of the group that a slot belongs to, or -1 if there is none.
@@ -73,7 +73,7 @@ func (m *Map) GroupOf(slot int) int {
 	return -1
 }
 
-// Node returns the member with an ID.
+// Node returns the member with the given ID.
 func (g *Group) Node(id string) (n Node, ok bool) {
 	for _, n := range g.Nodes {
 		if n.ID == id {
@@ -83,10 +83,10 @@ func (g *Group) Node(id string) (n Node, ok bool) {
 	return Node{}, false
 }
 
-// Addr returns the node's address for clients, host:port.
+// Addr returns the node's client address, host:port.
 func (n Node) Addr() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
 
-// Name returns the node's ID in the form of Redis: 40 hexadecimal digits. An ID of another form is hashed.
+// Name returns the node's ID in Redis' format: 40 hexadecimal digits. An ID of another form is hashed.
 func (n Node) Name() string {
 	if len(n.ID) == 2*sha1.Size && strings.Trim(n.ID, "0123456789abcdef") == "" {
 		return n.ID

@@ -13,7 +13,7 @@ import (
 
 const (
 	keyCost          = 30 // units of push.Budget to record a changed key for the clients of a prefix
-	maxFlushMessages = 10 // flushes of one entry that are sent one by one. After more there is a single message for all
+	maxFlushMessages = 10 // flushes of one entry that are sent one by one. Any further flushes share a single message
 	keepChanged      = 64 // size up to which prefix.changed is reused
 )
 
@@ -75,7 +75,7 @@ func (t *Tracker) spend(units int) bool {
 	return false
 }
 
-// sendChange sends a client what the client with the ID by has caused. A client's own changes are sent after the entry.
+// sendChange sends a client an invalidation caused by the client with the ID by. A client's own changes are sent after the entry.
 func (t *Tracker) sendChange(by uint64, c *Client, m *push.Message) {
 	if c.id == by {
 		t.own = append(t.own, ownChange{c, m})
@@ -110,7 +110,7 @@ func (t *Tracker) Read(author *logitem.Origin, spec *command.Spec, args [][]byte
 	}
 }
 
-// Applied implements fsm.Tracker: an entry is finished. It sends what waits for that.
+// Applied implements fsm.Tracker: an entry is finished. It sends the invalidations that were waiting for that.
 func (t *Tracker) Applied() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -138,7 +138,7 @@ func (t *Tracker) Applied() {
 	}
 }
 
-// broadcast tells the clients that listen to a prefix which of its keys have changed. Those with NoLoop are not told of their own
+// broadcast tells the clients that listen to a prefix which of its keys have changed. Those with NoLoop are not told about their own
 // changes.
 func (t *Tracker) broadcast(p *prefix) {
 	names := slices.Sorted(maps.Keys(p.changed))
@@ -147,7 +147,7 @@ func (t *Tracker) broadcast(p *prefix) {
 		all[i] = []byte(name)
 	}
 	m := invalidation(all...)
-	var authors map[uint64]bool // of the changes; made only if a client has NoLoop
+	var authors map[uint64]bool // authors of the changes; built only if a client has NoLoop
 	for _, c := range p.clients {
 		if c.NoLoop && authors == nil {
 			authors = map[uint64]bool{}

@@ -2,18 +2,18 @@ package tracking
 
 import "github.com/redraftdb/redraft/server/push"
 
-// Session is the connection of a client that tracks, or that another client redirects its invalidations to.
+// Session is the connection of a client that tracks keys, or that another client redirects its invalidations to.
 type Session interface {
 	// ID returns the client's number in CLIENT LIST.
 	ID() uint64
-	// Invalidate sends an invalidation if the client can receive it: in RESP3, or as a subscriber if it is redirected from
-	// another client. It must not wait.
+	// Invalidate sends an invalidation if the client can receive it: in RESP3, or as a subscriber if it is redirected from another client.
+	// It must not block.
 	Invalidate(m *push.Message, redirected bool)
 }
 
-// A Filter is a Session that is told of only some of the changed keys with its prefixes.
+// A Filter is a Session that is told about only some of the changed keys that match its prefixes.
 type Filter interface {
-	// Wants reports whether to tell of a key. It is called under the lock of a machine, and must not wait.
+	// Wants reports whether to notify the client about a key. It is called under the lock of a machine, and must not block.
 	Wants(key []byte) bool
 }
 
@@ -26,15 +26,15 @@ type Options struct {
 	NoLoop   bool   // the client's own changes cause no invalidations
 }
 
-// Remembers reports whether the keys of a command are to be remembered. caching says that CLIENT CACHING precedes the command.
+// Remembers reports whether the keys of a command should be remembered. caching is set if CLIENT CACHING precedes the command.
 func (o *Options) Remembers(caching bool) bool {
 	notOptedIn := o.OptIn && !caching
 	optedOut := o.OptOut && caching
 	return !o.Bcast && !notOptedIn && !optedOut
 }
 
-// Client is a client that tracks. The Table changes it in Enable only, which its session calls. So the session may read the
-// exported fields; others need the mutex of the Table.
+// Client is a client that tracks keys. The Table changes it only in Enable, which its session calls. So the session may read the exported
+// fields; others need the mutex of the Table.
 type Client struct {
 	Options
 	Prefixes []string // sorted; empty without Bcast

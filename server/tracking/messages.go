@@ -5,11 +5,11 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// channel is the channel on which clients of RESP2 get invalidations.
+// channel is the channel on which RESP2 clients get invalidations.
 const channel = "__redis__:invalidate"
 
-// invalidation returns the message that keys have changed; without keys, that any key may have. The message refers to the keys
-// until it has been sent to the last client.
+// invalidation returns the message that says that keys have changed. Without keys, it says that any key may have changed. The message
+// refers to the keys until it has been sent to the last client.
 func invalidation(keys ...[]byte) *push.Message {
 	return push.NewMessage(func(w *resp.Writer) {
 		if w.RESP3() {

@@ -10,14 +10,14 @@ import (
 type prefix struct {
 	text    string
 	clients []*Client
-	changed map[string]uint64 // keys that the current entry has changed, with the ID of the client that did; 0 for clients of other nodes
+	changed map[string]uint64 // keys that the current entry has changed, with the ID of the client that changed them; 0 for clients of other nodes
 }
 
 // prefixSet finds the prefixes of a key with one binary search. It is immutable: changes make a new set.
 //
-// The prefixes are sorted, and parents[i] is the index of the longest other prefix that all[i] begins with, or -1. The search
-// finds the last prefix that does not sort after the key. Each prefix of the key is that one, or one of its parents. The prefixes
-// of one client do not overlap, except with the empty one, so a key has at most two for each client.
+// The prefixes are sorted, and parents[i] is the index of the longest other prefix that all[i] begins with, or -1. The search finds the
+// last prefix that does not sort after the key. Each prefix of the key is that one, or one of its parents. The prefixes of one client do
+// not overlap, except with the empty one, so a key has at most two per client.
 type prefixSet struct {
 	all     []*prefix
 	parents []int32
@@ -36,7 +36,7 @@ func newPrefixSet(all []*prefix) prefixSet {
 	return set
 }
 
-// with returns the set with texts added, which must be sorted and different.
+// with returns the set with texts added, which must be sorted and distinct.
 func (s prefixSet) with(texts []string) prefixSet {
 	all := make([]*prefix, 0, len(s.all)+len(texts))
 	rest := s.all
@@ -109,11 +109,11 @@ func commonLength(a string, b []byte) int {
 	return same
 }
 
-// Overlap returns the first of the prefixes in added that overlaps with another one, and that one as other. Two prefixes overlap
-// if one begins with the other: a key could match both. existing says whether other is in old, the client's present prefixes, or
-// also in added.
+// Overlap returns the first of the prefixes in added that overlaps with another one, and returns the latter as other. Two prefixes overlap
+// if one begins with the other: a key could match both. existing says whether other is in old, the client's current prefixes, or also in
+// added.
 //
-// old is sorted, and none of it overlaps, except with the empty prefix.
+// old is sorted, and its prefixes do not overlap, except with the empty prefix.
 func Overlap(old, added []string) (p, other string, existing, found bool) {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 	shared := overlapping(added)
@@ -124,7 +124,7 @@ func Overlap(old, added []string) (p, other string, existing, found bool) {
 				return p, old[near], true, true
 			}
 		}
-		if shared[p] { // with a later one: otherwise the earlier one would have been found
+		if shared[p] { // it overlaps with a later prefix; otherwise the earlier one would have been found
 			next := slices.IndexFunc(added[i+1:], func(other string) bool { return overlap(p, other) })
 			return p, added[i+1+next], false, true
 		}

@@ -13,24 +13,24 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-const keysPerTrim = 100 // keys that trim forgets; more if the table is over its limit again and again
+const keysPerTrim = 100 // keys that trim forgets; more if the table keeps exceeding its limit
 
-// Machine is what a Table needs of the replicated machine.
+// Machine is what a Table needs from the replicated machine.
 type Machine interface {
 	// Track sets the tracker, or none if t is nil. It takes the machine's lock.
 	Track(t fsm.Tracker)
 }
 
-// Config has what a Table needs from the server.
+// Config holds what a Table needs from the server.
 type Config struct {
 	Log *slog.Logger
-	// Session returns the client with an ID, or nil if it is gone.
+	// Session returns the client with the given ID, or nil if it is gone.
 	Session func(id uint64) Session
-	// Local returns the ID of the client of this node that has written an item, or 0.
+	// Local returns the ID of the client of this node that wrote an item, or 0.
 	Local func(author *logitem.Origin) uint64
 }
 
-// Table has the clients of a node that track, and what they have read.
+// Table holds the node's tracking clients, and the keys that they have read.
 type Table struct {
 	cfg Config
 
@@ -41,22 +41,22 @@ type Table struct {
 	mu       sync.Mutex
 	clients  map[uint64]*Client
 	keys     map[string][]uint64 // for each key the sorted IDs of the clients that have read it. Some clients may be gone
-	items    int                 // IDs in keys
+	items    int                 // total number of IDs in keys
 	maxKeys  int                 // 0 for no limit
 	overdue  int                 // successive calls of trim that found too many keys
-	prefixes prefixSet           // changed only with switching locked as well, and so are its clients
+	prefixes prefixSet           // changed only while switching is locked too; the same holds for its clients
 
-	changed []*prefix // prefixes with keys that have changed since an entry of any machine has ended
+	changed []*prefix // prefixes with keys that have changed since any machine last finished an entry
 }
 
-// A Tracker tells a Table of the changes of one machine. It implements fsm.Tracker.
+// A Tracker tells a Table about the changes in one machine. It implements fsm.Tracker.
 type Tracker struct {
 	*Table
 	machine Machine
 	budget  *push.Budget
 
 	// Changes of the current entry. Table.mu guards them.
-	own     []ownChange // of keys that the client itself has changed
+	own     []ownChange // invalidations of keys that the client itself changed
 	flushes int
 	anyKey  bool // any key may have changed: all clients are told so after the entry
 }
@@ -84,15 +84,14 @@ func (t *Tracker) Remove() {
 	t.invalidateAll()
 }
 
-// invalidateAll tells all clients that any key may have changed. The mutex is locked.
+// invalidateAll tells all clients that any key may have changed. The caller holds the mutex.
 func (t *Table) invalidateAll() {
 	m := invalidation()
 	t.sendAll(func(c *Client) { t.send(c, m) })
 	t.forget()
 }
 
-// ownChange is an invalidation for the client that has caused it. It is sent after the entry, since the reply may not have been
-// made yet.
+// ownChange is an invalidation for the client that caused it. It is sent after the entry, since the reply may not have been made yet.
 type ownChange struct {
 	client *Client
 	m      *push.Message
@@ -103,7 +102,7 @@ func New(c Config) *Table {
 	return &Table{cfg: c, clients: map[uint64]*Client{}, keys: map[string][]uint64{}}
 }
 
-// Enable makes a client track, or changes its options. Prefixes are added to those that it has.
+// Enable turns on tracking for a client, or changes its options. Prefixes are added to its existing prefixes.
 func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	t.switching.Lock()
 	defer t.switching.Unlock()
@@ -125,7 +124,7 @@ func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	added := set.find(texts)
 	texts = slices.Sorted(slices.Values(append(texts, c.Prefixes...)))
 
-	t.mu.Lock() // everything that takes long is done
+	t.mu.Lock() // everything slow has been done by now
 	defer t.mu.Unlock()
 	t.clients[c.id] = c
 	c.Options = o
@@ -138,7 +137,7 @@ func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	return c
 }
 
-// client returns the Client of a session, or a new one if it does not track yet.
+// client returns the Client of a session, or a new one if it is not tracking yet.
 func (t *Table) client(s Session) *Client {
 	id := s.ID()
 	t.mu.Lock()
@@ -149,7 +148,7 @@ func (t *Table) client(s Session) *Client {
 	return &Client{session: s, id: id}
 }
 
-// Disable ends the tracking of a client. With the last client the table is emptied.
+// Disable turns off tracking for a client. When the last client is gone, the table is emptied.
 func (t *Table) Disable(c *Client) {
 	t.switching.Lock()
 	defer t.switching.Unlock()
@@ -163,8 +162,8 @@ func (t *Table) Disable(c *Client) {
 	}
 }
 
-// remove removes a client and returns the number of those left. Its ID stays with the keys that it has read until they change,
-// since it would take long to find them.
+// remove removes a client and returns the number of clients left. Its ID stays with the keys that it has read until they change, since it
+// would take too long to find them.
 func (t *Table) remove(c *Client) int {
 	prefixes := t.prefixes.find(c.Prefixes)
 	t.mu.Lock()
@@ -237,7 +236,7 @@ func (t *Table) Trim() {
 	t.trim()
 }
 
-// trim invalidates some keys, although they have not changed, if there are more than the limit. The mutex is locked.
+// trim invalidates some keys, although they have not changed, if there are more than the limit. The caller holds the mutex.
 func (t *Table) trim() {
 	if t.maxKeys == 0 || len(t.keys) <= t.maxKeys {
 		t.overdue = 0
@@ -254,8 +253,8 @@ func (t *Table) trim() {
 	}
 }
 
-// invalidate tells the clients that have read a key, and forgets it. by is the client that has changed the key, or 0. The mutex
-// is locked.
+// invalidate tells the clients that have read a key, and forgets it. by is the client that has changed the key, or 0. The caller holds the
+// mutex.
 func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Client, *push.Message)) {
 	m := invalidation(bigcopy.Clone(key))
 	for _, id := range ids {
@@ -267,15 +266,15 @@ func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Clien
 	delete(t.keys, string(key))
 }
 
-// InvalidateKeys tells a client that keys which it has just read are not remembered, so that it does not keep them. Without keys,
-// the client is told that any key may have changed.
+// InvalidateKeys tells a client that keys that it has just read are not remembered, so that it does not keep them. Without keys, the client
+// is told that any key may have changed.
 func (t *Table) InvalidateKeys(c *Client, keys [][]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.send(c, invalidation(keys...))
 }
 
-// send sends a message to a client, or where that redirects to. The mutex is locked.
+// send sends a message to a client, or to the client that it redirects to. The caller holds the mutex.
 func (t *Table) send(c *Client, m *push.Message) {
 	if c.Redirect == 0 {
 		c.session.Invalidate(m, false)
@@ -290,15 +289,15 @@ func (t *Table) send(c *Client, m *push.Message) {
 	to.Invalidate(m, true)
 }
 
-// sendAll sends a message to all clients, in the order of their IDs. The mutex is locked.
+// sendAll sends a message to all clients, in the order of their IDs. The caller holds the mutex.
 func (t *Table) sendAll(send func(c *Client)) {
 	for _, id := range slices.Sorted(maps.Keys(t.clients)) {
 		send(t.clients[id])
 	}
 }
 
-// Describe returns what CLIENT LIST shows of a client: letters for flags, and the client to redirect to. That is 0 for none, and
-// -1 if the client does not track.
+// Describe returns what CLIENT LIST shows for a client: its flag letters, and the ID of the client that it redirects to. The ID is 0 if
+// there is no redirection, and -1 if the client is not tracking.
 func (t *Table) Describe(id uint64) (flags string, redirect int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

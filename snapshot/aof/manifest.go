@@ -11,14 +11,14 @@ import (
 // ManifestSuffix ends the name of a manifest.
 const ManifestSuffix = ".manifest"
 
-// maxManifest is the size of the largest manifest, in bytes. A server writes a few lines.
+// maxManifest is the maximum size of a manifest, in bytes. A server writes a few lines.
 const maxManifest = 1 << 20
 
 // ErrManifest means that a manifest is damaged. It is wrapped, with the line and a description.
 var ErrManifest = errors.New("corrupt AOF manifest")
 
-// ParseManifest reads a manifest, and returns the names of the files to load, in order: the base file, if there is one, and then
-// the incremental files. There is at least one. Each name is that of a file in the manifest's directory, and never a path.
+// ParseManifest reads a manifest, and returns the names of the files to load, in order: the base file, if there is one, and then the
+// incremental files. There is at least one. Each name refers to a file in the manifest's directory, and is never a path.
 //
 // Each line of a manifest has pairs of words, such as "file appendonly.aof.1.base.rdb seq 1 type b". The types are b for the base,
 // i for an incremental file, and h for history: a file that a rewrite has replaced, and that is not loaded.
@@ -43,11 +43,11 @@ func ParseManifest(r io.Reader) ([]string, error) {
 	return append(m.base, m.increments...), nil
 }
 
-// manifest is what the lines so far have said.
+// manifest holds the contents of the lines read so far.
 type manifest struct {
 	base, increments []string
 	listed           map[string]bool // the names in both
-	sequence         int64           // of the last incremental file
+	sequence         int64           // sequence number of the last incremental file
 }
 
 func (m *manifest) addLine(line string) error {

@@ -1,12 +1,12 @@
 // Package aof reads the append-only files of Redis and Valkey.
 //
-// Such a file is a sequence of commands, each an array of bulk strings in RESP. A line that begins with # between two commands is
-// an annotation, such as a timestamp. The commands from MULTI to EXEC count only together. The first file of a server may begin
-// with an RDB file, which package snapshot reads.
+// Such a file is a sequence of commands, each an array of bulk strings in RESP. A line that begins with # between two commands is an
+// annotation, such as a timestamp. The commands from MULTI to EXEC take effect only together. The first file of a server may begin with an
+// RDB file, which package snapshot reads.
 //
 // Since Redis 7.0 there are several files in one directory. A manifest lists them; see [ParseManifest].
 //
-// The files have no checksum. So damage is found only if it breaks the format. A Reader trusts nothing in a file: it allocates
+// The files have no checksum. Damage is therefore found only if it breaks the format. A Reader trusts nothing in a file: it allocates
 // memory only as bytes arrive to fill it, and does not panic on any input.
 package aof
 
@@ -30,7 +30,7 @@ const (
 
 // Errors of a Reader. They are wrapped, with the offset in the file.
 var (
-	// ErrFormat means that the file is damaged, or is no AOF.
+	// ErrFormat means that the file is damaged, or is not an AOF.
 	ErrFormat = errors.New("corrupt AOF")
 	// ErrTruncated means that the file ends in the middle of a command or of a transaction. That is normal after a crash.
 	ErrTruncated = errors.New("the AOF ends in the middle of a command or transaction")
@@ -47,7 +47,7 @@ type Command struct {
 // Reader reads the commands of a file. It holds one command or one transaction in memory. After an error it must not be used.
 type Reader struct {
 	in       *bufio.Reader
-	offset   int64 // of the next byte
+	offset   int64 // offset of the next byte
 	complete int64 // see Complete
 
 	// What Next returns. The memory is reused.
@@ -67,7 +67,7 @@ func (r *Reader) Complete() int64 { return r.complete }
 // Next returns the next command, or all commands of the next transaction without its MULTI and EXEC. They are valid until the next
 // call. At the end of the file it returns io.EOF, or ErrTruncated.
 //
-// As in Redis, an EXEC without a MULTI has no effect, and neither has a second MULTI.
+// As in Redis, an EXEC without a MULTI has no effect, and neither does a second MULTI.
 func (r *Reader) Next() ([]Command, error) {
 	r.commands = r.commands[:0]
 	r.args = r.args[:0]
@@ -103,7 +103,7 @@ func (r *Reader) Next() ([]Command, error) {
 	}
 }
 
-// is reports whether the command has a name. Its arguments do not matter: a caller that got MULTI would wait for an EXEC forever.
+// is reports whether the command has the given name. Its arguments do not matter: a caller that got MULTI would wait for an EXEC forever.
 func (c Command) is(name string) bool { return bytes.EqualFold(c.Args[0], []byte(name)) }
 
 // command reads a command. For an annotation it returns one without Args. The error is io.EOF wherever the file ends.
@@ -159,7 +159,7 @@ func (r *Reader) argument() ([]byte, error) {
 	return r.data[begin:end:end], nil
 }
 
-// length reads a line that consists of a mark and a number. If the file ends in the line, the beginning has to be right.
+// length reads a line that consists of a mark and a number. If the file ends in the line, the part that exists must be valid.
 func (r *Reader) length(mark byte) (int, error) {
 	at := r.offset
 	line, err := r.line()

@@ -1,8 +1,8 @@
 // Package bigcopy copies byte strings of hundreds of megabytes without stopping the process.
 //
-// Go cannot preempt a goroutine in the middle of copy or append. If the garbage collector needs that goroutine meanwhile, all others
-// wait too. A copy of 200 MB to new pages takes longer than the heartbeat timeout, so the leader would lose its leadership. The functions
-// of this package copy in pieces instead. For small slices they are the built-in ones.
+// Go cannot preempt a goroutine in the middle of copy or append. If the garbage collector needs that goroutine meanwhile, all others wait
+// too. A copy of 200 MB to new pages takes longer than the heartbeat timeout, so the leader would lose its leadership. The functions of
+// this package copy in pieces instead. For small slices they behave like the built-in functions.
 package bigcopy
 
 import (
@@ -22,7 +22,7 @@ func Append[T string | []byte](dst []byte, src T) []byte {
 	return appendPieces(Grow(dst, len(src)), src)
 }
 
-// Grow is slices.Grow: it returns b with room for n more bytes. The room has arbitrary bytes.
+// Grow is slices.Grow: it returns b with room for n more bytes. The spare capacity contains arbitrary bytes.
 func Grow(b []byte, n int) []byte {
 	if n <= cap(b)-len(b) || len(b)+n <= piece {
 		return slices.Grow(b, n)

@@ -5,13 +5,13 @@ import (
 	"unsafe"
 )
 
-// Reserve returns an empty slice with room for n bytes. Unlike make, it does not clear that room, so it returns at once, and pages take
-// memory only when they are written. The room has arbitrary bytes: the caller must write them before it reads them.
+// Reserve returns an empty slice with room for n bytes. Unlike make, it does not clear that room, so it returns immediately, and pages take
+// memory only when they are written. The room contains arbitrary bytes: the caller must write them before it reads them.
 func Reserve(n int) []byte {
 	if n <= piece {
 		return make([]byte, 0, n)
 	}
-	var b strings.Builder // the standard library's only way to memory that is not cleared
+	var b strings.Builder // the only way to get uncleared memory from the standard library
 	b.Grow(n)
 	b.WriteByte(0)
 	return unsafe.Slice(unsafe.StringData(b.String()), n)[:0]
@@ -25,7 +25,7 @@ func String(b []byte) string {
 	return longString(b)
 }
 
-// longString is apart so that String is inlined, and a short result can stay on the stack.
+// longString is a separate function so that String is inlined, and a short result can stay on the stack.
 //
 //go:noinline
 func longString(b []byte) string {

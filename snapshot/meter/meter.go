@@ -1,7 +1,7 @@
-// Package meter measures the progress of long work, and estimates how long the rest will take.
+// Package meter measures the progress of long-running work, and estimates how long the rest will take.
 //
-// The code that does the work counts with a [Meter]. The log, INFO and the subcommands show its [Reading]. The estimate assumes that
-// the work goes on at its average speed so far.
+// The code that does the work counts with a [Meter]. The log, INFO and the subcommands show its [Reading]. The estimate assumes that the
+// work continues at its average speed so far.
 package meter
 
 import (
@@ -16,7 +16,7 @@ import (
 // Interval is the time between two reports. Work that ends sooner is not reported.
 const Interval = 2 * time.Second
 
-// Bytes is the unit of a Meter that counts bytes. Any other unit is a noun in the plural, such as "keys".
+// Bytes is the unit of a Meter that counts bytes. Any other unit is a plural noun, such as "keys".
 const Bytes = "bytes"
 
 // A Meter counts the units of one piece of work. Its methods may be called from any goroutine.
@@ -25,7 +25,7 @@ type Meter struct {
 	began time.Time
 
 	done, total, memory atomic.Int64
-	changed             atomic.Int64 // when done has last changed, in ns after began
+	changed             atomic.Int64 // when done last changed, in ns after began
 }
 
 // New returns a Meter for work that begins now. total is 0 if it is not known.
@@ -46,7 +46,7 @@ func (m *Meter) Add(n int64) {
 // Set sets how many units are done. It must not run at the same time as Add or another Set.
 func (m *Meter) Set(done int64) { m.Add(done - m.done.Load()) }
 
-// Extrapolate estimates the total from a count in another unit, such as keys: part of whole such units are done. It does nothing unless
+// Extrapolate estimates the total from a count in another unit, such as keys: part out of whole such units are done. It does nothing unless
 // 0 < part <= whole.
 func (m *Meter) Extrapolate(part, whole uint64) {
 	if 0 < part && part <= whole {
@@ -71,7 +71,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// At returns the Reading at a time, which is usually the present one.
+// At returns the Reading at the given time, which is usually the current time.
 func (m *Meter) At(now time.Time) Reading {
 	r := Reading{Unit: m.unit, Done: m.done.Load(), Total: m.total.Load(), Memory: m.memory.Load(), Began: m.began}
 	r.Elapsed = max(0, now.Sub(m.began))
@@ -79,8 +79,8 @@ func (m *Meter) At(now time.Time) Reading {
 	return r
 }
 
-// Report calls show with a Reading after each Interval, on a goroutine of its own, until stop is called. It leaves out a Reading whose
-// Done equals its Total. stop waits for the goroutine, and may be called more than once.
+// Report calls show with a Reading after each Interval, on its own goroutine, until stop is called. It leaves out a Reading whose Done
+// equals its Total. stop waits for the goroutine, and may be called more than once.
 func (m *Meter) Report(show func(Reading)) (stop func()) {
 	end := make(chan struct{})
 	var running sync.WaitGroup
@@ -102,7 +102,7 @@ func (m *Meter) Report(show func(Reading)) (stop func()) {
 	})
 }
 
-// Log is Report for a log. Each line has the message, and the Reading as the attribute progress.
+// Log is like Report, but for a log. Each line has the message, and the Reading as the attribute progress.
 func (m *Meter) Log(log *slog.Logger, message string) (stop func()) {
 	return m.Report(func(r Reading) { log.Info(message, "progress", r.String()) })
 }
@@ -115,7 +115,7 @@ type Reading struct {
 	// Memory is the field used-mem of the RDB file that is being loaded: the bytes of memory in the server that wrote it. It is 0 for
 	// a file without that field, and for other work.
 	Memory int64
-	// Began is when the work began, and Elapsed how long ago that is. Idle is the time since Done has last changed.
+	// Began is when the work began, and Elapsed how long ago that was. Idle is the time since Done last changed.
 	Began         time.Time
 	Elapsed, Idle time.Duration
 }

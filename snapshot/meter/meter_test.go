@@ -31,7 +31,7 @@ func TestReadingText(t *testing.T) {
 	}
 }
 
-// TestReport: work is reported after each interval, also while it stands still, but not when it is complete.
+// TestReport: work is reported after each interval, even while it stands still, but not when it is complete.
 func TestReport(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

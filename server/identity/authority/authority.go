@@ -1,4 +1,4 @@
-// Package authority makes certificate authorities and certificates for tests, as files.
+// Package authority creates certificate authorities and certificates for tests, as files.
 package authority
 
 import (
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// An Authority signs certificates. Its own is in File.
+// An Authority signs certificates. Its own certificate is in File.
 type Authority struct {
 	File string
 
@@ -28,7 +28,7 @@ type Authority struct {
 	key  crypto.Signer
 }
 
-// New makes an authority whose files are gone when the test ends.
+// New creates a CA whose files are removed when the test ends.
 func New(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{t: t, dir: t.TempDir()}
@@ -47,12 +47,12 @@ func New(t testing.TB) *Authority {
 
 // A Leaf is a certificate to issue.
 type Leaf struct {
-	Name  string    // of the subject and of the files: NAME.crt, NAME.key
-	Until time.Time // end of its validity; zero: tomorrow
-	RSA   bool      // the key's kind; else it is on an elliptic curve
+	Name  string    // name of the subject, and of the files NAME.crt and NAME.key
+	Until time.Time // when the certificate expires; zero means tomorrow
+	RSA   bool      // use an RSA key instead of an elliptic-curve key
 }
 
-// Issue writes a certificate for localhost and 127.0.0.1, and its key. An earlier one of the name is replaced.
+// Issue writes a certificate for localhost and 127.0.0.1, and its key. An earlier certificate with the same name is replaced.
 func (a *Authority) Issue(l Leaf) (cert, key string) {
 	t := a.t
 	t.Helper()

@@ -1,7 +1,7 @@
 // Package adapter makes a cluster.Node the Cluster of a server.
 //
-// The packages cluster and server do not import each other, so each has types of its own for a status, a member and so on. Member
-// converts them. Package node connects a server to its cluster with it, and so do the tests of package server.
+// The packages cluster and server do not import each other, so each has its own types for a status, a member and so on. Member converts
+// them. Package node uses it to connect a server to its cluster, and so do the tests of package server.
 package adapter
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// Member adapts cluster.Node to core.Cluster. Most methods have the right form already.
+// Member adapts cluster.Node to core.Cluster. Most methods already have the right signature.
 type Member struct {
 	*cluster.Node
 	incarnation uint64
@@ -43,8 +43,8 @@ func New(n *cluster.Node) *Member {
 	return &Member{Node: n, incarnation: binary.BigEndian.Uint64(b[:])}
 }
 
-// SetCaughtUp records that the node has applied everything that the cluster had acknowledged at its start. From then on, Status reports
-// that it has joined.
+// SetCaughtUp records that the node has applied everything that the cluster had acknowledged when the node started. From then on, Status
+// reports that it has joined.
 func (m *Member) SetCaughtUp() { m.caughtUp.Store(true) }
 
 // Moving implements core.MoveReporter.

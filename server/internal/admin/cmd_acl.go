@@ -24,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// ACL implements ACL. Users are replicated, so each change is an entry of group 0.
+// ACL implements ACL. Users are replicated, so each change is an entry in the log of group 0.
 type ACL struct {
 	Node   *core.Node
 	Groups *groups.Set
@@ -81,7 +81,7 @@ func (ac *ACL) Commands() []*command.Spec {
 		}}}
 }
 
-// notation returns how rules are written with the present redis-version and feature level.
+// notation returns how rules are written with the current redis-version and feature level.
 func (ac *ACL) notation() acl.Notation {
 	level, _ := ac.Node.Machine.FeatureLevels()
 	return acl.Notation{Table: ac.Node.Commands.Specs, Level: level, AsGiven: ac.Node.Machine.Dialect().ACL.RulesAsGiven}
@@ -99,7 +99,7 @@ func aclWhoami(caller session.Caller, _ [][]byte, out reply.Sink) {
 	out.Text(caller.Client().Rights.User)
 }
 
-// currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
+// currentUsers returns the ACL users, as up to date as the session's reads, or an error text.
 func (ac *ACL) currentUsers(caller session.Caller) (*acl.Users, string) {
 	if c := ac.Node.Cluster(); c != nil && caller.Client().ReadLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
 		if text := caller.AwaitCluster(); text != "" {
@@ -258,8 +258,8 @@ func (ac *ACL) aclLogCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 	}
 }
 
-// aclSetuser first tries the rules on the user's present state, so that most errors quote the rules as the client wrote them.
-// Then it proposes the resulting rules.
+// aclSetuser first tries the rules on the user's current state, so that most errors quote the rules as the client wrote them. Then it
+// proposes the resulting rules.
 func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) {
 	name := string(args[2])
 	if !acl.ValidName(name) {
@@ -286,7 +286,7 @@ func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 	caller.ChangeUsers(fsm.SetUser(name, words), out)
 }
 
-// refusesDatabaseRules writes an error and returns true if the cluster lacks the feature level for rules about databases.
+// refusesDatabaseRules writes an error and returns true if the cluster lacks the feature level for database rules.
 func (ac *ACL) refusesDatabaseRules(caller session.Caller, out reply.Sink) bool {
 	text := caller.AwaitReadIndex()
 	if text == "" && !ac.Node.Machine.HasLevel(fsm.LevelRedis8) {
@@ -342,7 +342,7 @@ func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
 		return
 	}
-	if text := caller.AwaitReadIndex(); text != "" { // for the present feature level
+	if text := caller.AwaitReadIndex(); text != "" { // for the current feature level
 		out.Error(text)
 		return
 	}
@@ -371,7 +371,7 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// LoadUsers reads an ACL file. Its errors have the texts of ACL LOAD.
+// LoadUsers reads an ACL file. Its errors have the same text as those of ACL LOAD.
 func LoadUsers(path string, table *command.Table, channels bool) (*acl.Users, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// backupChunk is how many bytes RAFT BACKUP NEXT returns at most.
+	// backupChunk is the maximum number of bytes that RAFT BACKUP NEXT returns.
 	backupChunk = 512 << 10
 	// backupIdle is how long a backup stays open while its client asks for nothing. The open file keeps the disk space of a snapshot in
 	// use, even after the snapshot is removed.
@@ -32,8 +32,8 @@ type download struct {
 	idle   *time.Timer
 }
 
-// raftBackup lets a client fetch a backup piece by piece, with ordinary replies. So the client sets the pace, and the server holds
-// no more than the pieces that it has asked for.
+// raftBackup lets a client fetch a backup piece by piece, with ordinary replies. So the client sets the pace, and the server holds no more
+// than the pieces that the client has asked for.
 func (rf *Raft) raftBackup(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch strings.ToLower(string(args[2])) {
 	case "begin":
@@ -56,7 +56,7 @@ func (rf *Raft) beginBackup(caller session.Caller, out reply.Sink) {
 		return
 	}
 	caller.SetResource(nil)
-	caller.HandOff() // a snapshot takes long
+	caller.HandOff() // taking a snapshot is slow
 	backup, size, err := rf.Backups.Open(rf.Node.Ctx)
 	if err != nil {
 		out.Error("ERR " + errs.OneLine(err.Error()))
@@ -68,7 +68,7 @@ func (rf *Raft) beginBackup(caller session.Caller, out reply.Sink) {
 	out.Int(size)
 }
 
-// begin makes backup the one that is fetched. It is closed when next has not been called for idle.
+// begin sets the backup to fetch. The backup is closed if next is not called for the duration idle.
 func (d *download) begin(backup io.ReadCloser, idle time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -109,7 +109,7 @@ func (d *download) next(out reply.Sink) {
 	out.Bulk(piece[:n])
 }
 
-// Release implements session.Resource. It closes the backup, if that is still open.
+// Release implements session.Resource. It closes the backup, if it is still open.
 func (d *download) Release() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -119,7 +119,7 @@ func (d *download) Release() {
 func (d *download) closeLocked() {
 	if d.backup != nil {
 		d.idle.Stop()
-		_ = d.backup.Close() // it was only read
+		_ = d.backup.Close() // the backup was only read
 		d.backup = nil
 	}
 }

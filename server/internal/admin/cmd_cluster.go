@@ -31,7 +31,7 @@ type Cluster struct {
 	Shutdown func(save, now bool) error // stops the process; see server.Options
 	// Meet joins this node and another one; see server.Options. It may be nil.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
-	// Jobs are the moves of slots that clients have asked this node for. The server passes it each new cluster map.
+	// Jobs are the slot moves that clients have requested from this node. The server passes it each new cluster map.
 	Jobs slotjobs.List
 
 	tools toolState
@@ -126,8 +126,8 @@ func inClusterMode(run session.Handler) session.Handler {
 // topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
 // A client asks for the map when its master has failed, and most clients give up after a few attempts.
 //
-// After a start it also waits until the node has caught up, and current says whether it has. Until then the map may be of any age, and lack
-// masters.
+// After a restart it also waits until the node has caught up, and current says whether it has. Until then the map may be arbitrarily old,
+// and may be missing masters.
 func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map, current bool) {
 	until := time.Now().Add(min(readyTimeout, cl.Node.Settings.RequestTimeout()))
 	if !cl.Node.Ready.Load() {
@@ -166,7 +166,7 @@ func (cl *Cluster) clusterShards(caller session.Caller, _ [][]byte, out reply.Si
 	}
 }
 
-// clusterNodes answers also with an old map, because operators use it to look at a node that does not get ready.
+// clusterNodes replies even with an outdated map, because operators use it to inspect a node that does not become ready.
 func (cl *Cluster) clusterNodes(caller session.Caller, _ [][]byte, out reply.Sink) {
 	m, _ := cl.topologyAfterElection(caller)
 	if cl.seesNewNode(caller) && len(m.Groups) == 1 {
@@ -203,7 +203,7 @@ func clusterLinks(caller session.Caller, _ [][]byte, out reply.Sink) {
 	rediscluster.WriteLinks(out, caller.ClusterLinks())
 }
 
-// clusterSaveConfig has nothing left to write: a change of the members is on disk before it is acknowledged.
+// clusterSaveConfig has nothing left to write: a membership change is on disk before it is acknowledged.
 func clusterSaveConfig(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
 func (cl *Cluster) clusterReplicas(caller session.Caller, args [][]byte, out reply.Sink) {
@@ -219,7 +219,8 @@ func (cl *Cluster) clusterReplicas(caller session.Caller, args [][]byte, out rep
 	}
 }
 
-// clusterFailureReports replies 1 if this node finds the other one down, and otherwise 0. Nodes do not report failures to each other.
+// clusterFailureReports replies with 1 if this node considers the other node down, and with 0 otherwise. Nodes do not report failures to
+// each other.
 func (cl *Cluster) clusterFailureReports(_ session.Caller, args [][]byte, out reply.Sink) {
 	switch _, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(args[2])); {
 	case !ok:
@@ -274,7 +275,7 @@ func (cl *Cluster) covers(caller session.Caller, slot int) bool {
 	return scope.Has(slot)
 }
 
-// inSlot gives a subcommand whose first argument is a slot a Task that calls answer.
+// inSlot gives a subcommand a Task that calls answer. The subcommand's first argument must be a slot.
 func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
 	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 		n, _ := fsm.ParseInt(call.Args[2])
@@ -351,7 +352,7 @@ func ClusterOnlyCommands() []*command.Spec {
 // askingCommand has no effect on the next command, since a slot moves as a whole.
 func askingCommand(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
-// awaitSuccessor waits while a group has an interim leader (controller.Interim), at most until a time.
+// awaitSuccessor waits while a group has an interim leader (controller.Interim), but not beyond the time until.
 func (cl *Cluster) awaitSuccessor(caller session.Caller, number int, until time.Time) {
 	for time.Now().Before(until) && !cl.Node.Stopping.Load() {
 		changed := cl.Groups.MapChanged()

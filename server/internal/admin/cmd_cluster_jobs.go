@@ -18,8 +18,8 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// jobCommands implements the subcommands of CLUSTER that move many slots in the background. Those of Valkey go to the source, and those of
-// Redis to the target. Both reply when the move is planned, and leave a job by which the client follows it.
+// jobCommands implements the subcommands of CLUSTER that move many slots in the background. Valkey's commands are sent to the source, and
+// Redis' to the target. Both reply once the move is planned, and create a job with which the client can follow its progress.
 type jobCommands struct{ *Cluster }
 
 func (jc jobCommands) subcommands() []*command.Spec {
@@ -48,7 +48,7 @@ func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text strin
 	var all slots.Set
 	for len(rest) > 0 {
 		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
-		keyword := bytes.TrimSuffix(rest[0], []byte{0}) // valkey-cli 9.1 sends the end of its C string too
+		keyword := bytes.TrimSuffix(rest[0], []byte{0}) // valkey-cli 9.1 also sends the terminating NUL of its C string
 		if !command.IsWord(keyword, "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
 			return nil, errs.Syntax
 		}
@@ -107,7 +107,7 @@ func (jc jobCommands) record(m *clustermap.Map, job *slotjobs.Job) {
 	}
 }
 
-// cancelExports cancels the moves of this node's slots, whoever has asked for them.
+// cancelExports cancels the moves of this node's slots, no matter who requested them.
 func (jc jobCommands) cancelExports(caller session.Caller, _ [][]byte, out reply.Sink) {
 	okOrError(out, jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		return cancelMoves(jc.slotsOf(jc.Node.ID))(m)

@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// SlotKeys implements the commands that list or delete keys by their slots. They are made of SCAN and FLUSHDB.
+// SlotKeys implements the commands that list or delete keys by slot. They are built on SCAN and FLUSHDB.
 type SlotKeys struct {
 	Node *core.Node
 
@@ -64,7 +64,7 @@ func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sin
 	}
 }
 
-// trimSlots has nothing to delete: it refuses slots that the node serves, and the node shows no keys of the others.
+// trimSlots has nothing to delete: it rejects slots that the node serves, and the node does not show any keys in other slots.
 func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch n, ok := fsm.ParseInt(args[2]); {
 	case !command.IsWord(args[1], "RANGES"):
@@ -84,9 +84,9 @@ func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sin
 
 // scanOptions are the options of CLUSTERSCAN.
 type scanOptions struct {
-	forScan   [][]byte // all but SLOT
-	slot      int      // of SLOT, or command.NoSlot
-	matchSlot int      // of all keys that MATCH allows, or command.NoSlot
+	forScan   [][]byte // all options except SLOT
+	slot      int      // the value of SLOT, or command.NoSlot
+	matchSlot int      // the slot of all keys that MATCH allows, or command.NoSlot
 }
 
 // parseScanOptions returns the options, or an error text. It leaves the value of TYPE to SCAN.
@@ -118,7 +118,7 @@ func parseScanOptions(args [][]byte) (o scanOptions, text string) {
 	return o, ""
 }
 
-// A cursor of CLUSTERSCAN is "0" at the beginning and the end, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
+// A CLUSTERSCAN cursor is "0" at the beginning and the end, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
 // tag leads them to the master of the slot. ORDER names the order of the keys in a slot, which is the same on all nodes.
 const (
 	edgeCursor = "0"
@@ -129,7 +129,7 @@ func (k *SlotKeys) formatCursor(c router.Cursor) string {
 	return keyOrder + "-" + k.tags.Of(c.Slot) + "-" + strconv.FormatUint(uint64(c.Position), 10)
 }
 
-// parseCursor reads the result of formatCursor. With the cursor of another server, the slot begins again.
+// parseCursor reads the result of formatCursor. Given a cursor from another server, the scan restarts at the beginning of the slot.
 func parseCursor(text []byte) (c router.Cursor, ok bool) {
 	fields := bytes.SplitN(text, []byte("-"), 3)
 	if len(fields) < 3 {
@@ -173,7 +173,7 @@ func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.S
 	}
 }
 
-// scanPage returns the next cursor and some keys, or an error text. With oneSlot the scan ends with the slot of from.
+// scanPage returns the next cursor and some keys, or an error text. If oneSlot is set, the scan ends after the slot of from.
 func (k *SlotKeys) scanPage(caller session.Caller, from router.Cursor, options [][]byte, oneSlot bool) (string, [][]byte, string) {
 	if text := caller.Client().Untimed(caller.AwaitCluster); text != "" {
 		return "", nil, text

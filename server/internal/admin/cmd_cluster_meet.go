@@ -16,10 +16,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// busPortOffset is what Redis Cluster adds to a port for clients to get that for nodes.
+// busPortOffset is what Redis Cluster adds to the client port to get the cluster bus port.
 const busPortOffset = 10000
 
-// clusterMeet makes this node and another one members of the same cluster; see Cluster.Meet. Unlike Redis, it replies when they are.
+// clusterMeet makes this node and another one members of the same cluster; see Cluster.Meet. Unlike Redis, it replies only once they are.
 func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.Sink) {
 	addr, clusterAddr, text := parseMeet(args, cl.Node.Machine.Dialect())
 	if text == "" && cl.Meet == nil {
@@ -42,7 +42,7 @@ func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.S
 	okOrError(out, text)
 }
 
-// parseMeet returns the addresses of the other node, for clients and for nodes, or an error text.
+// parseMeet returns the other node's client address and cluster address, or an error text.
 func parseMeet(args [][]byte, d *fsm.Dialect) (addr, clusterAddr, text string) {
 	if len(args) > 5 {
 		return "", "", errs.SubcommandArgs("CLUSTER", args[1])

@@ -22,7 +22,7 @@ import (
 	"github.com/redraftdb/redraft/server/rediscluster"
 )
 
-// This file has the subcommands of CLUSTER that remove nodes, and change their roles.
+// This file contains the CLUSTER subcommands that remove nodes and change their roles.
 
 func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
@@ -35,7 +35,7 @@ func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out re
 	}
 }
 
-// becomeEmptyMaster is the goal of REPLICATE NO ONE. A node that is no replica of a group adds a home group by itself.
+// becomeEmptyMaster is the goal of REPLICATE NO ONE. A node that is not a replica of any group adds a home group on its own.
 func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, error) {
 	role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID)
 	homeHasSlots := home != nil && !home.Slots.IsEmpty()
@@ -50,8 +50,8 @@ func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, erro
 	return nil, errPending
 }
 
-// replicateMaster makes this node a member of a master's group, instead of having a group of its own. It replies when the node has a vote
-// there, or has waited for that long enough: a group has three members at most, and a copy takes its time.
+// replicateMaster makes this node a member of a master's group, instead of having a group of its own. It replies once the node is a voter
+// there, or after waiting long enough: a group has at most three members, and copying the data takes time.
 func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply.Sink) {
 	recorded := false
 	text := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -84,11 +84,11 @@ func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply
 // replicateWait is how long REPLICATE waits.
 const replicateWait = 15 * time.Second
 
-// groupOfMaster returns the group that a replica of the named node is to join. It returns nil and no error if there is nothing to do.
+// groupOfMaster returns the group that a replica of the named node should join. It returns nil and no error if there is nothing to do.
 func (cl *Cluster) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Group, error) {
 	shard, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(name))
 	switch {
-	case !ok && cl.tools.wasListed(name): // redis-cli may choose the node that it is deleting, which has gone already
+	case !ok && cl.tools.wasListed(name): // redis-cli may choose the node that it is deleting, which is already gone
 		return nil, nil
 	case !ok:
 		return nil, errors.New(errUnknownNode(name))
@@ -96,7 +96,7 @@ func (cl *Cluster) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Gr
 		return nil, errors.New(errs.ReplicateSelf)
 	case n.ID != shard.Leader:
 		return nil, errors.New(errs.ReplicateReplica)
-	case !m.IsSpread() || cl.Node.Config.Bool("replica"): // such a node replicates all that it can
+	case !m.IsSpread() || cl.Node.Config.Bool("replica"): // such a node replicates everything that it can
 		return nil, nil
 	}
 	if home := m.HomeGroup(n.ID); home != nil {
@@ -124,7 +124,7 @@ func (cl *Cluster) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clu
 	return steps, nil
 }
 
-// ownsSlots reports whether this node's home group has slots, or is to get some.
+// ownsSlots reports whether this node's home group has slots, or is about to get some.
 func (cl *Cluster) ownsSlots(m *clustermap.Map) bool {
 	set := m.Role(cl.Node.ID).Claim
 	if home := m.HomeGroup(cl.Node.ID); home != nil {
@@ -133,9 +133,9 @@ func (cl *Cluster) ownsSlots(m *clustermap.Map) bool {
 	return !set.IsEmpty()
 }
 
-// takeOverShard is the goal of FAILOVER in a spread cluster: this node is the home and the leader of the group of which it is a replica.
-// The former home becomes a replica. The home node then asks for the leadership. So FAILOVER also gives a node that has
-// returned its home group back.
+// takeOverShard is the goal of FAILOVER in a sharded cluster: this node is the home and the leader of the group of which it is a replica.
+// The former home becomes a replica. The home node then asks for the leadership. So FAILOVER also gives a returning node its home group
+// back.
 func (cl *Cluster) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -168,7 +168,7 @@ func (cl *Cluster) takeOverShard() goal {
 }
 
 // clusterForget removes a node from the whole cluster. Tools send FORGET to each of the other nodes, so it also succeeds for a node that
-// has gone since this one has listed it.
+// has disappeared since this node listed it.
 func (cl *Cluster) clusterForget(caller session.Caller, args [][]byte, out reply.Sink) {
 	okOrError(out, await(caller, moveTimeout, func(ctx context.Context) error {
 		t := cl.Leaders.Topology()
@@ -189,7 +189,7 @@ func (cl *Cluster) clusterForget(caller session.Caller, args [][]byte, out reply
 	}))
 }
 
-// removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it goes.
+// removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it leaves.
 func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	c := cl.Node.Cluster()
 	isMember := func() bool {
@@ -222,7 +222,8 @@ func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	return nil
 }
 
-// drainSteps makes a node draining. If it has a replica with a vote, that gets its home group, so that no slot has to move.
+// drainSteps marks a node as draining. If the node has a replica that is a voter, the replica takes over its home group, so that no slots
+// have to move.
 func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
 	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}
 	g := m.HomeGroup(id)
@@ -248,8 +249,8 @@ func isDrained(m *clustermap.Map, id string) bool {
 	return m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], hostsNode)
 }
 
-// clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not been removed
-// already, and shuts down: its directory still belongs to that cluster.
+// clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not already been
+// removed, and shuts down: its directory still belongs to that cluster.
 func (cl *Cluster) clusterReset(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
@@ -282,8 +283,8 @@ func (cl *Cluster) reset(ctx context.Context) error {
 	return cl.Shutdown(false, true)
 }
 
-// leave removes this node from its cluster. It may have been removed a moment ago without knowing it. Then no leader answers it any more,
-// so leave also ends when the node finds that out.
+// leave removes this node from its cluster. The node may have been removed a moment ago without knowing it. In that case no leader answers
+// it, so leave also returns when the node finds that out.
 func (cl *Cluster) leave(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -308,7 +309,7 @@ func (cl *Cluster) leave(ctx context.Context) error {
 	}
 }
 
-// clusterSetEpoch accepts an epoch where Redis does, and ignores it: the epochs of the masters differ anyway.
+// clusterSetEpoch accepts an epoch in the cases where Redis does, and ignores it: the epochs of the masters differ anyway.
 func (cl *Cluster) clusterSetEpoch(caller session.Caller, args [][]byte, out reply.Sink) {
 	epoch, ok := fsm.ParseInt(args[2])
 	text := caller.Client().Untimed(caller.AwaitCluster)
@@ -324,7 +325,7 @@ func (cl *Cluster) clusterSetEpoch(caller session.Caller, args [][]byte, out rep
 	okOrError(out, text)
 }
 
-// clusterBumpEpoch raises the epochs of all masters, by a change of the map that has no other effect.
+// clusterBumpEpoch raises the epochs of all masters, through a map change that has no other effect.
 func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply.Sink) {
 	var first *clustermap.Map
 	word := "BUMPED "

@@ -21,10 +21,11 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// This file has the subcommands of CLUSTER that assign and move slots. A slot always has an owner. What Redis calls an unassigned slot is
-// here one that is still in group 0, and that no node has claimed.
+// This file contains the CLUSTER subcommands that assign and move slots. A slot always has an owner. What Redis calls an unassigned slot
+// corresponds to a slot that is still in group 0, and that no node has claimed.
 
-// parseSlotArgs reads slots, or with ranges pairs of a first and a last slot. It returns an error text if one is invalid or repeated.
+// parseSlotArgs reads slots or, if ranges is set, pairs of a first and a last slot. It returns an error text if a slot is invalid or
+// repeated.
 func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 	numbers := make([]int, len(words))
 	for i, word := range words {
@@ -94,7 +95,7 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 		return ""
 	}
 	if home := cl.Node.ClusterMap().HomeGroup(cl.Node.ID); home != nil {
-		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it is repeated
+		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it may be retried
 			return err.Error()
 		}
 	}
@@ -118,10 +119,10 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 	return text
 }
 
-// seesNewNode reports whether CLUSTER NODES is to list only the slots of ADDSLOTS, as a new node of Redis does.
+// seesNewNode reports whether CLUSTER NODES should list only the slots from ADDSLOTS, as a new Redis node does.
 //
 // A node that is alone and empty serves all slots, and client libraries must see that. But redis-cli --cluster create adds its plan to the
-// slots that a node lists, so each node would claim all. redis-cli differs from the libraries: it has no name, and first sends INFO.
+// slots that a node lists, so each node would claim all slots. redis-cli differs from the libraries: it has no name, and first sends INFO.
 func (cl *Cluster) seesNewNode(caller session.Caller) bool {
 	return caller.LooksLikeCLI() && cl.Node.Cluster() != nil && cl.isAlone() && !cl.holdsKeys()
 }
@@ -131,8 +132,8 @@ func (cl *Cluster) holdsKeys() bool {
 	return slices.ContainsFunc(cl.Node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
 }
 
-// claimSteps returns the steps with which this node claims slots, and none if it has done so. It returns an error if a slot is taken. In a
-// cluster that is in use and not spread, all are.
+// claimSteps returns the steps with which this node claims slots, or no steps if it has already done so. It returns an error if a slot is
+// taken. In a cluster that is in use and not sharded, all slots are taken.
 func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []clustermap.Step, err error) {
 	role := m.Role(cl.Node.ID)
 	set = set.Minus(role.Claim)
@@ -160,7 +161,7 @@ func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []cluster
 	return append(steps, clustermap.Step{SetRole: &role}), nil
 }
 
-// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only take back what addSlots has remembered.
+// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only undo what addSlots has remembered.
 func (cl *Cluster) delSlots(_ session.Caller, set slots.Set) string {
 	claim := cl.tools.claimed()
 	if !cl.isAlone() || cl.holdsKeys() {
@@ -199,14 +200,15 @@ func (cl *Cluster) slotsOf(id string) (set slots.Set) {
 	return set
 }
 
-// nodeNamed returns the node with a name of CLUSTER NODES.
+// nodeNamed returns the node with the given name, as CLUSTER NODES shows it.
 func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
 	_, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(name))
 	return n, ok
 }
 
 // clusterSetSlot implements SETSLOT. The tools send IMPORTING to the target, MIGRATING to the source, and then NODE to all masters. Between
-// the last two they would migrate the keys that GETKEYSINSLOT names. Here the cluster moves the slot, and GETKEYSINSLOT names none.
+// the last two they would migrate the keys that GETKEYSINSLOT returns. Here the cluster moves the slot itself, and GETKEYSINSLOT returns no
+// keys.
 func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
 	set, text := parseSlotArgs(args[2:3], false)
 	args, limit, limitText := cutTimeout(args)
@@ -232,7 +234,7 @@ func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out repl
 	okOrError(out, cl.awaitGoal(caller, limit, g))
 }
 
-// cutTimeout removes Valkey's option TIMEOUT from the arguments of SETSLOT. It returns how long the command may wait, or an error text.
+// cutTimeout removes Valkey's TIMEOUT option from the arguments of SETSLOT. It returns how long the command may wait, or an error text.
 func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, text string) {
 	at := 5
 	if command.IsWord(args[3], "STABLE") {
@@ -257,7 +259,7 @@ func errDontKnowNode(name []byte) error {
 	return errors.New("ERR I don't know about node " + commandinfo.CText(name, commandinfo.QuotedBytes))
 }
 
-// cancelMoves is the goal that no slot of a set is to move.
+// cancelMoves returns the goal that no slot in set is planned to move.
 func cancelMoves(set slots.Set) goal {
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if moving := m.Moving().Intersect(set); !moving.IsEmpty() {
@@ -280,7 +282,7 @@ func (cl *Cluster) importSlot(set slots.Set, source []byte) goal {
 	}
 }
 
-// migrateSlots is the goal that slots of this node are on their way to another node, or have arrived.
+// migrateSlots returns the goal that slots of this node are on their way to another node, or have arrived.
 func (cl *Cluster) migrateSlots(set slots.Set, target []byte) goal {
 	checked := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -296,7 +298,8 @@ func (cl *Cluster) migrateSlots(set slots.Set, target []byte) goal {
 	}
 }
 
-// planSteps returns the steps that plan the move of slots to the home group of a node, and none if they are there or planned.
+// planSteps returns the steps that plan the move of slots to the home group of a node, or no steps if the slots are already there or the
+// move is already planned.
 func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step, error) {
 	role, home := m.Role(node), m.HomeGroup(node)
 	switch {
@@ -314,9 +317,9 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 	return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: home.Number}}}, nil
 }
 
-// assignSlot is the goal that a node is the master of a slot. It fails if the move is given up or cancelled.
+// assignSlot returns the goal that a node is the master of a slot. It fails if the move is abandoned or cancelled.
 func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
-	var plannedAt uint64 // the first epoch that had the plan, or was to get it
+	var plannedAt uint64 // the first epoch that had the plan, or was meant to get it
 	seen := false        // the plan was in a map
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		n, ok := cl.nodeNamed(target)

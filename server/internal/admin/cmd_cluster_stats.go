@@ -33,7 +33,7 @@ func (cl *Cluster) slotStatsCommand() *command.Spec {
 			"slots."}
 }
 
-// shardSlots returns the slots that a client sees at this node.
+// shardSlots returns the slots that a client sees on this node.
 func shardSlots(node *core.Node, caller session.Caller) slots.Set {
 	if m := node.ClusterMap(); m.IsSpread() {
 		return caller.Client().Scope(m)
@@ -41,10 +41,10 @@ func shardSlots(node *core.Node, caller session.Caller) slots.Set {
 	return slots.All()
 }
 
-// A slotSize is the data of a slot. A list of them travels between nodes, in big-endian order.
+// A slotSize is the size of a slot's data. A list of them travels between nodes, in big-endian order.
 type slotSize struct{ Keys, Bytes int64 }
 
-// slotFigures are all that is known of a slot.
+// slotFigures holds everything that is known about a slot.
 type slotFigures struct {
 	slot int
 	size slotSize
@@ -73,7 +73,7 @@ func slotMetrics(setting string) []slotMetric {
 type slotQuery struct {
 	first, last int
 	memory      bool                      // measure slotSize.Bytes
-	orderBy     func(f slotFigures) int64 // nil for the order of the slots
+	orderBy     func(f slotFigures) int64 // nil to sort by slot number
 	direction   int                       // 1 for ascending, -1 for descending; 0 if it was not given
 	limit       int64                     // 0 if it was not given
 }
@@ -118,7 +118,7 @@ func (q *slotQuery) parseRange(from, to []byte) (text string) {
 	return cmp.Or(firstText, lastText, text)
 }
 
-// parseOrder parses the arguments behind ORDERBY.
+// parseOrder parses the arguments after ORDERBY.
 func (q *slotQuery) parseOrder(metrics []slotMetric, args [][]byte) (text string) {
 	i := slices.IndexFunc(metrics, func(m slotMetric) bool { return command.IsWord(args[0], strings.ToUpper(m.name)) })
 	if i < 0 {
@@ -160,7 +160,7 @@ func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigu
 	return list[:min(len(list), int(cmp.Or(q.limit, slots.Count)))], ""
 }
 
-// sizes returns the size of each slot from first to last. In a spread cluster it asks the groups of the caller's shard.
+// sizes returns the size of each slot from first to last. In a sharded cluster it asks the groups of the caller's shard.
 func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSize, text string) {
 	caller.HandOff()
 	if !node.ClusterMap().IsSpread() {

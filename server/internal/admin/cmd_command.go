@@ -107,7 +107,7 @@ func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) 
 	}
 }
 
-// wrapped returns the command that is given as arguments of another, as in RAFT ONCE. It returns nil if there is none.
+// wrapped returns the command that is passed as arguments to another command, as in RAFT ONCE. It returns nil if there is none.
 func wrapped(spec *command.Spec, args [][]byte) [][]byte {
 	if at := spec.Spread.Wraps; at > 0 && at < len(args) {
 		return args[at:]

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 )
 
-// style returns how COMMAND describes commands with the present redis-version.
+// style returns how COMMAND describes commands with the current redis-version.
 func (ct *Catalog) style() commandinfo.Style {
 	if !ct.Node.Machine.Dialect().Server.LaterCatalog {
 		return commandinfo.Style{}
@@ -15,7 +15,7 @@ func (ct *Catalog) style() commandinfo.Style {
 	return commandinfo.Style{DisplayText: true, Words: laterWords}
 }
 
-// laterWords returns the flags and the tips that a command has in Redis 8.6. Its declaration has those of Redis 7.0.
+// laterWords returns the flags and the tips that a command has in Redis 8.6. Its declaration has the flags and tips of Redis 7.0.
 func laterWords(spec *command.Spec) (flags, tips []string) {
 	const allNodes, varies, special = "request_policy:all_nodes", "nondeterministic_output", "response_policy:special"
 	flags, tips = spec.FlagWords(), spec.Tips

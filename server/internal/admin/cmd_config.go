@@ -75,7 +75,7 @@ func (cf *Config) configResetstat(_ session.Caller, _ [][]byte, out reply.Sink) 
 	out.Status("OK")
 }
 
-// configSet changes all of the parameters or none: first those of this node, then the replicated ones with one entry.
+// configSet changes all of the parameters or none: first this node's own, then the replicated ones with one entry.
 func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink) {
 	cf.Node.Settings.Changing.Lock()
 	defer cf.Node.Settings.Changing.Unlock()
@@ -104,8 +104,8 @@ func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink
 	out.Status("OK")
 }
 
-// replicatedSettings returns the changes of replicated parameters. It leaves out immutable ones: they were compared with the value on
-// this node, which may be behind.
+// replicatedSettings returns the changes to replicated parameters. It leaves out immutable ones: they were compared with the value on this
+// node, which may be lagging.
 func replicatedSettings(changes []config.Change) []fsm.Setting {
 	var settings []fsm.Setting
 	for _, c := range changes {

@@ -146,7 +146,7 @@ func debugProtocol(caller session.Caller, args [][]byte, out reply.Sink) {
 	}
 }
 
-// debugCopyAvoidance accepts only the setting that is in force.
+// debugCopyAvoidance accepts only the setting that is in effect.
 func debugCopyAvoidance(_ session.Caller, args [][]byte, out reply.Sink) {
 	if string(args[2]) != "0" {
 		out.Error("ERR replies always contain copies of values")
@@ -155,7 +155,7 @@ func debugCopyAvoidance(_ session.Caller, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// debugReplyBuffer sets when the reply buffers of idle clients are made small.
+// debugReplyBuffer sets when the reply buffers of idle clients are shrunk.
 func (dbg *Debug) debugReplyBuffer(_ session.Caller, args [][]byte, out reply.Sink) {
 	value := strings.ToLower(string(args[3]))
 	switch strings.ToLower(string(args[2])) {
@@ -184,7 +184,7 @@ func (dbg *Debug) debugReplyBuffer(_ session.Caller, args [][]byte, out reply.Si
 	out.Status("OK")
 }
 
-// debugPauseCron stops and continues the periodic work of the server's tick.
+// debugPauseCron pauses and resumes the periodic work of the server's tick.
 func (dbg *Debug) debugPauseCron(_ session.Caller, args [][]byte, out reply.Sink) {
 	n, _ := strconv.Atoi(string(args[2]))
 	dbg.cronPaused.Store(n != 0)

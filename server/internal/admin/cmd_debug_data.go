@@ -18,8 +18,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
-// the error text.
+// awaitLinearizable waits until this node's data is as recent as a linearizable read requires. If that fails, it returns the error text.
 func (dbg *Debug) awaitLinearizable(caller session.Caller) string {
 	if text := caller.AwaitCluster(); text != "" {
 		return text
@@ -102,9 +101,9 @@ func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output
 	c.ReadSlot(g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
 }
 
-// debugReload takes a snapshot of this node's state and replaces the state by loading it. The data are the same afterwards,
-// unless there is a fault. With NOFLUSH, the existing data stay, so it fails if there are any keys or libraries; MERGE allows
-// them. Other nodes are not affected.
+// debugReload takes a snapshot of this node's state and replaces the state by loading it. The data is the same afterwards, unless there is
+// a bug. With NOFLUSH, the existing data is kept, so the command fails if there are any keys or libraries; MERGE allows them. Other nodes
+// are not affected.
 func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Sink) {
 	beside, merge := false, false
 	for _, word := range args[2:] {
@@ -137,7 +136,7 @@ func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Si
 	out.Status("OK")
 }
 
-// reload calls Machine.Reload. If a snapshot is being written, it waits for its end first.
+// reload calls Machine.Reload. If a snapshot is being written, it first waits for the snapshot to finish.
 func reload(caller session.Caller, m *fsm.Machine, keepExisting bool) error {
 	ctx := caller.Client().Begin()
 	defer caller.Client().Deadline.End()
@@ -232,7 +231,7 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 	out.Status("OK")
 }
 
-// populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
+// populate stores the strings whose numbers are in the range [from, to), in one entry. It returns the first error.
 func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to int64) string {
 	setnx := dbg.Node.Commands.Of(dbg.Node.Commands.Specs.Named("setnx"))
 	var pieces [][][]byte

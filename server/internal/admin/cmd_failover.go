@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// FailoverCommands declares FAILOVER, which is RAFT TRANSFER with the arguments and the errors of Redis.
+// FailoverCommands declares FAILOVER, which is RAFT TRANSFER with Redis' arguments and errors.
 func (rf *Raft) FailoverCommands() []*command.Spec {
 	return []*command.Spec{{Name: "failover", Usage: "[TO host port:integer [FORCE]] [ABORT] [TIMEOUT milliseconds]",
 		Summary: "Transfer the leadership to another node", Since: "6.2.0", Group: "server", Complexity: "O(1)",
@@ -26,7 +26,7 @@ func (rf *Raft) FailoverCommands() []*command.Spec {
 
 // A failover is what the arguments of FAILOVER ask for.
 type failover struct {
-	to      string        // the target's address for clients; empty for any voter
+	to      string        // the target's client address; empty for any voter
 	timeout time.Duration // 0 for request-timeout
 	force   bool
 }
@@ -86,7 +86,7 @@ func parseFailover(args [][]byte) (f failover, text string) {
 	return f, ""
 }
 
-// target returns the ID of the node that is to lead, which is empty for any, or an error text.
+// target returns the ID of the node that should lead, or an error text. The ID is empty if any node will do.
 func (f *failover) target(node *core.Node) (id, text string) {
 	if node.ClusterMap().IsSpread() {
 		return "", errs.FailoverSpread

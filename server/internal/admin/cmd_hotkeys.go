@@ -63,7 +63,7 @@ func integerIn(arg []byte, least, most int64, invalid string) (n int64, text str
 	return n, ""
 }
 
-// parseHotMetrics reads the option METRICS, and returns the arguments behind it. Like Redis, it passes over an unknown metric.
+// parseHotMetrics reads the METRICS option, and returns the arguments after it. Like Redis, it skips an unknown metric.
 func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text string) {
 	if len(args) < 2 || !command.IsWord(args[0], "METRICS") {
 		return nil, errs.HotNoMetrics
@@ -89,7 +89,7 @@ func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text st
 	return args[n:], ""
 }
 
-// parseOption reads one option of HOTKEYS START, and returns the arguments behind it.
+// parseOption reads one option of HOTKEYS START, and returns the arguments after it.
 func (hk *HotKeys) parseOption(caller session.Caller, o *hotspots.Options, args [][]byte) (rest [][]byte, text string) {
 	switch option := args[0]; {
 	case len(args) < 2:
@@ -115,7 +115,7 @@ func (hk *HotKeys) parseOption(caller session.Caller, o *hotspots.Options, args 
 	return args[2:], text
 }
 
-// parseHotSlots reads a count and that many of the allowed slots into chosen, and returns the arguments behind them.
+// parseHotSlots reads a count and that many of the allowed slots into chosen, and returns the arguments after them.
 func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest [][]byte, text string) {
 	n, text := integerIn(args[0], 1, slots.Count, errs.HotSlotsCount)
 	if text != "" {
@@ -214,7 +214,7 @@ func hotFields(r *hotspots.Report, selected slots.Set) (fields []hotField) {
 	return fields
 }
 
-// microsOf converts ns to µs. It rounds up, because many commands take less than one.
+// microsOf converts ns to µs. It rounds up, because many commands take less than 1 µs.
 func microsOf(ns int64) int64 { return (ns + 999) / 1000 }
 
 func writeRanks(out reply.Sink, ranks []hotspots.Rank, convert func(int64) int64) {

@@ -16,7 +16,7 @@ import (
 // Lolwut implements LOLWUT.
 type Lolwut struct {
 	Node    *core.Node
-	Version string // of redraft
+	Version string // redraft's version
 }
 
 // Commands declares LOLWUT.
@@ -30,10 +30,10 @@ func (lw *Lolwut) Commands() []*command.Spec {
 
 const (
 	seaWidth, seaHeight = 64, 10
-	seaLimit            = 512 // of either, if a client chooses
+	seaLimit            = 512 // limit on the width and the height that a client may choose
 )
 
-// lolwutCommand draws a picture. The width and the height of the drawing may follow the version. The raft in it has as many logs
+// lolwutCommand draws a picture. The width and the height of the drawing may follow the version argument. The raft in it has as many logs
 // as the cluster has nodes.
 func (lw *Lolwut) lolwutCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 	version, rest := int64(7), args[1:]

@@ -57,7 +57,7 @@ func migrateSecrets(args [][]byte) []int {
 }
 
 const (
-	migrateAttempts       = 16   // a key that still changes after that many attempts is not moved
+	migrateAttempts       = 16   // a key that still changes after this many attempts is not moved
 	defaultMigrateTimeout = 1000 // ms
 	migrateDeleteBatch    = 256  // keys that one entry deletes
 )
@@ -93,7 +93,7 @@ type migratingKey struct {
 	watcher watch.Watcher
 	ttl     int64  // ms, 0 for none
 	payload []byte // as returned by DUMP; nil if the key does not exist
-	sent    bool   // the target has the key, possibly in an older state
+	sent    bool   // the target has the key, possibly with an older value
 }
 
 func migrateCommand(caller session.Caller, args [][]byte, out reply.Sink) {
@@ -175,8 +175,8 @@ options:
 	return m, ""
 }
 
-// migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
-// changed is sent again. problem is errs.SlotMoving if the copy does not have the keys, and nothing was sent.
+// migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that changed is sent
+// again. problem is errs.SlotMoving if the copy does not have the keys, and nothing was sent.
 func (m *migration) migrate() (status, problem string) {
 	if text := m.from.ReplicasError(); text != "" { // the keys could not be deleted afterwards
 		return "", text
@@ -215,7 +215,7 @@ func (m *migration) migrate() (status, problem string) {
 	return "", errMigrateChanges
 }
 
-// dumpKeys reads the present values of keys. If watch is set, it also watches them for changes from now on.
+// dumpKeys reads the current values of keys. If watch is set, it also watches them for changes from now on.
 func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 	if text := m.client.AwaitWatch(m.from); text != "" {
 		return text
@@ -244,7 +244,7 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 	for _, k := range keys {
 		ttl, dump := next(), next()
 		for _, b := range [][]byte{ttl, dump} {
-			if b[0] == '-' { // the value takes more work than a command may do
+			if b[0] == '-' { // the value requires more work than a command is allowed to do
 				return string(b[1 : len(b)-2])
 			}
 		}
@@ -297,8 +297,8 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 	return changed, ""
 }
 
-// request appends the command that gives the key its present state on the target. The target already has an older state if the
-// key was sent before.
+// request appends the command that gives the key its current state on the target. The target already has an older state if the key was sent
+// before.
 func (k *migratingKey) request(dst []byte, replace bool) []byte {
 	if k.payload == nil {
 		return resp.AppendCommand(dst, [][]byte{[]byte("DEL"), k.key})
@@ -311,12 +311,12 @@ func (k *migratingKey) request(dst []byte, replace bool) []byte {
 }
 
 const (
-	migrateChunk = 64 << 10 // bytes that are written at once; each write may take as long as MIGRATE's timeout
+	migrateChunk = 64 << 10 // bytes that are written at a time; each write may take as long as MIGRATE's timeout
 	migrateLine  = 4 << 10  // longest line of a reply, in bytes
 )
 
-// send sends keys to the other server, with TLS under tls-cluster. It returns those that were accepted, and an error text if there are
-// others.
+// send sends keys to the other server, with TLS under tls-cluster. It returns the keys that were accepted, and an error text if any were
+// not.
 func (m *migration) send(requests *deadline.Context, keys []*migratingKey) (arrived []*migratingKey, problem string) {
 	_, secure := m.family.ClusterTLS()
 	ctx := requests.Begin(m.timeout)

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// ModuleCommands returns the commands for modules. Those that it lists are built in, and no other can be loaded.
+// ModuleCommands returns the commands for modules. The modules that they list are built in, and no others can be loaded.
 func (ct *Catalog) ModuleCommands() []*command.Spec {
 	const (
 		flags  = command.Admin | command.NoScript

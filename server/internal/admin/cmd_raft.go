@@ -24,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// RaftName is the name of the command RAFT, which rename-command must not change.
+// RaftName is the name of the RAFT command, which rename-command must not change.
 const RaftName = "raft"
 
 // Raft implements RAFT, which administers members, groups and backups.
@@ -39,8 +39,8 @@ type Raft struct {
 	salvaging atomic.Bool // SALVAGE is running
 }
 
-// Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of
-// the subcommands that do the same as INFO raft and SAVE. others are the subcommands of other packages.
+// Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of the
+// subcommands that do the same as INFO raft and SAVE. others are the subcommands that other packages declare.
 func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Spec) []*command.Spec {
 	const look = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
@@ -107,7 +107,7 @@ func (rf *Raft) changeMembers(verb memberVerb) session.Handler {
 // raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
 // whether the nodes agree.
 //
-// In a spread cluster each group records its own. The reply is that of group 0, followed by an array for each data group: its number, the
+// In a sharded cluster each group records its own digest. The reply is group 0's, followed by an array for each data group: its number, the
 // index and the digest.
 func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
 	answer, text := caller.ProposeItem(fsm.TakeDigest())
@@ -235,10 +235,10 @@ func (rf *Raft) raftMembers(caller session.Caller, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// lagOf returns by how many entries a member is behind the most advanced member; -1 if that is unknown.
+// lagOf returns how many entries a member is behind the most advanced member; -1 if that is unknown.
 //
-// Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag
-// follows from the index that it reported last.
+// Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag is
+// derived from the index that it reported last.
 func lagOf(m core.Member, all []core.Member) int64 {
 	if !m.Known {
 		return -1

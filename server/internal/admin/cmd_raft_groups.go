@@ -24,7 +24,7 @@ import (
 )
 
 // raftGroupCommands returns the subcommands of RAFT that show and change the cluster map. They work on any node. Those that change the map
-// answer when it has the plan. The controllers carry it out afterwards.
+// reply once the plan is in the map. The controllers carry the plan out afterwards.
 func (rf *Raft) raftGroupCommands() []*command.Spec {
 	const look = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin | command.NoMulti
@@ -61,7 +61,7 @@ func (rf *Raft) replan(caller session.Caller, out reply.Sink, plan func(m *clust
 	okOrError(out, rf.tryReplan(caller, plan))
 }
 
-// replanAttempts is how often replan tries to change a map that others change too.
+// replanAttempts is how many times replan tries to change a map that others are changing too.
 const replanAttempts = 100
 
 func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([]clustermap.Step, string)) (text string) {
@@ -185,7 +185,7 @@ func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Grou
 	return g, ""
 }
 
-// findNode is findMember, but it also returns an error text for an ID that no member has.
+// findNode is like findMember, but also returns an error text for an ID that no member has.
 func (rf *Raft) findNode(node string) (id, text string) {
 	id, text = findMember(rf.Node, node)
 	if text != "" {
@@ -280,13 +280,14 @@ func (rf *Raft) raftGroups(caller session.Caller, _ [][]byte, out reply.Sink) {
 // waitsTimeout is how long planWaits waits for nodes that do not answer.
 const waitsTimeout = 100 * time.Millisecond
 
-// planWaits returns what the unfinished work in the cluster map waits for. If there is any, a follower first finds out who is down.
+// planWaits returns what the unfinished work in the cluster map is waiting for. If there is such work, a follower first finds out which
+// nodes are down.
 func (rf *Raft) planWaits(caller session.Caller) []placement.Wait {
 	ctl := rf.Groups.Controller.Load()
 	if ctl == nil || len(ctl.Waits()) == 0 && rf.Node.ClusterMap().Moving().IsEmpty() {
 		return nil
 	}
-	rf.Leaders.AskMembers() // only a request with more time shows that a node hangs
+	rf.Leaders.AskMembers() // only a request with a longer timeout can show that a node is hanging
 	ctx, cancel := context.WithCancel(caller.Client().Begin())
 	defer caller.Client().Deadline.End()
 	defer cancel()
@@ -318,7 +319,7 @@ func (rf *Raft) writeGroup(out reply.Sink, g *clustermap.Group, waiting string) 
 	writeTextField(out, "waiting", waiting)
 }
 
-// A plannedMove is the slots that are to move from one group to another.
+// A plannedMove holds the slots that are planned to move from one group to another.
 type plannedMove struct {
 	from, to int
 	slots    slots.Set
@@ -376,7 +377,7 @@ func (rf *Raft) raftMoves(caller session.Caller, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// writeMove writes a planned move. Only the leader of its source knows the step, the slots of the present attempt, and the problem.
+// writeMove writes a planned move. Only the leader of its source knows the step, the slots of the current attempt, and the problem.
 func (rf *Raft) writeMove(out reply.Sink, move plannedMove) {
 	var p mover.Progress
 	if driver := rf.Groups.Controller.Load().Mover(move.from); driver != nil {

@@ -23,7 +23,8 @@ import (
 	"github.com/redraftdb/redraft/server/mover"
 )
 
-// raftSalvageCommands returns the subcommands of RAFT for a data group that has lost its majority for good. docs/recovery.md has the steps.
+// raftSalvageCommands returns the subcommands of RAFT for a data group that has lost its majority for good. docs/recovery.md lists the
+// steps.
 func (rf *Raft) raftSalvageCommands() []*command.Spec {
 	const flags = command.NoScript | command.Admin | command.NoMulti
 	return []*command.Spec{
@@ -73,7 +74,7 @@ func (rf *Raft) checkLost(steps []clustermap.Step) string {
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
-			alive[i] = true // stays if isAlive panics
+			alive[i] = true // remains set if isAlive panics
 			asking.Go(panics.Guard(rf.Node.Fatal, func() { alive[i] = rf.isAlive(ctx, number) }))
 		}
 	}

@@ -31,12 +31,12 @@ type Replication struct {
 	Leaders        *leaders.View
 	Feed           *replicas.Hub
 	Migrator       *migrator.Migrator
-	SourceSettings func() migrator.Settings // returns the present parameters for a connection to a source
+	SourceSettings func() migrator.Settings // returns the current parameters for a connection to a source
 	Dialer         dial.Dialer              // nil means TCP
 	Join           func(addr string) error  // joins another cluster; see server.Options. It may be nil
 }
 
-// identifyTimeout is how long REPLICAOF tries to find out what kind of server has an address. After that it assumes a Redis server.
+// identifyTimeout is how long REPLICAOF tries to find out what kind of server is at an address. After that it assumes a Redis server.
 const identifyTimeout = 2 * time.Second
 
 // ReplicaofCommands declares REPLICAOF and SLAVEOF.
@@ -116,7 +116,7 @@ func (rp *Replication) followServer(caller session.Caller, addr string, out repl
 	}
 }
 
-// changeSource proposes an item that answers with a status or an error, and passes that on. It reports whether it was a status.
+// changeSource proposes an item that answers with a status or an error, and passes the reply on. It reports whether the reply was a status.
 func changeSource(caller session.Caller, item []byte, out reply.Sink) bool {
 	answer, text := caller.ProposeItem(item)
 	if text == "" && answer[0] == '-' {
@@ -127,7 +127,7 @@ func changeSource(caller session.Caller, item []byte, out reply.Sink) bool {
 		return false
 	}
 	status := output.FirstLine(answer)
-	// so that the client's next command sees the change on this node; an error does not undo it
+	// Wait, so that the client's next command sees the change on this node. An error does not undo the change.
 	_ = caller.Client().Untimed(caller.AwaitOwnWrites)
 	out.Status(status)
 	return true
@@ -160,7 +160,7 @@ func (rp *Replication) clusterAt(addr string) (string, error) {
 	return migrator.Identify(ctx, addr, rp.SourceSettings())
 }
 
-// resolve returns host:port, and the same with each address that the host has. The system's resolver knows nothing of a Network.
+// resolve returns host:port, and the same with each address that the host has. The system's resolver knows nothing about a Network.
 func (rp *Replication) resolve(ctx context.Context, addr string) []string {
 	if rp.Dialer != nil {
 		return []string{addr}
@@ -198,13 +198,14 @@ func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q re
 	return rp.keepTrying(caller, func() string { return caller.Client().Untimed(func() string { return rp.prepareSync(caller, q) }) })
 }
 
-// tryCutOver proposes the cut-over once, unless the source has left. It has then given up its FAILOVER, and accepts writes again.
+// tryCutOver makes one attempt to propose the cut-over, unless the source has disconnected. In that case the source has abandoned its
+// FAILOVER, and accepts writes again.
 func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (answer []byte, text string) {
 	if text := caller.AwaitCluster(); text != "" {
 		return nil, text
 	}
 	if caller.InputEnded() {
-		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
+		return nil, errs.NoLeader // nobody receives this, because keepTrying ends the session
 	}
 	result := caller.Client().TryPropose(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
 	return result.Reply, string(result.Failure)

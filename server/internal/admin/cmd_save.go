@@ -31,10 +31,10 @@ type Persistence struct {
 	saving atomic.Bool // see InProgress
 
 	mu        sync.Mutex
-	cancelled *atomic.Bool // of the snapshot in the background; nil if there is none
+	cancelled *atomic.Bool // for the background snapshot; nil if there is none
 }
 
-// Commands declares the commands about snapshots, and SHUTDOWN.
+// Commands declares the snapshot commands, and SHUTDOWN.
 func (ps *Persistence) Commands() []*command.Spec {
 	const admin = command.Admin | command.NoScript | command.NoAsyncLoading
 	return []*command.Spec{
@@ -89,7 +89,8 @@ func (ps *Persistence) bgsaveCommand(_ session.Caller, args [][]byte, out reply.
 	}
 }
 
-// cancelSave makes the snapshot of startSave end soon. It returns false if there is none, or the cluster cannot cancel snapshots.
+// cancelSave cancels the snapshot that startSave started. It returns false if there is no such snapshot, or if the cluster cannot cancel
+// snapshots.
 func (ps *Persistence) cancelSave() bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -100,7 +101,7 @@ func (ps *Persistence) cancelSave() bool {
 	return true
 }
 
-// A snapshotCanceller is a core.Cluster that can give up a snapshot while it is being written.
+// A snapshotCanceller is a core.Cluster that can abort a snapshot while it is being written.
 type snapshotCanceller interface {
 	TakeSnapshotUnless(ctx context.Context, group int, cancelled *atomic.Bool) error
 }
@@ -133,7 +134,7 @@ func (ps *Persistence) saveGroups(take func(ctx context.Context, group int) erro
 	for _, g := range slices.Backward(ps.Groups.HostedGroups()) {
 		if failure := take(ps.Node.Ctx, g.Number); g.Number == core.RootGroup {
 			err = cmp.Or(err, failure)
-		} else if failure != nil && g.Ctx.Err() == nil { // otherwise the node has given up the copy meanwhile
+		} else if failure != nil && g.Ctx.Err() == nil { // otherwise the node dropped the copy in the meantime
 			err = fmt.Errorf("group %d: %w", g.Number, failure)
 		}
 	}
@@ -155,7 +156,7 @@ func (ps *Persistence) LastSave() time.Time {
 	return ps.Node.Stats.Started
 }
 
-// shutdownCommand ends the process. Without a snapshot nothing is lost, because the log has every write.
+// shutdownCommand stops the process. Without a snapshot nothing is lost, because the log has every write.
 func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	var save, nosave, now, force, abort, safe, failover bool
 	for _, a := range args[1:] {
@@ -189,7 +190,7 @@ func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out
 	caller.CloseSilently()
 }
 
-// checkSafe returns why SHUTDOWN SAFE must not stop the node, or nil. As in Valkey, a single node outside of cluster mode may stop.
+// checkSafe returns an error if SHUTDOWN SAFE must not stop the node. As in Valkey, a single node outside cluster mode may stop.
 func (ps *Persistence) checkSafe(caller session.Caller) error {
 	if c := ps.Node.Cluster(); c != nil && ps.Node.ClusterMode == nil && len(c.Members(core.RootGroup)) == 1 {
 		return nil
@@ -200,7 +201,7 @@ func (ps *Persistence) checkSafe(caller session.Caller) error {
 
 // SaveIfDue starts a snapshot if a save point is due.
 func (ps *Persistence) SaveIfDue(now time.Time) {
-	points, _ := config.ParseSavePoints(ps.Node.Config.Get("save")) // its value has been checked
+	points, _ := config.ParseSavePoints(ps.Node.Config.Get("save")) // the value has been validated
 	c := ps.Node.Cluster()
 	if len(points) == 0 || c == nil || !ps.Node.Ready.Load() {
 		return
@@ -217,7 +218,7 @@ func (ps *Persistence) SaveIfDue(now time.Time) {
 	}
 }
 
-// startSave starts a snapshot in the background. It returns false if one that this node was asked for is in progress.
+// startSave starts a snapshot in the background. It returns false if a requested snapshot is already in progress.
 func (ps *Persistence) startSave(c core.Cluster) bool {
 	take, cancelled := c.TakeSnapshot, new(atomic.Bool)
 	if c, can := c.(snapshotCanceller); can {

@@ -20,7 +20,7 @@ func (st *SelfTest) Commands() []*command.Spec {
 		Group: "hyperloglog", Complexity: "N/A", Flags: command.Admin | command.SysCmd, Handler: session.Handler(st.pfselftestCommand)}}
 }
 
-// pfselftestCommand keeps a processor busy for seconds. Only its own client has to wait.
+// pfselftestCommand keeps a CPU busy for seconds. Only its own client has to wait.
 func (st *SelfTest) pfselftestCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
 	if err := st.Node.Machine.TestSketches(rand.Uint64()); err != nil {
 		out.Error("ERR " + err.Error())

@@ -37,8 +37,8 @@ func (rp *Replication) SyncCommands() []*command.Spec {
 	}
 }
 
-// syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again.
-// After any other error but LOADING it forgets its offset, and sends SYNC.
+// syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again. After any
+// other error except LOADING it forgets its offset, and sends SYNC.
 func syncRefusal(text string) string {
 	switch kind, reason, _ := strings.Cut(text, " "); kind {
 	case "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "BUSY":
@@ -47,8 +47,8 @@ func syncRefusal(text string) string {
 	return text
 }
 
-// syncCommand implements SYNC. A master of a spread cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli --cluster
-// backup. A Redis server, which has named its port, is refused: it would replace its data with that snapshot again and again.
+// syncCommand implements SYNC. A master of a sharded cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli
+// --cluster backup. A Redis server, which has named its port, is refused: it would replace its data with that snapshot over and over.
 func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
 	q := *caller.Handshake()
 	shard := rp.Leaders.OwnShard(caller.Client().Options.Clustered)
@@ -72,7 +72,7 @@ func (rp *Replication) psyncCommand(caller session.Caller, args [][]byte, out re
 		q.From = from
 		rp.synchronize(caller, q, out)
 	} else if rp.cutOver(caller, from, q, out) { // from is a position in the old master's own stream, so q.From stays empty: a full sync
-		q.Urgent = true // the old master waits for the answer, and its clients with it
+		q.Urgent = true // the old master waits for the answer, and so do its clients
 		rp.attachReplica(caller, q)
 	}
 }
@@ -96,10 +96,10 @@ func (rp *Replication) attachReplica(caller session.Caller, q replicas.Request) 
 	caller.BecomeReplica(rp.Feed, q)
 }
 
-// prepareSync waits until this node can answer a request of a replica. It returns an error text if it cannot.
+// prepareSync waits until this node can answer a replica's request. It returns an error text if it cannot.
 //
-// The node catches up first: the replica may come from a node that is ahead. A client that only wants a snapshot is a reader
-// like any other, and gets its level of consistency.
+// The node catches up first: the replica may come from a node that is ahead. A client that only wants a snapshot is a reader like any
+// other, and gets its own consistency level.
 func (rp *Replication) prepareSync(caller session.Caller, q replicas.Request) string {
 	if rp.Node.Removed.Load() {
 		return errs.Removed
@@ -177,7 +177,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 		q.OnlySnapshot = n == 1
 	case "rdb-filter-only":
 		return setSnapshotFilter(q, value)
-	case "version", "rdb-no-compress", "rdb-no-checksum": // of Valkey and Redis 8; rdb-version alone decides on the format
+	case "version", "rdb-no-compress", "rdb-no-checksum": // from Valkey and Redis 8; rdb-version alone decides the format
 	default:
 		return "ERR Unrecognized REPLCONF option: " + commandinfo.CText(option, commandinfo.QuotedBytes)
 	}

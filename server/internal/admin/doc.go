@@ -1,10 +1,11 @@
 // Package admin implements the commands that administer a node or its cluster.
 //
-// Each family of commands is a struct, such as ACL, Cluster or Raft. Its exported fields are all that it needs of the server. Its handlers
-// are methods, which see their client as a session.Caller. Handlers of different clients run in parallel. Config is a short example.
+// Each family of commands is a struct, such as ACL, Cluster or Raft. Its exported fields are everything that it needs from the server. Its
+// handlers are methods, which see their client as a session.Caller. Handlers of different clients run in parallel. Config is a short
+// example.
 //
 // The methods that declare commands, such as Config.Commands, must not read the fields. The server calls them on zero values, because the
-// parts that the fields point to need the command table. It sets the fields before it serves clients, and never changes them again.
+// components that the fields point to need the command table. It sets the fields before it serves clients, and never changes them again.
 //
 // A handler runs on a worker that also serves other clients. So it waits through its Caller, or calls Caller.HandOff first.
 package admin

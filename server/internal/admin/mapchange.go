@@ -17,8 +17,8 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// This file changes the cluster map for the subcommands of CLUSTER. They only say in the map what is wanted, and wait until the
-// controllers have done it. A command that gives up waiting can be sent again. The subcommands of RAFT do not wait; see Raft.replan.
+// This file changes the cluster map for the CLUSTER subcommands. They only record the desired state in the map, and wait until the
+// controllers have reached it. A command that gives up waiting can be sent again. The subcommands of RAFT do not wait; see Raft.replan.
 
 const (
 	// changeTimeout is how long a command waits for a change of roles or members. moveTimeout is how long it waits for slots to move.
@@ -28,14 +28,14 @@ const (
 	goalPause = 50 * time.Millisecond
 )
 
-// A goal compares a map with what is wanted. It returns steps that lead there, or errPending if there is only something to wait for.
+// A goal compares a map with the desired state. It returns steps that lead there, or errPending if there is only something to wait for.
 // Without steps and without an error the goal is reached. The text of any other error is the reply to the client.
 type goal func(m *clustermap.Map) ([]clustermap.Step, error)
 
 var errPending = errors.New(errs.StillChanging)
 
-// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so
-// it does not matter what becomes of a proposal. The goal gets no map that is older than the call.
+// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so it
+// does not matter what becomes of a proposal. The goal never gets a map that is older than the call.
 func (cl *Cluster) reach(ctx context.Context, g goal) error {
 	for stale := true; ; {
 		if stale {
@@ -87,7 +87,7 @@ func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) erro
 	return errPending
 }
 
-// spreadSteps returns the step that makes a cluster spread, without moving any slot.
+// spreadSteps returns the step that switches a cluster to sharded mode, without moving any slots.
 func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
 
 // await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
@@ -112,17 +112,17 @@ func (cl *Cluster) awaitGoal(caller session.Caller, limit time.Duration, g goal)
 	return await(caller, limit, func(ctx context.Context) error { return cl.reach(ctx, g) })
 }
 
-// toolState is what a node remembers between the commands of a tool for Redis Cluster. It is not on disk.
+// toolState is what a node remembers between the commands of a Redis Cluster tool. It is not stored on disk.
 type toolState struct {
 	hasClaim atomic.Bool
-	claiming atomic.Bool // ProposeClaim runs
+	claiming atomic.Bool // ProposeClaim is running
 
 	mu     sync.Mutex
-	slots  slots.Set       // of ADDSLOTS while the node was alone; not in the map yet
+	slots  slots.Set       // slots from ADDSLOTS while the node was alone; not in the map yet
 	listed map[string]bool // names of the nodes that CLUSTER NODES has ever listed
 }
 
-// claim sets the slots that this node is to get as soon as it is no longer alone.
+// claim sets the slots that this node should get as soon as it is no longer alone.
 func (t *toolState) claim(s slots.Set) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -156,7 +156,7 @@ func (t *toolState) wasListed(name []byte) bool {
 	return t.listed[string(name)]
 }
 
-// isAlone reports whether this node is the only member of a cluster that is not spread.
+// isAlone reports whether this node is the only member of a cluster that is not sharded.
 func (cl *Cluster) isAlone() bool {
 	return len(cl.Node.Cluster().Members(core.RootGroup)) == 1 && !cl.Node.ClusterMap().IsSpread()
 }
@@ -185,8 +185,8 @@ func (cl *Cluster) ProposeClaim() {
 	})
 }
 
-// AwaitMasterRole waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It
-// gives up after changeTimeout, and the work goes on without it.
+// AwaitMasterRole waits until a node that joined through MEET is what the tools expect: a master with the slots that it has claimed. It
+// gives up after changeTimeout, and the work continues without it.
 func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
 	ctx, cancel := context.WithTimeout(cl.Node.Ctx, changeTimeout)
 	defer cancel()
@@ -208,7 +208,7 @@ func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
 	})
 }
 
-// claimsDone reports whether all claims have become plans, and no slot is still to leave group 0.
+// claimsDone reports whether all claims have become plans, and no slots remain to be moved out of group 0.
 func claimsDone(m *clustermap.Map) bool {
 	for i := range m.Roles {
 		if !m.Roles[i].Claim.IsEmpty() {
@@ -218,8 +218,8 @@ func claimsDone(m *clustermap.Map) bool {
 	return m.Moving().Intersect(m.Groups[0].Slots).IsEmpty()
 }
 
-// Claim returns the slots of ADDSLOTS that are not in the cluster map yet.
+// Claim returns the slots from ADDSLOTS that are not in the cluster map yet.
 func (cl *Cluster) Claim() slots.Set { return cl.tools.claimed() }
 
-// SetClaim takes over the Claim of the last server of the process.
+// SetClaim takes over the Claim of the previous server in the process.
 func (cl *Cluster) SetClaim(set slots.Set) { cl.tools.claim(set) }

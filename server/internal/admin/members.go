@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/server/internal/health"
 )
 
-// Members changes the members and the leader of group 0, at any node. Only the leader can make a change, so other nodes forward it:
+// Members changes the members and the leader of group 0, from any node. Only the leader can make a change, so other nodes forward it:
 //
 //  1. The request names the term of the leader. In any other term it is refused, so a late request cannot depose the next leader.
-//  2. A request that was surely not executed is repeated, until there is a leader or request-timeout has passed.
-//  3. A request without an answer is never repeated: it may have been executed. The client gets UNCERTAIN.
+//  2. A request that was certainly not executed is retried until there is a leader or request-timeout has passed.
+//  3. A request without an answer is never retried: it may have been executed. The client gets UNCERTAIN.
 //  4. After a success, the node waits until it sees the change itself.
 type Members struct {
 	Node   *core.Node
@@ -51,7 +51,7 @@ func (ms *Members) change(ctx context.Context, request memberRequest) string {
 	return errs.Removed
 }
 
-// forward sends a request to the leader, once.
+// forward makes one attempt to send a request to the leader.
 func (ms *Members) forward(ctx context.Context, leader string, request memberRequest) memberAnswer {
 	c := ms.Node.Cluster()
 	body, err := c.Ask(ctx, core.RootGroup, leader, request.encode())
@@ -108,7 +108,7 @@ func (ms *Members) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, errors.New("a request about members that cannot be read")
 	}
 	answer := ms.execute(ctx, request)
-	if request.verb == transferLeadership && answer.id == ms.Node.ID { // "this node" would mislead the client of another one
+	if request.verb == transferLeadership && answer.id == ms.Node.ID { // "this node" would mislead the client of another node
 		answer.refusal = "ERR " + ms.Node.NodeName(answer.id) + " is the leader already"
 	}
 	return answer.encode(), nil
@@ -122,7 +122,7 @@ func (ms *Members) AnswerRemove(ctx context.Context, id string) error {
 	return ms.apply(ctx, forgetMember, id, "")
 }
 
-// execute makes a change if this node leads in the term of the request.
+// execute makes a change if this node is the leader in the request's term.
 func (ms *Members) execute(ctx context.Context, request memberRequest) (answer memberAnswer) {
 	c := ms.Node.Cluster()
 	if c == nil || !c.Leads(core.RootGroup) || c.Status(core.RootGroup).Term != request.term {
@@ -173,8 +173,8 @@ func (ms *Members) apply(ctx context.Context, verb memberVerb, id, addr string) 
 	return errors.New("the leader does not know this change: upgrade it first")
 }
 
-// findMember returns the ID of a member, or an error text. name is the member's address for clients, its address for other nodes, or its
-// ID. A word without a colon counts as an ID, and is not checked.
+// findMember returns the ID of a member, or an error text. name is the member's client address, its cluster address, or its ID. A word
+// without a colon counts as an ID, and is not checked.
 func findMember(node *core.Node, name string) (id, text string) {
 	members := node.Cluster().Members(core.RootGroup)
 	if !strings.Contains(name, ":") || slices.ContainsFunc(members, func(m core.Member) bool { return m.ID == name }) {
@@ -197,7 +197,7 @@ func findMember(node *core.Node, name string) (id, text string) {
 	return "", errs.SeveralMembers + strings.Join(ids, ", ")
 }
 
-// changeError returns the error text for a change that has ended with err, or an empty string if err is nil.
+// changeError returns the error text for a change that ended with err, or an empty string if err is nil.
 func changeError(node *core.Node, err error) string {
 	switch errs.OutcomeOf(err) {
 	case forward.Applied:

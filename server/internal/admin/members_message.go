@@ -27,7 +27,7 @@ const (
 	forgetMember       memberVerb = 6 // remove a member only if it is drained
 )
 
-// maxMemberNames limits the bytes of the names in a request, which shares its connection with urgent messages.
+// maxMemberNames limits the total size of the names in a request, which shares its connection with urgent messages.
 const maxMemberNames = 4096
 
 // A memberRequest asks the leader of a term for a change.
@@ -35,14 +35,14 @@ type memberRequest struct {
 	verb memberVerb
 	term uint64
 	node string // an ID, or an address of a member; empty for a transfer to any voter
-	addr string // of the node to add
+	addr string // address of the node to add
 }
 
-// A memberAnswer is the outcome of a memberRequest. Without repeat and refusal, the change was made.
+// A memberAnswer is the outcome of a memberRequest. If neither repeat nor refusal is set, the change was made.
 type memberAnswer struct {
 	repeat  bool   // nothing was done, and another attempt may succeed
 	refusal string // the error for the client
-	id      string // of the member that the request names
+	id      string // ID of the member that the request names
 	index   uint64 // a node that has applied this entry sees the change
 }
 
@@ -72,8 +72,8 @@ func decodeMemberAnswer(b []byte) (a memberAnswer, ok bool) {
 	return a, !r.Failed()
 }
 
-// isUnknownAsk reports whether a node has refused a request because it has an earlier version. Such a node takes any request that it does
-// not know for one about subscriptions, or knows no requests at all.
+// isUnknownAsk reports whether a node refused a request because it runs an earlier version. Such a node either mistakes any unknown request
+// for a request about subscriptions, or does not support requests at all.
 func isUnknownAsk(err error) bool {
 	if err == nil {
 		return false

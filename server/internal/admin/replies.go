@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// okOrError replies with an error text, or with OK if that is empty.
+// okOrError replies with an error text, or with OK if the text is empty.
 func okOrError(out reply.Sink, text string) {
 	if text != "" {
 		out.Error(text)

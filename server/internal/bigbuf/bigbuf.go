@@ -1,11 +1,11 @@
-// Package bigbuf lets a buffer of hundreds of megabytes take about as much memory as it has bytes, and none after its use.
+// Package bigbuf lets a buffer of hundreds of megabytes use about as much memory as its length, and no memory once it is no longer needed.
 //
 // A slice that grows by append leaves several times its size as garbage, which stays resident until long after the next collection. And
 // make clears the spare capacity, which makes that resident too. Here the capacity stays untouched, and the pages of a large buffer go back
 // to the kernel while its bytes are copied to the next one.
 //
 // The buffers are ordinary slices, and the garbage collector still owns them. So nothing has to be freed. But bytes that were freed or
-// moved may read as zeros: only an owner who could overwrite them may do that.
+// moved may read as zeros: only an owner that is allowed to overwrite the bytes may free or move them.
 package bigbuf
 
 import (
@@ -18,14 +18,14 @@ import (
 const (
 	// Small is the size up to which the built-in make and append are good enough.
 	Small = 1 << 20
-	// Large is the size from which on pages go back to the kernel. Smaller buffers are common, and to reuse their pages is faster.
+	// Large is the size at which pages are returned to the kernel. Smaller buffers are common, and reusing their pages is faster.
 	Large = 16 << 20
 
 	step  = 4 << 20 // bytes that are freed at a time
-	spare = 4 << 10 // bytes of room behind what Grow is asked for
+	spare = 4 << 10 // extra bytes of capacity beyond what Grow is asked for
 )
 
-// Grow returns b with room for n more bytes. If that takes a new buffer, it frees b.
+// Grow returns b with room for n more bytes. If that requires a new buffer, it frees b.
 func Grow(b []byte, n int) []byte {
 	if n <= cap(b)-len(b) {
 		return b
@@ -48,7 +48,7 @@ func Move(dst, src []byte) []byte {
 	return dst
 }
 
-// Free gives the memory of b back to the kernel if b is Large. It changes no byte outside of b.
+// Free gives the memory of b back to the kernel if b is Large. It does not change any byte outside b.
 func Free(b []byte) {
 	if len(b) >= Large {
 		freePages(b)
@@ -64,7 +64,7 @@ func FreeBefore(b, rest []byte) []byte {
 	return rest
 }
 
-// freePages frees the pages that lie within b. It takes steps, because the process cannot map memory during one.
+// freePages frees the pages that lie within b. It works in steps, because the process cannot map memory during a step.
 func freePages(b []byte) {
 	b = b[min(len(b), toPage(b)):]
 	for b = b[:len(b)-len(b)%os.Getpagesize()]; len(b) > 0; b = b[min(len(b), step):] {
@@ -72,7 +72,7 @@ func freePages(b []byte) {
 	}
 }
 
-// toPage returns the distance from the start of b to the next start of a page.
+// toPage returns the distance from the start of b to the next page boundary.
 func toPage(b []byte) int {
 	return int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % uintptr(os.Getpagesize()))
 }

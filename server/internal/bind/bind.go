@@ -1,4 +1,4 @@
-// Package bind parses the parameter bind. As in Redis, a wildcard address covers only its own address family. Package net would open both.
+// Package bind parses the bind parameter. As in Redis, a wildcard address covers only its own address family. Package net would open both.
 package bind
 
 import (

@@ -10,7 +10,7 @@ import (
 // warningPeriod is how long before its expiry a certificate needs attention. docs/deploy/alerts.yml has the same figure.
 const warningPeriod = 30 * 24 * time.Hour
 
-// An Expiry says when the certificates of one parameter stop working.
+// An Expiry says when the certificates of one parameter expire.
 type Expiry struct {
 	Parameter string // tls-cert-file, tls-client-cert-file, or tls-ca-cert-file, which includes tls-ca-cert-dir
 	At        time.Time
@@ -37,7 +37,7 @@ func (e Expiry) Stage(now time.Time) Stage {
 	return Valid
 }
 
-// Date returns At in the format of RFC 3339.
+// Date returns At in RFC 3339 format.
 func (e Expiry) Date() string { return date(e.At) }
 
 func date(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -71,8 +71,8 @@ func expiries(own, client, trusted []*x509.Certificate) (list []Expiry) {
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// trustPath returns a chain up to its first certificate that trusted CAs have issued, and those CAs. If there is no such certificate, it
-// returns the whole chain. Unlike x509.Certificate.Verify, it also works after the expiry.
+// trustPath returns a chain up to its first certificate that trusted CAs issued, and those CAs. If there is no such certificate, it returns
+// the whole chain. Unlike x509.Certificate.Verify, it also works for expired certificates.
 func trustPath(chain, trusted []*x509.Certificate) (needed, issuers []*x509.Certificate) {
 	for i, c := range chain {
 		for _, ca := range trusted {

@@ -1,5 +1,5 @@
-// Package certs holds the TLS configuration of a running node. It reloads the files when they change, and warns of certificates
-// that expire or that peers would reject.
+// Package certs holds the TLS configuration of a running node. It reloads the files when they change, and warns about certificates that are
+// about to expire or that peers would reject.
 //
 // TLS checks a certificate only during the handshake, and connections between nodes stay open for months. So an expired or invalid
 // certificate goes unnoticed until a node restarts, unless each node checks its own certificates.
@@ -17,8 +17,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// A Store has the TLS configuration for new connections. Open connections keep the one that they were made with.
-// Any goroutine may call the methods, unless they say otherwise.
+// A Store holds the TLS configuration for new connections. Open connections keep the one that they were made with. Any goroutine may call
+// the methods, unless they say otherwise.
 type Store struct {
 	config   *config.Config
 	changing sync.Locker // held while parameters change, and for each write of state
@@ -29,7 +29,7 @@ type Store struct {
 
 	// These belong to Check.
 	lastReload time.Time
-	warned     map[string]warning // the last one for each parameter
+	warned     map[string]warning // the last warning for each parameter
 	lastDefect string             // the last result of Defect
 }
 
@@ -40,7 +40,7 @@ type state struct {
 	reloadError string
 }
 
-// warning identifies a line of the log, so that it is not repeated.
+// warning identifies a log line, so that it is not repeated.
 type warning struct {
 	stage  Stage
 	expiry int64 // Unix time
@@ -85,8 +85,8 @@ func (s *Store) interval() time.Duration {
 	return time.Duration(s.config.Int("tls-auto-reload-interval")) * time.Second
 }
 
-// Load reads the files that the parameters name. After an error nothing has changed. It is called at the start, and by CONFIG SET.
-// Like Redis, it accepts certificates that peers would reject. Check logs those.
+// Load reads the files that the parameters name. If it fails, nothing changes. It is called at startup, and by CONFIG SET. Like Redis, it
+// accepts certificates that peers would reject. Check logs those.
 func (s *Store) Load() error {
 	next, err := s.config.TLS()
 	if err != nil {
@@ -119,8 +119,8 @@ func (s *Store) use(t *config.TLS) {
 	s.state.Store(next)
 }
 
-// Check reloads the files if that is due, and logs certificates that expire or are invalid. It may wait for the disk.
-// Calls must not overlap.
+// Check reloads the files if that is due, and logs certificates that are about to expire or are invalid. It may wait for the disk. Calls
+// must not overlap.
 func (s *Store) Check(now time.Time) {
 	if interval := s.interval(); interval > 0 && now.Sub(s.lastReload) >= interval {
 		s.lastReload = now

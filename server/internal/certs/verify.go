@@ -12,7 +12,7 @@ import (
 // Verify returns why peers would reject the certificates of a node at the given time, or nil. The text of the error does not depend on
 // that time, so callers can compare it.
 //
-// With tls-cluster, it makes the checks of the handshake between nodes, and assumes that the other nodes trust the same CAs. Otherwise
+// With tls-cluster, it performs the checks of the handshake between nodes, and assumes that the other nodes trust the same CAs. Otherwise
 // it checks only the dates, because clients may trust any CA.
 func Verify(t *config.TLS, now time.Time) error {
 	own, client := presented(t)
@@ -44,7 +44,7 @@ func Verify(t *config.TLS, now time.Time) error {
 	return nil
 }
 
-// A usage is an extended key usage, with the name that OpenSSL has for it.
+// A usage is an extended key usage, with its OpenSSL name.
 type usage struct {
 	value x509.ExtKeyUsage
 	name  string

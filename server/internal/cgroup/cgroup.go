@@ -1,6 +1,6 @@
 // Package cgroup reads the memory limit that Linux control groups set for this process, as containers and systemd do.
 //
-// It supports versions 1 and 2. The limits of all parents apply too. A container sees only a part of the hierarchy: version 1 reports the
+// It supports versions 1 and 2. The limits of all parents apply too. A container sees only part of the hierarchy: version 1 reports the
 // limit of the hidden parents, and version 2 does not. A file that is missing or malformed means that there is no limit.
 package cgroup
 
@@ -22,13 +22,13 @@ type Memory struct {
 	Used int64
 }
 
-// unlimited is the least number that means no limit. Version 1 writes a multiple of the page size just below 2^63.
+// unlimited is the smallest number that means no limit. Version 1 writes a multiple of the page size just below 2^63.
 const unlimited = 1 << 62
 
-// A version has the names by which the versions of cgroups differ.
+// A version holds the names that differ between the cgroup versions.
 type version struct {
 	limitFiles []string
-	usedFields []string // of memory.stat; they include the children
+	usedFields []string // fields of memory.stat; they include the children
 }
 
 func version1() version {
@@ -45,7 +45,7 @@ func version2() version {
 type Group struct {
 	version
 	root fs.FS
-	dirs []string // of the cgroup and its visible parents, the topmost last
+	dirs []string // directories of the cgroup and its visible parents, the topmost last
 }
 
 // Find returns the cgroup of this process. root is the root of the file system.
@@ -104,7 +104,7 @@ func parseMount(line string, isV1 bool) (top, point string, ok bool) {
 	return escapes.Replace(mount[3]), escapes.Replace(mount[4]), true
 }
 
-// Read returns the present state. Limits may change while a process runs.
+// Read returns the current state. Limits may change while a process runs.
 func (g Group) Read() Memory {
 	least, free := int64(unlimited), int64(math.MaxInt64)
 	for i, dir := range g.dirs {
@@ -112,7 +112,7 @@ func (g Group) Read() Memory {
 		for _, name := range g.limitFiles {
 			limit = min(limit, parseLimit(readFile(g.root, path.Join(dir, name))))
 		}
-		if limit == unlimited && i > 0 { // the statistics of a large parent take long
+		if limit == unlimited && i > 0 { // reading the statistics of a large parent is slow
 			continue
 		}
 		used, inherited := g.readStat(dir)

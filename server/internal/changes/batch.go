@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// A batch collects the changes of one reply, which begins with their number and the cursor behind them. It is reused with its buffers.
+// A batch collects the changes of one reply, which begins with their number and the cursor after them. It is reused with its buffers.
 type batch struct {
 	changes resp.Writer
 	count   int
@@ -20,7 +20,7 @@ type batch struct {
 	status  reader.Status
 	chunk   []byte // for frames; see nextChunk
 
-	time        int64 // of the last change; those of an entry share it
+	time        int64 // time of the last change; all changes of an entry share it
 	encodedTime resp.Writer
 }
 
@@ -57,7 +57,7 @@ func (b *batch) nextChunk() []byte {
 
 // add implements reader.Reader.Emit.
 func (b *batch) add(id reader.ID, change *changefeed.Record) {
-	const fields, maxFields = 6, 256 // the second is in bytes, without the key and the commands
+	const fields, maxFields = 6, 256 // maxFields is in bytes, without the key and the commands
 	var room [48]byte
 	w, name := &b.changes, room[:0]
 	if len(w.Buf) > maxKept { // a large collection comes as many changes, and append would leave several times its size as garbage
@@ -96,7 +96,7 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	}
 }
 
-// moveCommands encodes n large commands, and frees them meanwhile. So they are not in memory twice.
+// moveCommands encodes n large commands, and frees them as it goes, so that they are not in memory twice.
 func (b *batch) moveCommands(commands changefeed.Commands, n int) {
 	w := &b.changes
 	w.Buf = bigbuf.Grow(w.Buf, len(commands)+reader.Framing(commands))

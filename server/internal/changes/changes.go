@@ -1,6 +1,6 @@
 // Package changes serves the change feed: RAFT CHANGES.
 //
-// The machines write their feeds (package changefeed) to files (package store). Package reader makes a consumer's replies from them. This
+// The machines write their feeds (package changefeed) to files (package store). Package reader builds a consumer's replies from them. This
 // package connects the two, and lets the nodes help each other:
 //
 //	cmd_changes.go   the command, and its waiting
@@ -12,7 +12,7 @@
 //	watch.go         waits for changes in groups that other nodes lead
 //	upkeep.go        deletes what is too old, and fills gaps
 //
-// A node keeps nothing for a consumer between two commands, so a slow one costs only the reply that it has yet to read.
+// A node keeps nothing for a consumer between two commands, so a slow consumer costs only the reply that it has yet to read.
 package changes
 
 import (
@@ -28,12 +28,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// Service has the change feeds of a node. Any goroutine may use it after Connect.
+// Service holds the change feeds of a node. Any goroutine may use it after Connect.
 type Service struct {
 	node    *core.Node
 	groups  *groups.Set
 	dir     atomic.Pointer[store.Dir] // nil until Open
-	cluster string                    // its ID; set before dir
+	cluster string                    // the cluster's ID; set before dir
 	upkeep  upkeep
 	budget  budget
 	batches sync.Pool // of *batch
@@ -41,8 +41,8 @@ type Service struct {
 	down    sync.Map  // the numbers of the groups that are being probed
 
 	mu      sync.Mutex
-	sinks   map[int]*sink    // of this node's copies, by group
-	remote  map[int]*watched // the heads of other groups for which consumers wait
+	sinks   map[int]*sink    // the sinks of this node's copies, by group
+	remote  map[int]*watched // the heads of other groups that consumers are waiting for
 	changed chan struct{}    // see nextChange; nil while nobody waits
 }
 
@@ -71,7 +71,7 @@ func (s *Service) addSink(g *groups.Copy) (removed func()) {
 	defer s.mu.Unlock()
 	s.sinks[g.Number] = k
 	return func() {
-		k.Sync() // the log, from which a restart would make the feed again, may be deleted next
+		k.Sync() // the log, from which a restart would rebuild the feed, may be deleted next
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.sinks[g.Number] == k {
@@ -99,8 +99,8 @@ func (s *Service) storeOf(group int) *store.Store {
 	return nil
 }
 
-// readApplied is store.Store.Read, but only as far as this node has applied the group's entries. What the files have beyond that may be from
-// a history that a rollback of the disks has undone. The caller has checked that mayStillGet is false.
+// readApplied is like store.Store.Read, but reads only as far as this node has applied the group's entries. What the files have beyond that
+// may be from a history that a rollback of the disks has undone. The caller has checked that mayStillGet is false.
 func (s *Service) readApplied(st *store.Store, group int, offset uint64, buf []byte) ([]byte, error) {
 	if h, ok := s.localHead(group); ok {
 		buf = buf[:min(uint64(len(buf)), max(h.End, offset)-offset)]
@@ -108,7 +108,7 @@ func (s *Service) readApplied(st *store.Store, group int, offset uint64, buf []b
 	return st.Read(offset, buf)
 }
 
-// nextChange returns a channel that is closed when a head changes. To miss nothing, call it before looking at the heads.
+// nextChange returns a channel that is closed when a head changes. To avoid missing a change, call it before looking at the heads.
 func (s *Service) nextChange() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +118,7 @@ func (s *Service) nextChange() <-chan struct{} {
 	return s.changed
 }
 
-// signal wakes those who wait for nextChange. The caller holds mu.
+// signal wakes the goroutines that are waiting on nextChange. The caller holds mu.
 func (s *Service) signal() {
 	if s.changed != nil {
 		close(s.changed)
@@ -137,7 +137,7 @@ type sink struct {
 
 // Append implements changefeed.Sink.
 func (k *sink) Append(segment, offset uint64, frames []byte) {
-	k.checked = true // if the files were not checked yet, the machine has no earlier record. The store compares all that it gets from here on
+	k.checked = true // if the files were not checked yet, the machine has no earlier record. The store compares everything that it gets from here on
 	if d := k.service.dir.Load(); d != nil {
 		d.Of(k.group).Append(segment, offset, frames)
 	}
@@ -154,14 +154,14 @@ func (k *sink) Publish(h changefeed.Head) {
 	k.service.signal()
 }
 
-// checkFiles discards the files unless they lead to the head of the snapshot with which the machine has started. Without it:
+// checkFiles discards the files unless they lead to the head of the snapshot with which the machine started. Without this check:
 //
 //  1. All disks are rolled back, but this node keeps files of the lost history.
 //  2. It stores the leader's snapshot, and crashes before SkipFrom.
 //  3. It starts with that snapshot, so it never applies the entries that would contradict the files.
 //
-// The files are synced before a node completes a snapshot of its own, so they usually do lead to the head. If they end before it, nothing shows
-// where they come from, and they are fetched again from other nodes too.
+// The files are synced before a node completes a snapshot of its own, so they usually lead to the head. If they end before it, nothing
+// shows where they come from, and they are fetched again from other nodes too.
 func (k *sink) checkFiles(st *store.Store, h changefeed.Head) {
 	if k.checked || h.Start == h.End {
 		return

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// Command declares the subcommand CHANGES of RAFT.
+// Command declares RAFT CHANGES.
 func (s *Service) Command() *command.Spec {
 	return &command.Spec{Name: "changes", Usage: "cursor:string [COUNT count] [BLOCK milliseconds] [MATCH pattern] [DB index]",
 		Summary:    "Return the key changes after a cursor, and the next cursor; start with NOW or COPY",
@@ -30,7 +30,7 @@ const (
 	defaultCount = 1000
 	forEver      = time.Duration(math.MaxInt64)
 
-	// confirmEvery is how often a command that waits makes sure that its node still hears from the leaders.
+	// confirmEvery is how often a waiting command makes sure that its node still hears from the leaders.
 	confirmEvery = time.Second
 )
 
@@ -141,7 +141,7 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 	}
 }
 
-// wait blocks the client until a head has changed. It gives up the buffers of the empty batch meanwhile, because no limit counts them.
+// wait blocks the client until a head has changed. It releases the buffers of the empty batch while it waits, because no limit counts them.
 func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Ending {
 	status := s.batch.status
 	s.freeBatch(s.batch)
@@ -153,8 +153,8 @@ func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Endin
 	return s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, changed, nil)
 }
 
-// read is reader.Reader.Read for an empty batch. It begins again if the user's rights change meanwhile. Otherwise the batch could have
-// changes that were made after their keys were taken from the user.
+// read is reader.Reader.Read for an empty batch. It starts over if the user's permissions change in the meantime. Otherwise the batch could
+// contain changes that were made after the user lost access to their keys.
 func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits bool, err error) {
 	for {
 		root, _ := s.localHead(core.RootGroup)

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// awaitAcknowledged waits until a copy has applied all that was acknowledged, with the client's timeout and errors.
+// awaitAcknowledged waits until a copy has applied everything that was acknowledged, with the client's timeout and errors.
 func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
 	if text := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) }); text != "" {
@@ -22,7 +22,8 @@ func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 	return nil
 }
 
-// position returns the position of a group behind all that was acknowledged, from this node's copy or from a member. It tries until ctx ends.
+// position returns the position of a group after everything that was acknowledged, from this node's copy or from a member. It keeps trying
+// until ctx ends.
 func (s *Service) position(ctx context.Context, group int) (p changefeed.Position, err error) {
 	for !s.isDropped(group) {
 		p, err = s.localPosition(ctx, group)
@@ -54,8 +55,8 @@ func (s *Service) isDropped(group int) bool {
 	return group <= m.LastGroup && m.Group(group) == nil
 }
 
-// confirmedHead is position for a consumer that has other groups to read. A group that has not answered within the time of an election
-// counts as down, and nobody waits for it until it answers again.
+// confirmedHead is like position, but for a consumer that has other groups to read. A group that has not answered within the time that an
+// election takes counts as down, and nobody waits for it until it answers again.
 func (s *Service) confirmedHead(ctx context.Context, group int) (changefeed.Head, error) {
 	if _, down := s.down.Load(group); down {
 		return changefeed.Head{}, reader.Error(errs.ChangesDown(group))

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/procmem"
 )
 
-// A budget keeps the replies to all consumers within the memory limit of the node's container. Without it, a consumer that fails over
-// would make one node after the other run out of memory, at the same large change.
+// A budget keeps the replies to all consumers within the memory limit of the node's container. Without it, a consumer that fails over would
+// make one node after another run out of memory, at the same large change.
 //
 //  1. A reply reserves memory before it grows.
 //  2. It ends early once it has a small share of the room that is left. So each further consumer that stalls holds less.
@@ -20,14 +20,14 @@ import (
 type budget struct {
 	monitor  monitor
 	reserved atomic.Int64 // bytes
-	finished atomic.Int64 // the part of them whose replies are complete
+	finished atomic.Int64 // the share of reserved that belongs to complete replies
 
 	mu          sync.Mutex // held during a collection; guards the rest
 	collectedAt time.Time
 	cleanRoom   int64 // the ceiling after that collection
 }
 
-// monitor is what a budget needs of a procmem.Monitor.
+// monitor is what a budget needs from a procmem.Monitor.
 type monitor interface {
 	LastRoom() int64
 	Usage() (limit, needed int64)
@@ -42,7 +42,7 @@ const (
 	collectEvery = 5 * time.Second // limits the garbage collections for changes that find no room
 )
 
-// memoryFor returns how many bytes a reply needs for a change or a page whose frames have so many.
+// memoryFor returns how many bytes a reply needs for a change or a page whose frames total the given number of bytes.
 func memoryFor(bytes int64) int64 { return bytes + (copiesInReply-1)*min(bytes, reader.MovedFrom) }
 
 // tick ends the reservations of complete replies.
@@ -57,13 +57,13 @@ type reservation struct {
 	used, reserved int64
 }
 
-// begin returns an empty reservation. The caller calls its method end.
+// begin returns an empty reservation. The caller must call its end method.
 func (b *budget) begin() *reservation {
 	return &reservation{budget: b, share: max(reserveStep/2, (b.monitor.LastRoom()-b.reserved.Load())/sharesOfRoom)}
 }
 
-// ceiling returns how much all replies together may take. That includes half of the margin between the point at which writes are rejected and
-// the container's limit, so that consumers can go on while memory is full.
+// ceiling returns how much all replies together may take. That includes half of the margin between the point at which writes are rejected
+// and the container's limit, so that consumers can continue while memory is full.
 func (b *budget) ceiling() int64 {
 	room := b.monitor.LastRoom()
 	if room > procmem.Unlimited/2 {
@@ -73,7 +73,8 @@ func (b *budget) ceiling() int64 {
 	return (b.monitor.LastRoom() + limit - needed) / 2 // Usage has measured again
 }
 
-// roomWithoutGarbage is the ceiling after a recent garbage collection. The buffers of earlier replies count as needed until one has run.
+// roomWithoutGarbage is the ceiling after a recent garbage collection. The buffers of earlier replies count as needed until a collection
+// has run.
 func (b *budget) roomWithoutGarbage() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -86,7 +87,7 @@ func (b *budget) roomWithoutGarbage() int64 {
 	return b.cleanRoom
 }
 
-// measure sets the ceiling, unless it is set. That must happen before the reply becomes large, or its memory would count twice.
+// measure sets the ceiling, unless it is already set. That must happen before the reply becomes large, or its memory would count twice.
 func (r *reservation) measure() {
 	if !r.measured {
 		r.ceiling = r.budget.ceiling()
@@ -135,7 +136,7 @@ func (r *reservation) Scarce() bool { return r.used >= r.share }
 // end ends the reservation at the next tick.
 func (r *reservation) end() { r.budget.finished.Add(r.reserved) }
 
-// cancel ends the reservation of a reply that has failed, at once. Otherwise a quick retry would take it for that of another consumer.
+// cancel immediately ends the reservation of a failed reply. Otherwise a quick retry would mistake it for another consumer's reservation.
 func (r *reservation) cancel() {
 	r.budget.reserved.Add(-r.reserved)
 	r.used, r.reserved = 0, 0

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// Ask is the first byte of the requests that Answer serves. They change nothing, so it does not matter if one comes late or twice.
+// Ask is the first byte of the requests that Answer serves. They change nothing, so it does not matter if a request arrives late or twice.
 const Ask = 'D'
 
 // The second byte. A group and an offset follow.
@@ -27,14 +27,14 @@ const (
 )
 
 const (
-	chunkBytes  = 256 << 10       // of frames are read or sent at a time
-	headWait    = time.Second     // after which askHead is answered in any case
+	chunkBytes  = 256 << 10       // bytes of frames that are read or sent at a time
+	headWait    = time.Second     // time after which askHead is answered anyway
 	peerTimeout = 3 * time.Second // for one request to one node
 )
 
 var errNoCopy = errors.New("this node cannot serve the change feed of the group")
 
-// Answer answers a request of another node, which is given without its first byte.
+// Answer answers a request from another node, which is given without its first byte.
 func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	r := wire.NewReader(request)
 	kind := r.Byte()
@@ -74,7 +74,7 @@ func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
 	return binary.LittleEndian.AppendUint64(nil, next), nil
 }
 
-// mayStillGet reports whether this node has yet to apply the entry with an offset, for example because it has just started.
+// mayStillGet reports whether this node has yet to apply the entry at the given offset, for example because it has just started.
 func (s *Service) mayStillGet(group int, offset uint64) bool {
 	if h, ok := s.localHead(group); ok {
 		return h.End <= offset
@@ -101,7 +101,7 @@ func (s *Service) answerHead(ctx context.Context, group int, after uint64) ([]by
 	}
 }
 
-// ask sends a request to the node with an ID.
+// ask sends a request to the node with the given ID.
 func (s *Service) ask(ctx context.Context, id string, kind byte, group int, offset uint64) ([]byte, error) {
 	c, ok := s.node.Cluster().(core.SlowAsker)
 	if !ok {
@@ -112,8 +112,8 @@ func (s *Service) ask(ctx context.Context, id string, kind byte, group int, offs
 	return c.AskSlow(ctx, id, binary.AppendUvarint(binary.AppendUvarint([]byte{Ask, kind}, uint64(group)), offset))
 }
 
-// peers returns the other members of a data group or the leader of group 0, and with all also the remaining nodes. Those that will probably
-// answer are first.
+// peers returns the other members of a data group or the leader of group 0, and also the remaining nodes if all is set. The nodes most
+// likely to answer come first.
 func (s *Service) peers(group int, all bool) (ids []string) {
 	var members, down []string
 	if group == core.RootGroup {
@@ -136,8 +136,8 @@ func (s *Service) peers(group int, all bool) (ids []string) {
 	return append(ids, down...)
 }
 
-// fetchFrames gets the frames at an offset from another node. If none has them, next is the first later offset that one has. The error is
-// reader.ErrMissing only if all nodes have answered.
+// fetchFrames gets the frames at an offset from another node. If no node has them, next is the first later offset that some node has. The
+// error is reader.ErrMissing only if all nodes have answered.
 func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (frames []byte, next uint64, err error) {
 	next, err = math.MaxUint64, reader.ErrMissing
 	for _, id := range s.peers(group, true) {

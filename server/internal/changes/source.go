@@ -26,12 +26,12 @@ type source struct {
 	batch  *batch
 }
 
-// Head implements reader.Source. It waits until this node knows the ACL users that were in force at the head.
+// Head implements reader.Source. It waits until this node knows the ACL users that were in effect at the head.
 func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 	switch c, m := s.caller.Client(), s.node.ClusterMap(); {
 	case !confirm:
 		h, err = s.knownHead(group)
-	case group > m.LastGroup: // this node is behind, and could not confirm group 0
+	case group > m.LastGroup: // this node is lagging, and could not confirm group 0
 		err = reader.Error(errs.ChangesDown(group))
 	case group == core.RootGroup && !m.IsSpread(): // no other group could be read meanwhile, so it waits as any read does
 		err = s.awaitAcknowledged(c, s.groups.Root)
@@ -46,7 +46,7 @@ func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 	return h, err
 }
 
-// knownHead returns the head of a group without waiting, and sees to it that this node learns of the next one soon.
+// knownHead returns the head of a group without waiting, and ensures that this node learns of the next one soon.
 func (s *source) knownHead(group int) (h changefeed.Head, err error) {
 	if s.isDropped(group) {
 		return h, reader.ErrDropped
@@ -90,7 +90,7 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 	return frames, err
 }
 
-// Page implements reader.Source. The router runs readPage in the group that has the place, which takes the place of the cursor.
+// Page implements reader.Source. The router runs readPage in the group that owns the place, and passes the place instead of the cursor.
 func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err error) {
 	args := slices.Clone(s.args)
 	args[cursorArg] = appendNumbers(nil, uint64(from.DB), from.Cursor, uint64(count))
@@ -112,20 +112,20 @@ func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err 
 	if r.Failed() {
 		return p, reader.ErrUnreachable
 	}
-	if size := int64(len(p.Frames)); !memory.growTo(size) { // another node has made the page
+	if size := int64(len(p.Frames)); !memory.growTo(size) { // another node built the page
 		return p, reader.NewNoRoom(nil, size)
 	}
 	return p, nil
 }
 
-// A pageMemory is the part of a reservation that is for one page. A page becomes a reply by being moved, so if one node makes both, they
+// A pageMemory is the share of a reservation that covers one page. A page becomes a reply by being moved, so if one node builds both, they
 // share the reservation.
 type pageMemory struct {
 	reply *reservation
 	bytes int64 // of the page
 }
 
-// growTo reserves what a page of so many bytes needs, and reports whether there is room.
+// growTo reserves what a page of the given size needs, and reports whether there is room.
 func (m *pageMemory) growTo(bytes int64) bool {
 	if bytes <= m.bytes {
 		return true
@@ -166,7 +166,8 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 	}
 }
 
-// copyKeys is fsm.ChangeFeed.Page within the memory that is left. A key that finds no room ends the page, and is an error only if it is first.
+// copyKeys is fsm.ChangeFeed.Page within the memory that is left. A key that does not fit ends the page, and causes an error only if it is
+// the first key.
 func (s *Service) copyKeys(c *router.Client, g *groups.Copy, from changefeed.Place, count int,
 	filter *reader.Filter) (page changefeed.Page, ok bool, err error) {
 	shared, _ := s.paging.Load(c)
@@ -196,7 +197,7 @@ func (s *Service) copyKeys(c *router.Client, g *groups.Copy, from changefeed.Pla
 	return page, ok, err
 }
 
-// movedPieces yields a head and then frames, which it frees meanwhile. So a large page is not in memory twice.
+// movedPieces yields a head and then frames, which it frees as it goes, so that a large page is not in memory twice.
 func movedPieces(head, frames []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if !yield(head) {

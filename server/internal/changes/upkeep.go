@@ -18,10 +18,10 @@ type upkeep struct {
 	nextFill          time.Time // belongs to the goroutine that fills
 }
 
-// fillEvery is the time between two searches for gaps.
+// fillEvery is the time between searches for gaps.
 const fillEvery = time.Second
 
-// Check starts the periodic work, if the node has any feed. It does not wait.
+// Check starts the periodic work, if the node has any feed. It does not block.
 func (s *Service) Check() {
 	s.budget.tick()
 	d := s.dir.Load()
@@ -32,7 +32,7 @@ func (s *Service) Check() {
 	if len(stores) == 0 {
 		return
 	}
-	// Other writes are refused at the whole reserve. Deletes go on into it, so their changes may do that too.
+	// Other writes are refused as soon as only the reserve is free. Deletes may use up some of the reserve, so their changes may too.
 	d.Reserved.Store(s.node.Cluster().Disk(core.RootGroup).Reserved * 3 / 4)
 	if s.node.Ready.Load() {
 		s.node.StartTask(&s.upkeep.trimming, func() { s.trim(stores) })
@@ -52,7 +52,8 @@ func (s *Service) trim(stores map[int]*store.Store) {
 	}
 }
 
-// fill copies from other nodes what the feeds of this node's groups lack. So a feed outlives the nodes that have written it.
+// fill copies the ranges that are missing from the feeds of this node's groups from other nodes. That way a feed outlives the nodes that
+// wrote it.
 func (s *Service) fill(stores map[int]*store.Store) {
 	if time.Now().Before(s.upkeep.nextFill) {
 		return
@@ -96,12 +97,12 @@ func (s *Service) isShortOfSpace() bool {
 
 // Usage describes the feeds of a node, in bytes.
 type Usage struct {
-	Kept    int64 // by the groups of which it has a copy
-	Missing int64 // of these, on this node
-	Disk    int64 // of all its files
+	Kept    int64 // kept by the groups of which the node has a copy
+	Missing int64 // the share of Kept that is missing on this node
+	Disk    int64 // size of all the node's feed files
 }
 
-// Usage returns the figures for INFO. It reads no file.
+// Usage returns the figures for INFO. It does not read any file.
 func (s *Service) Usage() (u Usage) {
 	if d := s.dir.Load(); d != nil {
 		for group, st := range d.All() {

@@ -14,11 +14,11 @@ type watched struct {
 }
 
 const (
-	watchFor   = 5 * time.Second       // after a consumer has last looked at the head
-	retryPause = 50 * time.Millisecond // after a request that has failed
+	watchFor   = 5 * time.Second       // how long to keep watching after a consumer last looked at the head
+	retryPause = 50 * time.Millisecond // after a failed request
 )
 
-// watchedHead returns what this node has heard of the head of another group. That is the zero value at first.
+// watchedHead returns what this node has heard about the head of another group. That is the zero value at first.
 func (s *Service) watchedHead(group int) changefeed.Head {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,8 +45,8 @@ func (s *Service) watch(group int, w *watched) {
 	}
 }
 
-// catchUp lets this node's copy of a group apply what another member has applied, if it has a copy. By itself, a follower learns of the last
-// commit only after commit-timeout.
+// catchUp lets this node's copy of a group apply what another member has applied, if it has a copy. On its own, a follower learns of the
+// last commit only after commit-timeout.
 func (s *Service) catchUp(group int, end uint64) {
 	if own, ok := s.localHead(group); ok && own.End < end {
 		ctx, cancel := context.WithTimeout(s.node.Ctx, peerTimeout)

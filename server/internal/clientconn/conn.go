@@ -14,16 +14,16 @@ import (
 
 const writeChunk = 256 << 10 // bytes of replies after which Conn.Waiting is updated
 
-// Conn is the connection of a session. It adds the client's addresses and the number of bytes that wait to be written.
+// Conn is the connection of a session. It adds the client's addresses and the number of bytes that are waiting to be written.
 type Conn struct {
 	RESP          *resp.Conn // reads commands. Replies go through Write
 	Remote, Bound string     // addresses as CLIENT LIST shows them
-	Descriptor    int        // of the socket; -1 if there is none
+	Descriptor    int        // the socket's file descriptor; -1 if there is none
 	Plain         bool       // it was accepted at plain-port, or from the console
 	MaxReply      int64      // see listen.Endpoint
 
 	Waiting atomic.Int64 // bytes of the current write that are not sent yet
-	Written atomic.Int64 // bytes that the present Write has sent already
+	Written atomic.Int64 // bytes that the current Write has already sent
 }
 
 // New returns the Conn of an accepted connection.
@@ -33,7 +33,7 @@ func New(c *resp.Conn) *Conn {
 	return cc
 }
 
-// address formats an address as Redis does. The client of a Unix socket has no address; the result is then that of socket.
+// address formats an address as Redis does. The client of a Unix socket has no address; the result is then the address of socket.
 func address(a, socket net.Addr) string {
 	if a.Network() != "unix" {
 		return a.String()
@@ -52,8 +52,8 @@ func (c *Conn) Socket() net.Conn {
 	return c.RESP.Conn
 }
 
-// CloseWrite tells the client that no more replies follow, if the connection supports that. It can still be read. With TLS, CloseWrite
-// may wait for the client.
+// CloseWrite tells the client that no more replies follow, if the connection supports that. The connection can still be read. With TLS,
+// CloseWrite may wait for the client.
 func (c *Conn) CloseWrite() {
 	conn := c.RESP.Conn
 	switch wrapper := conn.(type) {
@@ -98,8 +98,8 @@ func (c *Conn) Received() bool {
 	return unread || ok && pumped.State().Unread
 }
 
-// HasEnded reports whether the client has closed the connection, or its own side of it. It reads ahead, because the end may be behind
-// commands that wait in the sockets. If there are more of these than ReadAhead takes, the kernel may still know.
+// HasEnded reports whether the client has closed the connection, or its sending side. It reads ahead, because the end may come after
+// commands that are still in the socket buffers. If there are more of these than ReadAhead takes, the kernel may still know.
 func (c *Conn) HasEnded() bool {
 	ended := c.HasLeft()
 	c.withSocket(func(fd int) { ended = ended || peerHasClosed(fd) })
@@ -114,7 +114,8 @@ func (c *Conn) HasLeft() bool {
 	return c.RESP.ReadAhead()
 }
 
-// readAheadOf is ReadAhead for a connection with a pump. It also waits for what has arrived and the pump has not fetched yet.
+// readAheadOf is like ReadAhead, but for a connection with a pump. It also waits for what has arrived but has not been fetched by the pump
+// yet.
 func (c *Conn) readAheadOf(pumped *pump.Conn) (ended bool) {
 	for ; ; time.Sleep(time.Millisecond) {
 		state := pumped.State()

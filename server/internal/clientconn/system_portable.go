@@ -2,5 +2,5 @@
 
 package clientconn
 
-// peerHasClosed reports false: without POLLRDHUP, only reading up to the end of the input finds it.
+// peerHasClosed returns false: without POLLRDHUP, only reading up to the end of the input finds it.
 func peerHasClosed(int) bool { return false }

@@ -31,12 +31,12 @@ func (c *TLS) Close() error {
 // tlsSocket is the socket below a TLS.
 type tlsSocket struct {
 	net.Conn
-	now     bool        // reads do not wait; set after the handshake
+	now     bool        // reads do not block; set after the handshake
 	closing atomic.Bool // write deadlines are short
 }
 
-// Read implements net.Conn. If nothing has arrived, the error must be syscall.EAGAIN itself: for tls.Conn, any other one, even if it wraps
-// EAGAIN, is the end of the connection.
+// Read implements net.Conn. If nothing has arrived, the error must be syscall.EAGAIN itself: for tls.Conn, any other error, even if it
+// wraps EAGAIN, means the end of the connection.
 func (s *tlsSocket) Read(p []byte) (int, error) {
 	if c, ok := s.Conn.(Pollable); ok && s.now {
 		return c.ReadNow(p)
@@ -52,7 +52,7 @@ func (s *tlsSocket) SetWriteDeadline(t time.Time) error {
 	return s.Conn.SetWriteDeadline(t)
 }
 
-// Handshake does the TLS handshake within the timeout. Later reads do not wait. It does nothing without TLS.
+// Handshake performs the TLS handshake within the timeout. Later reads do not block. It does nothing without TLS.
 func (c *Conn) Handshake(timeout time.Duration) error {
 	secure, ok := c.RESP.Conn.(*TLS)
 	if !ok {

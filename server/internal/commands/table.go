@@ -1,4 +1,5 @@
-// Package commands has the table of the commands that clients can send, with the route and the statistics of each. It knows no session.
+// Package commands holds the table of commands that clients can send, with each command's route and statistics. It knows nothing about
+// sessions.
 package commands
 
 import (
@@ -15,7 +16,7 @@ type Table struct {
 	Specs  *command.Table
 	All    []*Info // in the table's order, subcommands after their container
 	bySpec map[*command.Spec]*Info
-	// Unlisted has the commands that exist only in cluster mode, or is nil. They are not in Specs, because that must be the same on all
+	// Unlisted holds the commands that exist only in cluster mode, or is nil. They are not in Specs, because that must be the same on all
 	// nodes. So scripts and COMMAND do not know them. ACL rules find them with command.Absent.
 	Unlisted *command.Table
 }
@@ -35,7 +36,7 @@ func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*
 			specs = append(specs, s)
 			continue
 		}
-		specs[i].Sub = append(slices.Clone(s.Sub), specs[i].Sub...) // machine and server both declare subcommands of it
+		specs[i].Sub = append(slices.Clone(s.Sub), specs[i].Sub...) // both the machine and the server declare subcommands for it
 	}
 	table, err := command.NewTable(specs...)
 	if err != nil {
@@ -56,8 +57,8 @@ func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*
 	return c, nil
 }
 
-// checkSpread returns an error unless the router can run a command in a spread cluster. Without a Scope, a command on all keys would run in
-// group 0 and miss the keys of database 0.
+// checkSpread returns an error unless the router can run a command in a sharded cluster. Without a Scope, a command on all keys would run
+// in group 0 and miss the keys of database 0.
 func (e *Info) checkSpread() error {
 	joins := []command.Join{0}
 	switch scope := e.Spec.Spread.Scope; {
@@ -80,7 +81,7 @@ func (e *Info) checkSpread() error {
 	return nil
 }
 
-// Of returns the command with a spec, or nil if clients cannot send it.
+// Of returns the command with the given spec, or nil if clients cannot send it.
 func (c *Table) Of(spec *command.Spec) *Info { return c.bySpec[spec] }
 
 // AddUnlisted sets Unlisted. These commands get the next indexes, in the order of Unlisted.All. It may be called once, before clients are
@@ -112,7 +113,7 @@ func routeFor(s *command.Spec, hasHandler bool) Route {
 		return AsScript
 	case s.IsWrite() && s.Is(command.Blocking):
 		return AsBlockingWrite
-	case s.IsHelp(): // of any container: it needs no data
+	case s.IsHelp(): // HELP of any container needs no data
 		return OnSession
 	case s.IsRead() && s.Is(command.Blocking):
 		return AsBlockingRead

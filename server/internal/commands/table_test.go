@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// TestSpreadIsChecked: a command on data that names no key would run in group 0, where database 0 of a spread cluster is empty.
+// TestSpreadIsChecked: a command on data that names no key would run in group 0, where database 0 of a sharded cluster is empty.
 func TestSpreadIsChecked(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

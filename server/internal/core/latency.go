@@ -28,20 +28,20 @@ func (c *Stats) SlowThreshold() int64 {
 	return threshold
 }
 
-// ApplyLatencyThreshold puts latency-monitor-threshold into force.
+// ApplyLatencyThreshold applies latency-monitor-threshold.
 func (c *Stats) ApplyLatencyThreshold(value string) error {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	c.Latencies.SetThreshold(ms)
 	return err
 }
 
-// ApplyLatencyTracking puts latency-tracking into force.
+// ApplyLatencyTracking applies latency-tracking.
 func (c *Stats) ApplyLatencyTracking(value string) error {
 	c.TracksLatency.Store(value == "yes")
 	return nil
 }
 
-// ApplyPercentiles puts latency-tracking-info-percentiles into force.
+// ApplyPercentiles applies latency-tracking-info-percentiles.
 func (c *Stats) ApplyPercentiles(value string) error {
 	list, err := config.ParsePercentiles(value)
 	c.Percentiles.Store(&list)

@@ -33,33 +33,33 @@ func (s *Settings) RequestTimeout() time.Duration { return time.Duration(s.timeo
 // ElectionLimit returns how long a write may wait before it is dropped if its connection has ended.
 func (s *Settings) ElectionLimit() time.Duration { return time.Duration(s.Election.Load()) }
 
-// busyLimit returns for how long a script may run before it makes the node busy; 0 for no limit.
+// busyLimit returns how long a script may run before it makes the node busy; 0 for no limit.
 func (s *Settings) busyLimit() time.Duration {
 	return time.Duration(s.busyAfter.Load()) * time.Millisecond
 }
 
-// ApplyRequestTimeout puts request-timeout into force.
+// ApplyRequestTimeout applies request-timeout.
 func (s *Settings) ApplyRequestTimeout(value string) error {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	s.timeout.Store(int64(time.Duration(ms) * time.Millisecond))
 	return err
 }
 
-// ApplyOutputLimits puts client-output-buffer-limit into force.
+// ApplyOutputLimits applies client-output-buffer-limit.
 func (s *Settings) ApplyOutputLimits(value string) error {
 	l, err := config.ParseOutputLimits(value)
 	s.OutputLimits.Store(&l)
 	return err
 }
 
-// ApplyBusyAfter puts busy-reply-threshold into force.
+// ApplyBusyAfter applies busy-reply-threshold.
 func (s *Settings) ApplyBusyAfter(value string) error {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	s.busyAfter.Store(ms)
 	return err
 }
 
-// ApplyReadLevel puts read-consistency into force.
+// ApplyReadLevel applies read-consistency.
 func (s *Settings) ApplyReadLevel(value string) error {
 	l, err := consistency.Parse(value)
 	s.ReadLevel.Store(&l)
@@ -73,7 +73,7 @@ const (
 	WritesReadOnly
 )
 
-// ApplyReplicaWrites puts replica-writes into force.
+// ApplyReplicaWrites applies replica-writes.
 func (s *Settings) ApplyReplicaWrites(value string) error {
 	s.replicaWrites.Store(map[string]int32{"forward": WritesForward, "moved": WritesMoved, "readonly": WritesReadOnly}[value])
 	return nil

@@ -26,7 +26,7 @@ func HasSlotStats(setting, kind string) bool {
 	return setting == "yes" || strings.Contains(setting, kind)
 }
 
-// ApplySlotStats puts cluster-slot-stats-enabled into force.
+// ApplySlotStats applies cluster-slot-stats-enabled.
 func (c *Costs) ApplySlotStats(value string) error {
 	c.Slots.Switch(HasSlotStats(value, "cpu") || HasSlotStats(value, "net"))
 	return nil

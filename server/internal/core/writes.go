@@ -12,7 +12,7 @@ const (
 	BatchBytes    = 128 << 10 // total bytes of the items, unless there is only one
 )
 
-// ReplicaWrites returns what a node does with a write for a group that it does not lead. In a spread cluster it forwards the write,
+// ReplicaWrites returns what a node does with a write for a group that it does not lead. In a sharded cluster it forwards the write,
 // regardless of the parameter, because no node leads all groups.
 func (n *Node) ReplicaWrites() int32 {
 	if n.ClusterMap().IsSpread() {

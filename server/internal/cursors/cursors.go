@@ -20,7 +20,7 @@ const (
 	maxIdle    = 5 * time.Minute
 )
 
-// A Store has the cursors of a node. The zero value is empty. Any goroutine may use it.
+// A Store holds the cursors of a node. The zero value is empty. Any goroutine may use it.
 type Store struct {
 	mu    sync.Mutex
 	byID  map[int64]*cursor
@@ -30,7 +30,7 @@ type Store struct {
 // An Owner may use a cursor.
 type Owner struct {
 	User       string
-	Generation uint64 // of the user
+	Generation uint64 // the user's generation
 }
 
 type cursor struct {
@@ -38,14 +38,14 @@ type cursor struct {
 	owner     Owner
 	permitted func() bool
 	protocol  int
-	count     int // rows of a page
+	count     int // rows per page
 	bytes     int
 	idle      time.Duration
 	expiry    *time.Timer
 }
 
-// Open answers with the first count rows of a reply to FT.AGGREGATE, and keeps the reply if it has more. The cursor ends if nobody reads it
-// for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
+// Open answers with the first count rows of a reply to FT.AGGREGATE, and keeps the reply if it has more. The cursor expires if nobody reads
+// it for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
 func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int, idleMS int64, out *output.Buffer) {
 	c := &cursor{result: parseResult(reply), owner: owner, permitted: permitted, protocol: out.Protocol(), count: count, bytes: cap(reply),
 		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
@@ -113,7 +113,7 @@ func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, n
 	return page, id, ""
 }
 
-// Delete ends a cursor, and reports whether it has existed.
+// Delete removes a cursor, and reports whether it existed.
 func (s *Store) Delete(owner Owner, id int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +124,7 @@ func (s *Store) Delete(owner Owner, id int64) bool {
 	return found
 }
 
-// Close ends all cursors.
+// Close removes all cursors.
 func (s *Store) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,7 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// TCP connects to addr through d, or through the system if d is nil. If secure is not nil, it also makes a TLS handshake, as tls.Dialer
+// TCP connects to addr through d, or through the system if d is nil. If secure is not nil, it also performs a TLS handshake, as tls.Dialer
 // does. ctx limits both steps, and has no effect on the connection afterwards.
 func TCP(ctx context.Context, d Dialer, addr string, secure *tls.Config) (net.Conn, error) {
 	if d == nil {
@@ -24,7 +24,7 @@ func TCP(ctx context.Context, d Dialer, addr string, secure *tls.Config) (net.Co
 	}
 	if secure.ServerName == "" {
 		secure = secure.Clone()
-		secure.ServerName, _, _ = net.SplitHostPort(addr) // it has just been dialled
+		secure.ServerName, _, _ = net.SplitHostPort(addr) // addr has just been dialled, so it is valid
 	}
 	client := tls.Client(conn, secure)
 	if err := client.HandshakeContext(ctx); err != nil {

@@ -2,7 +2,7 @@ package errs
 
 import "fmt"
 
-// RepliesTooLong is the last error for a client whose replies are dropped. size is 0 if another node has dropped them.
+// RepliesTooLong is the last error for a client whose replies are dropped. size is 0 if another node dropped them.
 func RepliesTooLong(size, limit int64) string {
 	const effect = "; the commands without a reply may have been executed"
 	if size == 0 {

@@ -2,7 +2,7 @@ package errs
 
 import "strconv"
 
-// Errors of FT.CURSOR. The first two are those of RediSearch.
+// Errors of FT.CURSOR. The first two are the same as in RediSearch.
 const (
 	CursorID       = "Bad cursor ID"
 	NoCursor       = "Cursor does not exist"
@@ -11,5 +11,5 @@ const (
 	CursorsFull    = "ERR This node has no room for the cursor: it keeps 10,000 of them, with 256 MB of rows"
 )
 
-// CursorNotFound is the error of FT.CURSOR READ for a cursor that has ended, or is that of another node or user.
+// CursorNotFound is the error of FT.CURSOR READ for a cursor that no longer exists, or belongs to another node or user.
 func CursorNotFound(id int64) string { return "Cursor not found, id: " + strconv.FormatInt(id, 10) }

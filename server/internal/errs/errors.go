@@ -1,4 +1,4 @@
-// Package errs has the texts of the errors with which the server answers clients, and derives them from the outcomes of proposals.
+// Package errs holds the texts of the errors with which the server answers clients, and derives them from the outcomes of proposals.
 package errs
 
 import (
@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/running"
 )
 
-// These are the errors with which the server answers instead of running a command. Where Redis has the same
-// error, the text is that of Redis.
+// These are the errors with which the server answers instead of running a command. Where Redis has the same error, the text is the same as
+// in Redis.
 const (
 	Loading     = "LOADING Redis is loading the dataset in memory"
 	NoAuth      = "NOAUTH Authentication required."
@@ -151,9 +151,8 @@ const Denied = "DENIED Redis is running in protected mode because protected mode
 	"4) Setup a an authentication password for the default user. " +
 	"NOTE: You only need to do one of the above things in order for the server to start accepting connections from the outside."
 
-// These are the errors of the cluster. CLUSTERDOWN and TRYAGAIN guarantee that the command was not and will not be applied.
-// UNCERTAIN is the only reply to a write that guarantees nothing; clients do not retry by themselves after this prefix.
-// docs/errors.md has the table.
+// These are the errors of the cluster. CLUSTERDOWN and TRYAGAIN guarantee that the command was not and will not be applied. UNCERTAIN is
+// the only reply to a write that guarantees nothing; clients do not retry automatically after this prefix. docs/errors.md has the table.
 const (
 	Removed    = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
 	NoLeader   = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"
@@ -174,7 +173,7 @@ const (
 	CannotTake     = "ERR the group cannot take slots: it is group 0, its home node is draining, or not all of its members are voters yet"
 	DrainLast      = "ERR no other node could take the slots: add a node, or send RAFT GATHER"
 	NoSuchMember   = "ERR no node of the cluster has this address; the nodes are "                     // followed by their addresses
-	SeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs " // followed by them
+	SeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs " // followed by those nodes
 	MemberName     = "ERR the ID or the address is too long"
 	NotLead        = "ERR this node does not lead the group; no leader is known"
 	Snapshot       = "ERR Background save already in progress"
@@ -186,7 +185,7 @@ func DenyBlocking(name string) string {
 	return "ERR " + name + " isn't allowed for a DENY BLOCKING client"
 }
 
-// Subscriber is the error for a command that a RESP2 client may not run while it subscribes.
+// Subscriber is the error for a command that a RESP2 client may not run while it is subscribed.
 func Subscriber(name string) string {
 	return "ERR Can't execute '" + name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }
@@ -234,10 +233,10 @@ func ExecRefused(text string) string {
 	return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")
 }
 
-// DatabaseRules is the error for ACL rules about databases in a cluster that has nodes of an earlier version.
+// DatabaseRules is the error for ACL rules about databases in a cluster where some nodes run an earlier version.
 const DatabaseRules = "ERR ACL rules about databases need feature level 9: upgrade all nodes first"
 
-// DeniedQueued is the reply, within that of EXEC, to a command that the user may no longer run.
+// DeniedQueued is the reply, inside the reply to EXEC, to a command that the user may no longer run.
 func DeniedQueued(r acl.Reason) string {
 	why := "no permission to execute the command or subcommand"
 	switch r {
@@ -260,19 +259,19 @@ func NotIntroduced(spec *command.Spec, args [][]byte) string {
 	return commandinfo.UnknownCommand(args)
 }
 
-// SlotMoving is the error for a command that has been refused for request-timeout.
+// SlotMoving is the error for a command that was still being refused after request-timeout.
 const SlotMoving = "TRYAGAIN The slot is moving, or no member of its group answers; the command was not executed"
 
-// The errors of a spread cluster.
+// The errors of a sharded cluster.
 const (
 	SpreadDatabase = "ERR Database 0 of a spread cluster cannot exchange keys with other databases"
 	SpreadMulti    = "ERR Commands on all keys of a spread cluster are not allowed inside a transaction"
 	Partial        = "UNCERTAIN the command may have been applied to only some keys: " // followed by the error of the others
 )
 
-// ScriptKilled is the reply to a script that was killed, but has ended for another reason before it noticed that.
+// ScriptKilled is the reply to a script that was killed, but ended for another reason before it noticed the kill.
 const ScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
 
-// Installing is Loading for a read that was not run, because the node loads the leader's snapshot. The texts differ because Loading may also
-// be the reply of a command that has run; see IsOutcome.
+// Installing replaces Loading for a read that did not run because the node is loading the leader's snapshot. The texts differ because
+// Loading may also be the reply of a command that has run; see IsOutcome.
 const Installing = Loading + " from the leader's snapshot"

@@ -6,13 +6,13 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// A Failure is an error of the cluster: it says why a command did not run, or that its outcome is unknown. Its value is the text for the
-// client, and is empty if there is no failure.
+// A Failure is a cluster error: it says why a command did not run, or that its outcome is unknown. Its value is the text for the client,
+// and is empty if there is no failure.
 //
 // An error that a command replies with is not a Failure, even if the text is the same: a script may write, and then return any error.
 type Failure string
 
-// ParseFailure returns the Failure in an error that redraft itself has worded, or "" if it is an ordinary error such as WRONGTYPE. Machines,
+// ParseFailure returns the Failure in an error that redraft itself produced, or "" if it is an ordinary error such as WRONGTYPE. Machines,
 // handlers and other nodes report failures as replies. The text must not come from a script.
 func ParseFailure(text string) Failure {
 	if f := Failure(text); f.IsUncertain() || f.IsUnavailable() || f.InvitesRetry() || f.IsShortage() {
@@ -26,7 +26,7 @@ func (f Failure) hasPrefix(prefix string) bool { return strings.HasPrefix(string
 // IsShortage reports whether the cluster is short of memory, disk space or replicas.
 func (f Failure) IsShortage() bool { return f.hasPrefix(OOM) || f == DisksFull || f == NoReplicas }
 
-// InvitesRetry reports whether the failure makes client libraries send commands again by themselves.
+// InvitesRetry reports whether the failure makes client libraries retry commands automatically.
 func (f Failure) InvitesRetry() bool {
 	switch f {
 	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Installing, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:

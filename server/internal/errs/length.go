@@ -8,7 +8,7 @@ func TooLong(parameter string, size, limit int64) string {
 		parameter, size, limit)
 }
 
-// PatternTooSlow returns PatternLong with the sizes that have caused it.
+// PatternTooSlow returns PatternLong with the sizes that caused it.
 func PatternTooSlow(bytes, channels int) string {
 	return fmt.Sprintf("%s: it has %d bytes, there are %d channels, and the limit is about two seconds", PatternLong, bytes, channels)
 }

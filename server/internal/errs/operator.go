@@ -2,7 +2,7 @@ package errs
 
 import "strings"
 
-// The errors of CLIENT. Those with verbs are formats.
+// The errors of CLIENT. Those with formatting verbs are format strings.
 const (
 	ClientID       = "ERR Invalid client ID"
 	ClientIDRange  = "ERR client-id should be greater than 0"
@@ -12,7 +12,7 @@ const (
 	NoImportMode   = "ERR Server is not in import mode"
 )
 
-// FilterLetters returns the error for unknown letters behind FLAGS, CAPA or their negations. The option is in lower case.
+// FilterLetters returns the error for unknown letters after FLAGS, CAPA or their negations. The option is in lower case.
 func FilterLetters(option, value string) string {
 	filter := "provided"
 	name, negated := strings.CutPrefix(option, "not-")
@@ -32,7 +32,7 @@ const (
 	NoSave   = "ERR Background saving is currently not in progress or scheduled"
 )
 
-// The errors of HOTKEYS. Those with verbs are formats.
+// The errors of HOTKEYS. Those with formatting verbs are format strings.
 const (
 	HotActive         = "ERR hotkey tracking session already in progress"
 	HotNotStopped     = "ERR hotkey tracking session in progress, stop tracking first"
@@ -52,7 +52,7 @@ const (
 	HotSlotRepeated   = "ERR duplicate slot number"
 )
 
-// The errors of CLUSTER SLOT-STATS. The first is a format.
+// The errors of CLUSTER SLOT-STATS. The first is a format string.
 const (
 	SlotStatsRange    = "ERR Start slot number %d is greater than end slot number %d"
 	SlotStatsMetric   = "ERR Unrecognized sort metric for ORDERBY."

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/server/forward"
 )
 
-// These are the methods that errors of a Cluster may have; see there.
+// These are the methods that a Cluster's errors may have; see core.Cluster.
 type (
 	notLeader interface{ NotLeader() (addr string) }
 	queueFull interface{ QueueFull() bool }
@@ -68,7 +68,7 @@ func OutcomeText(o forward.Outcome) string {
 	return Uncertain
 }
 
-// Repeatable reports whether a request with this outcome was not applied, and may succeed if it is repeated.
+// Repeatable reports whether a request with this outcome was not applied, and may succeed if it is retried.
 func Repeatable(o forward.Outcome) bool { return o == forward.NotApplied || o == forward.RefusedFull }
 
 // ReadError returns the error text for a read whose wait for newer state ended with err, or an empty string if err is nil.
@@ -83,5 +83,5 @@ func ReadError(err error) string {
 	}
 }
 
-// OneLine replaces line breaks and other runs of white space by one space.
+// OneLine replaces line breaks and other runs of white space with a single space.
 func OneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

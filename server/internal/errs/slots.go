@@ -1,6 +1,6 @@
 package errs
 
-// Errors of the commands on slots, with the texts of Redis 8.6 and Valkey 9.1.
+// Errors of the commands on slots, with the same text as in Redis 8.6 and Valkey 9.1.
 const (
 	UnknownArgument  = "ERR unknown argument"
 	ImportReplica    = "ERR slot migration not allowed on replica."
@@ -16,6 +16,6 @@ const (
 	ScanSlotMismatch = "ERR Cursor slot mismatch with SLOT argument"
 )
 
-// NoFixedReplica is the error of CLUSTER REPLICATE NO ONE at a follower that cannot leave its group. Valkey has no such replicas.
+// NoFixedReplica is the error of CLUSTER REPLICATE NO ONE on a follower that cannot leave its group. Valkey has no such replicas.
 const NoFixedReplica = "ERR only a replica that CLUSTER REPLICATE has made in a spread cluster can become an empty master; " +
 	"use CLUSTER FAILOVER or RAFT SPREAD"

@@ -10,7 +10,7 @@ import (
 // reads that arrived before it began, whichever connections they came on. So one check of the lease, or one query to the leader, serves
 // many reads:
 //
-//  1. After a connection has been read, its commands get the present Moment (Set.Now).
+//  1. After a connection has been read, its commands get the current Moment (Set.Now).
 //  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that Moment in the copy when it succeeds.
 //  3. A read needs no confirmation of its own if the recorded Moment is later than its own.
 //
@@ -21,7 +21,7 @@ import (
 // A Moment orders events on this node without a clock.
 type Moment uint64
 
-// Now returns the present Moment.
+// Now returns the current Moment.
 func (s *Set) Now() Moment { return Moment(s.moment.Load()) }
 
 // Next returns a Moment that is later than any Moment that Now has returned.

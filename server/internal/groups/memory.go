@@ -52,7 +52,7 @@ func (g *Copy) memoryLeft(limit int64) (growth, free int64) {
 }
 
 // OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. For maxmemory this node represents all
-// members, unless the cluster is spread.
+// members, unless the cluster is sharded.
 func (g *Copy) OverMemory() bool {
 	if g.Capacity.Reached() {
 		return true

@@ -72,8 +72,8 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	p.encoded = p.Frame.Append(p.encoded[:0])
 }
 
-// admitHere checks that the sender of the items knew the present users, that the group has the replicas, the memory and the disk space
-// for them, and that they are within max-item-bytes.
+// admitHere checks that the sender of the items knew the current users, that the group has the replicas, the memory and the disk space for
+// them, and that they are within max-item-bytes.
 func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.Frame.Group = g.Number
 	p.forwarded = false

@@ -24,7 +24,7 @@ type replicaCount struct {
 	at time.Time
 	n  int
 	// applied holds this node's applied index in each of the last three seconds, the oldest first. A follower has caught up when its log
-	// reaches applied[0]. The present index would be too strict, because a follower's status is up to a second old.
+	// reaches applied[0]. The current index would be too strict, because a follower's status is up to a second old.
 	applied [3]uint64
 	// caughtUp holds the followers that have caught up, by ID, with the highest committed index that each is known to have had.
 	caughtUp map[string]uint64

@@ -41,7 +41,7 @@ type Set struct {
 	tally         tally
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
-	// Delivered counts the messages that subscribers have received while the cluster is spread; see AwaitMessages.
+	// Delivered counts the messages that subscribers have received while the cluster is sharded; see AwaitMessages.
 	Delivered atomic.Uint64
 	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
 }

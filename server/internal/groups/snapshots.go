@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// This file gets the snapshots from which the backup of a spread cluster is made.
+// This file gets the snapshots from which the backup of a sharded cluster is made.
 
 var errNotServed = errors.New("the node has no copy of the group that has caught up")
 
@@ -56,7 +56,7 @@ func (s *Set) OpenOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, i
 	return c.OpenSnapshot(ctx, number)
 }
 
-// openSnapshotAt is OpenGroupSnapshot for the copy of another node.
+// openSnapshotAt is like OpenGroupSnapshot, but for the copy of another node.
 func (s *Set) openSnapshotAt(ctx context.Context, id string, number int) (io.ReadCloser, int64, error) {
 	soon, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()

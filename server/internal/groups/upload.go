@@ -49,7 +49,7 @@ func (u Uploads) Drop(id string) {
 	_, _, _ = g.set.ProposeTo(ctx, g.Number, fsm.DropParts(id))
 }
 
-// proposeInParts is ProposeTo for one item of any size. An error reply becomes an error.
+// proposeInParts is like ProposeTo, but for one item of any size. An error reply becomes an error.
 func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (index uint64, err error) {
 	err = s.node.Machine.ProposeInParts("node-"+rand.Text(), item, s.node.ItemLimit(), func(item []byte) (err error) {
 		var answer []byte

@@ -1,4 +1,4 @@
-// Package hashtag finds a hash tag for each slot. A cluster client sends a text with such a tag to the master of that slot.
+// Package hashtag finds a hash tag for each slot. A cluster client sends a string that contains such a tag to the master of that slot.
 package hashtag
 
 import (
@@ -17,7 +17,7 @@ type Tags struct {
 	numbers []uint32 // by slot
 }
 
-// Of returns a tag of digits and letters, with its braces, that has a slot.
+// Of returns a tag of digits and letters, with its braces, that maps to the given slot.
 func (t *Tags) Of(slot int) string {
 	t.once.Do(func() {
 		t.numbers = make([]uint32, command.Slots)

@@ -26,11 +26,11 @@ func (ch *Checker) CertificateProblem() string {
 	return store.Defect(now)
 }
 
-// checkCertificates returns an error if a certificate has expired or is invalid at this node or, with tls-cluster, at any member. The open
-// connections still work, but this node could not open them again after a restart. It also returns an error if the automatic reload
-// rejects this node's files, because a restart would read them.
+// checkCertificates returns an error if a certificate has expired or is invalid on this node or, with tls-cluster, on any member. The open
+// connections still work, but this node could not open them again after a restart. It also returns an error if the automatic reload rejects
+// this node's files, because a restart would read them.
 //
-// It skips members that do not answer: an earlier version cannot tell, and a node that is down is left to the check of the majorities.
+// It skips members that do not answer: an earlier version cannot tell, and a node that is down is left to the majority check.
 func (ch *Checker) checkCertificates(ctx context.Context) error {
 	if problem := ch.CertificateProblem(); problem != "" {
 		return certificateError{"this node", problem}

@@ -14,11 +14,11 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// stopCheckTimeout limits one check of CheckSafeToStop.
+// stopCheckTimeout limits each check in CheckSafeToStop.
 const stopCheckTimeout = 1500 * time.Millisecond
 
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
-// sentence for an operator. What cannot be found out counts against stopping, and so does an expired certificate.
+// sentence for an operator. Anything that cannot be determined counts as unsafe, and so does an expired certificate.
 //
 // It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
 func (ch *Checker) CheckSafeToStop() error { return ch.stopChecks.run(ch.checkSafeToStop) }
@@ -53,13 +53,14 @@ func (ch *Checker) checkSafeToStop() error {
 	})
 }
 
-// checkGroupsOf returns an error unless each data group with slots of which a node has a copy has a majority without that node.
+// checkGroupsOf returns an error unless every data group that has slots, and of which the node has a copy, has a majority without that
+// node.
 func (ch *Checker) checkGroupsOf(id string) error {
 	poller, ok := ch.Node.Cluster().(core.Poller)
 	if !ok {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ch.Node.Ctx, ch.Node.Settings.RequestTimeout()) // a group that the node has led may be electing
+	ctx, cancel := context.WithTimeout(ch.Node.Ctx, ch.Node.Settings.RequestTimeout()) // a group that the node led may be holding an election
 	defer cancel()
 	return ch.checkGroups(ch.Node.ClusterMap(), func(g *clustermap.Group) error {
 		if g.Number == core.RootGroup || !g.Hosts(id) || g.Slots.IsEmpty() {
@@ -69,7 +70,7 @@ func (ch *Checker) checkGroupsOf(id string) error {
 	})
 }
 
-// checkGroups calls check for all groups that are not abandoned, side by side. It returns the error of the group with the lowest number.
+// checkGroups calls check for all groups that are not abandoned, in parallel. It returns the error of the group with the lowest number.
 func (ch *Checker) checkGroups(m *clustermap.Map, check func(*clustermap.Group) error) error {
 	failures := make([]error, len(m.Groups))
 	var checks sync.WaitGroup
@@ -83,27 +84,27 @@ func (ch *Checker) checkGroups(m *clustermap.Map, check func(*clustermap.Group) 
 	return cmp.Or(failures...)
 }
 
-// stopChecks lets one check run at a time, however many clients ask. Those who ask while it runs share the next one.
+// stopChecks lets one check run at a time, however many clients ask. Clients that ask while a check is running share the next check.
 type stopChecks struct {
 	mu    waitlock.Mutex // held during a check
 	begun atomic.Uint64  // number of checks that have begun
 	err   error          // the result of the last one
 }
 
-// run returns the result of a call of check that has begun after run was called.
+// run returns the result of a call of check that started after run was called.
 func (c *stopChecks) run(check func() error) error {
 	before := c.begun.Load()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.begun.CompareAndSwap(before, before+1) {
-		c.err = core.ErrPanicked // stays if check panics
+		c.err = core.ErrPanicked // remains set if check panics
 		c.err = check()
 	}
 	return c.err
 }
 
-// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
-// group 0. It asks the voters of these groups, and may wait for request-timeout.
+// CheckRemove returns an error if removing a member now would endanger its data groups. It must be called on the leader of group 0. It asks
+// the voters of those groups, and may wait for up to request-timeout.
 func (ch *Checker) CheckRemove(id string) error {
 	switch {
 	case !ch.Node.ClusterMap().IsSpread():

@@ -20,7 +20,7 @@ const (
 	Unknown = -1
 )
 
-// A Point has the figures of one step, in the order of Names. Nodes exchange points, so new figures go to the end.
+// A Point holds the figures of one step, in the order of Names. Nodes exchange points, so new figures must go at the end.
 type Point [figures]int64
 
 // The indexes of a Point. The figures before SlowestCommit are sums over the step.
@@ -29,7 +29,7 @@ const (
 	Writes                 // commands of this node's clients that may change data
 	ExecutionMicros        // execution time of both
 	Commits                // entries that this node has proposed and applied, as a leader
-	CommitMicros           // time from proposal to application, of all these entries
+	CommitMicros           // total time from proposal to apply, for all these entries
 	SlowestCommit          // the longest of these times, in µs
 	Memory                 // used_memory
 	Clients                // connections
@@ -43,14 +43,14 @@ func Names() [figures]string {
 	return [...]string{"reads", "writes", "execution_usec", "commits", "commit_usec", "commit_max_usec", "memory", "clients", "lag", "resident"}
 }
 
-// A Ring has the newest points of this node. The zero value is empty. Any goroutine may call its methods, but only one may call Advance.
+// A Ring holds the newest points of this node. The zero value is empty. Any goroutine may call its methods, but only one may call Advance.
 type Ring struct {
 	commits, commitMicros, slowestCommit atomic.Int64
 
 	mu     sync.Mutex
 	points [Length]Point
 	added  int       // the number of points so far
-	end    time.Time // of the newest point; zero before the first Advance
+	end    time.Time // end of the newest point; zero before the first Advance
 	totals Point     // as measured at end
 }
 
@@ -64,8 +64,8 @@ func (r *Ring) NoteCommit(took time.Duration) {
 	}
 }
 
-// Advance adds a point for each step that has ended. It calls measure only then. measure returns the present figures, with sums as totals
-// since any earlier time; the Ring fills in those about commits. After a stall, the steps that were missed share the sums.
+// Advance adds a point for each step that has ended. It calls measure only if a step has ended. measure returns the current figures, with
+// sums as totals since any earlier time; the Ring fills in those about commits. After a stall, the steps that were missed share the sums.
 func (r *Ring) Advance(now time.Time, measure func() Point) {
 	if now.Sub(r.end) < Step {
 		return
@@ -84,7 +84,7 @@ func (r *Ring) Advance(now time.Time, measure func() Point) {
 	}
 	steps, p := now.Sub(r.end)/Step, totals
 	for i := range SlowestCommit {
-		if totals[i] >= r.totals[i] { // otherwise CONFIG RESETSTAT has set the total back
+		if totals[i] >= r.totals[i] { // otherwise CONFIG RESETSTAT has reset the total
 			p[i] -= r.totals[i]
 		}
 		p[i] /= int64(steps)
@@ -106,7 +106,7 @@ func (r *Ring) Points(now time.Time) []Point {
 	return aged(list, now.Sub(r.end)-Step/2) // Advance may be a little late
 }
 
-// aged returns points as they are after a time without measurements.
+// aged returns points as they appear after the time passed has gone by without measurements.
 func aged(points []Point, passed time.Duration) []Point {
 	missed := int(max(0, passed) / Step)
 	if missed >= Length || len(points) == 0 {

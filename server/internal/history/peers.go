@@ -11,8 +11,8 @@ import (
 // Encode returns points in the form in which a node sends them to another.
 func Encode(points []Point) ([]byte, error) { return json.Marshal(points) }
 
-// Peers has the points that other nodes have sent last. So the past of a node can be shown after it has failed. The zero value is empty.
-// Any goroutine may call the methods.
+// Peers holds the points that other nodes sent most recently, so that a node's history can still be shown after the node has failed. The
+// zero value is empty. Any goroutine may call the methods.
 type Peers struct {
 	mu   sync.Mutex
 	byID map[string]received
@@ -23,7 +23,8 @@ type received struct {
 	at     time.Time
 }
 
-// Store records what Encode has returned at a node. After an error, the node's earlier points stay. So do those from before its restart.
+// Store records what Encode returned on a node. After an error, the node's earlier points are kept. So are its points from before its
+// restart.
 func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
 	var points []Point
 	if err := json.Unmarshal(encoded, &points); err != nil {
@@ -43,7 +44,7 @@ func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
 	return nil
 }
 
-// Points returns the points of a node up to now, the oldest first. Those since its last answer are Unknown.
+// Points returns the points of a node up to now, the oldest first. The points since its last answer are Unknown.
 func (p *Peers) Points(id string, now time.Time) []Point {
 	p.mu.Lock()
 	defer p.mu.Unlock()

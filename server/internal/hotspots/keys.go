@@ -15,8 +15,8 @@ import (
 type Options struct {
 	CPU, Net bool          // rank the keys by execution time, and by traffic
 	Count    int64         // keys in each ranking of the Report
-	Duration time.Duration // after which the measurement stops; 0 for never
-	Sample   int64         // one of this many commands is ranked; at least 1
+	Duration time.Duration // time after which the measurement stops; 0 for never
+	Sample   int64         // one in this many commands is ranked; at least 1
 	Slots    *slots.Set    // only commands whose first key is in one of these are ranked; nil for all
 }
 
@@ -28,14 +28,14 @@ type Report struct {
 	Elapsed time.Duration
 
 	All, Selected, Sampled Cost          // all commands with keys, those in Options.Slots, and those that were ranked
-	User, System           time.Duration // processor time of the whole process
+	User, System           time.Duration // CPU time of the whole process
 	Overhead               time.Duration // spent on the rankings
 
 	ByNanos, ByBytes []Rank
-	RankedBytes      int64 // of all keys that were ranked
+	RankedBytes      int64 // total bytes of all keys that were ranked
 }
 
-// Keys measures which keys cause the most work. It has the present or the last measurement. The zero value has none.
+// Keys measures which keys cause the most work. It holds the current or the most recent measurement. The zero value has no measurement.
 type Keys struct {
 	on atomic.Bool // changes under mu
 
@@ -52,7 +52,7 @@ type measurement struct {
 // On reports whether Add has to be called.
 func (k *Keys) On() bool { return k.on.Load() }
 
-// Start begins a measurement, which replaces the last one. It returns false if that is still active.
+// Start begins a measurement, which replaces the last one. It returns false if the last one is still active.
 func (k *Keys) Start(o Options) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -127,7 +127,7 @@ func (k *Keys) Add(keys [][]byte, c Cost) {
 	}
 }
 
-// activeAt is Active for a caller that has the lock.
+// activeAt is like Active, for a caller that holds the lock.
 func (k *Keys) activeAt(now time.Time) bool {
 	if !k.On() {
 		return false
@@ -144,7 +144,7 @@ func (k *Keys) stopAt(end time.Time) {
 	k.last.updateTimes(end)
 }
 
-// selects adds a command to the totals, and reports whether it is to be ranked.
+// selects adds a command to the totals, and reports whether it should be ranked.
 func (m *measurement) selects(firstKey []byte, c Cost) bool {
 	r := &m.report
 	r.All.add(c)

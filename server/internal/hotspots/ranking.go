@@ -12,10 +12,10 @@ const (
 	maxName     = 1 << 10 // bytes that it keeps of a key
 )
 
-// A ranking finds the keys with the largest sums of weights in bounded memory, by the algorithm Space-Saving.
+// A ranking finds the keys with the largest sums of weights in bounded memory, using the Space-Saving algorithm.
 //
-// When all counters are in use, a new key takes over the lowest one, and goes on from its value. So a key with more than 1/rankingSize
-// of all weight always has a counter. The results leave the inherited part out: they are exact or too low.
+// When all counters are in use, a new key takes over the lowest one, and continues from its value. So a key with more than 1/rankingSize of
+// all weight always has a counter. The results leave the inherited part out: they are exact or too low.
 type ranking struct {
 	seed   maphash.Seed
 	byHash map[uint64]*counter // by a hash of the whole key, which may be very long
@@ -74,7 +74,7 @@ func (r *ranking) top(n int) (list []Rank) {
 	return list
 }
 
-// counterHeap has the lowest counter first.
+// counterHeap keeps the lowest counter first.
 type counterHeap []*counter
 
 // Len implements heap.Interface.

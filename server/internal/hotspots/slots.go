@@ -32,7 +32,7 @@ func (s *Slots) Reset() {
 	}
 }
 
-// Add counts a command. It ignores a negative slot, which stands for none or several.
+// Add counts a command. It ignores a negative slot, which stands for no slot or several slots.
 func (s *Slots) Add(slot int, c Cost) {
 	if t := s.table.Load(); t != nil && slot >= 0 {
 		t[slot].nanos.Add(c.Nanos)

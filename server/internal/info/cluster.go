@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// replicationLines writes the section of Redis: the leader is a master, and a follower is a slave. A node that has not joined a
+// replicationLines writes Redis' Replication section: the leader is a master, and a follower is a slave. A node that has not joined a
 // cluster yet appears as a slave without a link to its master.
 func replicationLines(v *view, line func(name, value string)) {
 	r := &v.replication
@@ -43,7 +43,7 @@ func replicationLines(v *view, line func(name, value string)) {
 	backlogLines(v, line)
 }
 
-// backlogLines describes the replication stream, or the log while that is off.
+// backlogLines describes the replication stream, or the log while the stream is off.
 func backlogLines(v *view, line func(name, value string)) {
 	r := &v.replication
 	id, first := replID(v.reporter.Node.ClusterID()), int64(r.status.FirstIndex)
@@ -111,7 +111,7 @@ func commandstatsLines(v *view, line func(name, value string)) {
 	}
 }
 
-// errorstatsLines writes the numbers of errors by their codes. Scripts choose codes, and several of them may have the same name in INFO.
+// errorstatsLines writes the error counts by code. Scripts choose codes, and several of them may have the same name in INFO.
 func errorstatsLines(v *view, line func(name, value string)) {
 	counts := map[string]uint64{}
 	for kind, count := range v.reporter.Node.Stats.Errors.ByKind() {

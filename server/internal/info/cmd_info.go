@@ -21,13 +21,13 @@ func (rep *Reporter) InfoCommands() []*command.Spec {
 	}
 }
 
-// field is a line of INFO: its name, and a function that returns its present value.
+// field is a line of INFO: its name, and a function that returns its current value.
 type field struct {
 	name  string
 	value func(v *view) string
 }
 
-// section is a section of INFO. It has either fixed fields, or lines that depend on the present state.
+// section is a section of INFO. It has either fixed fields, or lines that depend on the current state.
 type section struct {
 	title  string
 	fields []field
@@ -41,7 +41,7 @@ type section struct {
 	present func(v *view) bool
 }
 
-// sections lists the sections in the order of the answer.
+// sections lists the sections in the order of the reply.
 func (rep *Reporter) sections() []section {
 	return []section{
 		{title: "Server", fields: serverFields(), lines: zoneLines, later: listenerLines},

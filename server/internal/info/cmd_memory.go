@@ -52,7 +52,7 @@ func (rep *Reporter) memoryStats(caller session.Caller, _ [][]byte, out reply.Si
 		out.Text(name)
 		out.Double(f)
 	}
-	const figures = 27 // besides one for each database
+	const figures = 27 // plus one per database
 	out.Map(figures + len(v.machine.Databases))
 	ints("peak.allocated", m.peak)
 	ints("total.allocated", m.used)
@@ -96,7 +96,7 @@ func (rep *Reporter) memoryPurge(_ session.Caller, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// memoryMallocStats lists the Go runtime's metrics of memory and garbage collection, and the size of the arena.
+// memoryMallocStats lists the Go runtime's memory and garbage collection metrics, and the size of the arena.
 func (rep *Reporter) memoryMallocStats(_ session.Caller, _ [][]byte, out reply.Sink) {
 	var b strings.Builder
 	machine, _ := rep.Groups.MachineStats()
@@ -114,13 +114,13 @@ func (rep *Reporter) memoryMallocStats(_ session.Caller, _ [][]byte, out reply.S
 	out.Verbatim("txt", b.String())
 }
 
-// finding is a remark of MEMORY DOCTOR: the condition under which it applies, and a text that says what to do about it.
+// finding is a remark from MEMORY DOCTOR: the condition under which it applies, and a text that says what to do about it.
 type finding struct {
 	holds func(m *memory, clients, limit int64) bool
 	text  string
 }
 
-// findings lists what MEMORY DOCTOR checks. Checks that Redis has, too, use its thresholds.
+// findings lists what MEMORY DOCTOR checks. Checks that Redis also has use Redis' thresholds.
 func findings() []finding {
 	return []finding{
 		{func(m *memory, _, _ int64) bool { return core.Fraction(m.peak, m.used) > 1.5 },

@@ -68,14 +68,14 @@ func (rep *Reporter) roleCommand(caller session.Caller, _ [][]byte, out reply.Si
 // replication holds what ROLE and INFO replication return. They use Redis' terms: the leader is the master, every other
 // node is a replica.
 //
-// While the replication stream is on, all offsets are its offsets, so that they can be compared with those of Redis servers that
-// replicate a node. Otherwise they are indexes of entries.
+// While the replication stream is on, all offsets are stream offsets, so that they can be compared with those of Redis servers that
+// replicate a node. Otherwise they are log indexes.
 type replication struct {
 	status                 core.Status
 	leads                  bool
 	known                  bool // there is a cluster, and this node belongs to it
 	leaderHost, leaderPort string
-	offset                 int64           // of this node
+	offset                 int64           // this node's offset
 	members                []replicas.Info // the other nodes that are connected; only the leader knows them
 	waitable               int             // how many replicas WAIT can count for any write; see waitable.go
 	feed                   replicas.Status // the stream, and the Redis servers that replicate this node
@@ -87,7 +87,7 @@ func (r *replication) streaming() bool { return r.feed.End.ID != "" }
 // replicaTimeout is how long after its last response a member counts as connected. The leader asks each member every second.
 const replicaTimeout = 3 * time.Second
 
-// describeMember describes another node as a replica of this one, which leads.
+// describeMember describes another node as a replica of this node, which is the leader.
 func (rep *Reporter) describeMember(m core.Member, r *replication) replicas.Info {
 	p := replicas.Info{State: replicas.Online, Offset: int64(m.Applied), Lag: m.Contact}
 	p.Host, p.Port = core.SplitAddr(rep.Node.ClientAddr(m.ID))

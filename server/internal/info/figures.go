@@ -24,7 +24,7 @@ func (rep *Reporter) MachineFigures() MachineFigures {
 	return MachineFigures{total, rep.Node.Machine.Nodes(), keys}
 }
 
-// Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
+// Figures holds numbers from INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
 type Figures struct {
 	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that entries replayed at the start do not count
 	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
@@ -44,10 +44,10 @@ type Figures struct {
 	BackupsOn, ArchiveOn bool
 
 	Storage groups.Storage // zero before core.Node.Attach
-	Spread  *SpreadFigures // nil unless the cluster is spread
+	Spread  *SpreadFigures // nil unless the cluster is sharded
 }
 
-// CapacityFigures describe the limits of memory other than maxmemory.
+// CapacityFigures describe the memory limits other than maxmemory.
 type CapacityFigures struct {
 	CgroupLimit, CgroupUsed int64 // bytes: cgroup_memory_limit and cgroup_memory_used
 	WritesRefused           bool  // memory_writes_refused
@@ -61,8 +61,8 @@ type CommandFigures struct {
 	Durations               *stats.Distribution // nil if there are none, or latency-tracking is off
 }
 
-// Figures returns the present figures. Those about keys and memory follow from machine, which may be old. Figures does not lock the
-// machine.
+// Figures returns the current figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
+// lock the machine.
 func (rep *Reporter) Figures(machine MachineFigures) Figures {
 	memory := rep.readMemory(machine.Stats)
 	f := Figures{

@@ -10,12 +10,12 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
+// SpreadFigures describe the groups and the moves of a sharded cluster, as one node sees them.
 type SpreadFigures struct {
 	Map    *clustermap.Map
-	Groups []GroupFigures // one for each group of Map, in its order
+	Groups []GroupFigures // one for each group of Map, in the same order
 	// Moves are the sums for the moves that this node has driven, in the groups of which it has a copy now. The pauses are the highest
-	// values of these groups. The fields about the present attempt are not set.
+	// values of these groups. The fields about the current attempt are not set.
 	Moves mover.Progress
 	// RelayStreams counts the connections on which members run commands for this node. RelaySessions counts those in the other direction.
 	RelayStreams, RelaySessions int
@@ -27,8 +27,8 @@ type SpreadFigures struct {
 type GroupFigures struct {
 	*clustermap.Group
 	Leader string // the ID; empty during an election that this node knows of
-	Bytes  int64  // of this node's copy, or as last reported
-	// Copy is set if this node has a copy, and Current if that has caught up. Raft and LogBytes need a copy.
+	Bytes  int64  // size of this node's copy, or the size last reported
+	// Copy is set if this node has a copy, and Current if the copy has caught up. Raft and LogBytes need a copy.
 	Copy, Current bool
 	Raft          core.Status
 	LogBytes      int64
@@ -38,7 +38,7 @@ type GroupFigures struct {
 // Leads reports whether this node leads the group.
 func (g *GroupFigures) Leads() bool { return g.Copy && g.Raft.State == "leader" }
 
-// spreadFigures returns nil unless the cluster is spread. keys is the result of MachineStats. It locks no machine.
+// spreadFigures returns nil unless the cluster is sharded. keys is the result of MachineStats. It does not lock any machine.
 func (rep *Reporter) spreadFigures(keys map[int]int) *SpreadFigures {
 	c, m := rep.Node.Cluster(), rep.Node.ClusterMap()
 	if c == nil || !m.IsSpread() {
@@ -86,7 +86,7 @@ func (f *SpreadFigures) count(match func(*GroupFigures) bool) (n int) {
 	return n
 }
 
-// groupLines writes the section Groups, which only a spread cluster has.
+// groupLines writes the Groups section, which only a sharded cluster has.
 func groupLines(v *view, line func(name, value string)) {
 	f := v.spread
 	line("groups_mode", string(f.Map.Mode))

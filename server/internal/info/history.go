@@ -38,7 +38,7 @@ func (h *History) Sample(now time.Time) { h.Own.Advance(now, h.measure) }
 // Answer answers the request AskHistory.
 func (h *History) Answer() ([]byte, error) { return history.Encode(h.Own.Points(time.Now())) }
 
-// measure counts only commands on data, so that a node looks idle while it is only monitored.
+// measure counts only commands on data, so that a node looks idle while it is only being monitored.
 func (h *History) measure() history.Point {
 	p := history.Point{history.Memory: h.Groups.UsedMemory(), history.Clients: int64(h.Sessions.Len()), history.Lag: h.largestLag()}
 	resident, _ := systemMemory()
@@ -57,7 +57,7 @@ func (h *History) measure() history.Point {
 	return p
 }
 
-// largestLag returns the figure history.Lag. Members that are down do not count, since their lag would dwarf the others.
+// largestLag returns the value for history.Lag. Members that are down do not count, since their lag would dwarf the others.
 func (h *History) largestLag() int64 {
 	lag, c := int64(history.Unknown), h.Node.Cluster()
 	for _, g := range h.Groups.HostedGroups() {
@@ -73,7 +73,7 @@ func (h *History) largestLag() int64 {
 	return lag
 }
 
-// lines writes the section History: a line for each node, this one first.
+// lines writes the History section: one line per node, this node first.
 func (h *History) lines(v *view, line func(name, value string)) {
 	var others []string
 	if c := h.Node.Cluster(); c != nil {

@@ -8,13 +8,13 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// Redis updates the histograms of INFO keysizes with each write. Here the section visits all keys of the node, while other commands go on.
-// So only clients that ask for it by name get it.
+// Redis updates the histograms of INFO keysizes with each write. Here the section visits all keys of the node, while other commands keep
+// running. So only clients that ask for it by name get it.
 
-// A sizeHistogram counts values by their length. Class 0 has the empty ones, and class i those from 2^(i-1) to 2^i-1.
+// A sizeHistogram counts values by their length. Class 0 holds the empty values, and class i those from 2^(i-1) to 2^i-1.
 type sizeHistogram [64]int64
 
-// String lists the classes that are not empty, each by its least length.
+// String lists the classes that are not empty, each by its smallest length.
 func (h *sizeHistogram) String() string {
 	units := [...]string{"", "K", "M", "G", "T", "P", "E"}
 	var classes []string

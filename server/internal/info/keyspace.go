@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// In a spread cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
+// In a sharded cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
 // otherwise those of all groups. Unlike DBSIZE it never fails. For a group that does not answer, it uses the figures that it has.
 
 func keyspaceLines(v *view, line func(name, value string)) {
@@ -29,7 +29,7 @@ func keyspaceLines(v *view, line func(name, value string)) {
 	}
 }
 
-// expiringHashes returns the end of a database's line, with the names of Redis and of Valkey for the number n.
+// expiringHashes returns the end of a database's line, which gives the number n under both Redis' and Valkey's field names.
 func expiringHashes(v *view, n int) string {
 	switch {
 	case !v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace:
@@ -73,7 +73,7 @@ func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats 
 			continue
 		}
 		if rep.Node.Cluster().Status(g.Number).LeaderID != "" {
-			// after an error the figures are older
+			// After an error, the figures are merely older.
 			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(until))
 		}
 		shares[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
@@ -93,10 +93,10 @@ func (rep *Reporter) countedGroups(caller session.Caller) []clustermap.Group {
 	return slices.DeleteFunc(slices.Clone(m.Groups), func(g clustermap.Group) bool { return g.Slots.Intersect(scope).IsEmpty() })
 }
 
-// A remoteCount is what this node knows of the keys of a group of which it has no copy.
+// A remoteCount is what this node knows about the keys of a group of which it has no copy.
 type remoteCount struct {
 	last   atomic.Pointer[fsm.DatabaseStats]
-	silent atomic.Bool // the last request has failed
+	silent atomic.Bool // the last request failed
 	asking atomic.Bool // for StartTask
 }
 
@@ -133,7 +133,7 @@ func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 // AskKeys is the first byte of a request for server.Server.HandleAsk that calls AnswerKeys. The number of a group follows, in decimal.
 const AskKeys = 'K'
 
-// AnswerKeys answers a request of countElsewhere.
+// AnswerKeys answers a request from countElsewhere.
 func (rep *Reporter) AnswerKeys(group string) ([]byte, error) {
 	number, err := strconv.Atoi(group)
 	g := rep.Groups.Hosted(number)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file has the fields that Redis 8.6 or Valkey 9.1 have, and Redis 7.0 lacks. See section.later.
+// This file contains the fields that Redis 8.6 or Valkey 9.1 have, and Redis 7.0 lacks. See section.later.
 
 // hasLater reports whether redis-version asks for these fields.
 func (v *view) hasLater() bool { return v.reporter.Node.Machine.Dialect().Server.LaterInfo }
@@ -79,7 +79,7 @@ func laterStatsLines(v *view, line func(name, value string)) {
 	line("acl_access_denied_db", decimalOf(refusals.Database.Load()))
 }
 
-// laterCPULines shows all processor time as active, because no thread polls for work.
+// laterCPULines shows all CPU time as active, because no thread polls for work.
 func laterCPULines(v *view, line func(name, value string)) {
 	line("used_active_time_main_thread", fmt.Sprintf("%.6f", float64(v.usage.Utime.Nano()+v.usage.Stime.Nano())/1e9))
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// This file has the parts of INFO that show long work and events.
+// This file contains the INFO fields that show long-running work and events.
 
-// LongWork has the meters of the work that is under way. A pointer is nil while there is no such work.
+// LongWork holds the meters of the work that is under way. A pointer is nil while there is no such work.
 type LongWork struct {
-	load      atomic.Pointer[meter.Meter] // data are loaded into the machine
-	receive   atomic.Pointer[meter.Meter] // the leader sends a snapshot
-	migration atomic.Pointer[meter.Meter] // the cluster loads the snapshot of a migration; see MeasureMigration
+	load      atomic.Pointer[meter.Meter] // data is being loaded into the machine
+	receive   atomic.Pointer[meter.Meter] // the leader is sending a snapshot
+	migration atomic.Pointer[meter.Meter] // the cluster is loading a migration's snapshot; see MeasureMigration
 }
 
-// ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The
-// caller calls hide when the work has ended.
+// ShowLoad makes INFO show that data is being loaded into the machine, in the fields loading and loading_*. m counts the bytes. The caller
+// must call hide when the work is done.
 func (w *LongWork) ShowLoad(m *meter.Meter) (hide func()) { return show(&w.load, m) }
 
 // ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
@@ -47,7 +47,7 @@ func (rep *Reporter) MeasureMigration() {
 
 // loadState is what INFO says about loading.
 type loadState struct {
-	// loading says that the node does not have its data yet. async says that it loads new data while it serves the old ones.
+	// loading is set if the node does not have its data yet. async is set if it is loading new data while it serves the old data.
 	loading, async bool
 	meter.Reading
 }
@@ -87,7 +87,7 @@ func loadingLines(v *view, line func(name, value string)) {
 }
 
 // syncLines writes master_sync_in_progress, and how much of the leader's snapshot has arrived. A sync is in progress while a follower
-// catches up after its start, or receives a snapshot.
+// catches up after startup, or receives a snapshot.
 func syncLines(v *view, line func(name, value string)) {
 	m := v.reporter.LongWork.receive.Load()
 	inProgress := m != nil || !v.replication.known
@@ -106,7 +106,7 @@ func syncLines(v *view, line func(name, value string)) {
 	line("master_sync_last_io_seconds_ago", decimalOf(int64(r.Idle/time.Second)))
 }
 
-// eventLines writes the section Events. The text is last, because it may contain commas.
+// eventLines writes the Events section. The text is last, because it may contain commas.
 func eventLines(v *view, line func(name, value string)) {
 	if v.reporter.Events == nil {
 		return

@@ -20,7 +20,7 @@ type memory struct {
 	active    int64 // spans of the Go heap that contain objects
 	mapped    int64 // held by the Go runtime, without what it has returned to the system
 	resident  int64 // the resident set size of the process
-	total     int64 // the memory of the computer, or cgroupLimit if that is less
+	total     int64 // the system's memory, or cgroupLimit if that is less
 
 	cgroupLimit, cgroupUsed int64 // see procmem.Monitor.Usage
 }

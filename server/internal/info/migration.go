@@ -15,7 +15,7 @@ type MigrationFigures struct {
 	Lag                            time.Duration
 }
 
-// MigrationFigures returns the present figures. It does not lock the machine.
+// MigrationFigures returns the current figures. It does not lock the machine.
 func (rep *Reporter) MigrationFigures() MigrationFigures {
 	return rep.migrationFigures(rep.Node.Machine.Source(), rep.Node.Leads())
 }

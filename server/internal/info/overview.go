@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// overviewLines writes the section Overview, which describes all nodes.
+// overviewLines writes the Overview section, which describes all nodes.
 func overviewLines(v *view, line func(name, value string)) {
 	v.caller.Client().Untimed(func() string {
 		v.caller.HandOff()
@@ -41,7 +41,7 @@ func (rep *Reporter) Describe(line func(name, value string)) {
 	migrationLines(v, line)
 }
 
-// viewWithoutLocks returns the part of a view that Describe needs. It locks no machine.
+// viewWithoutLocks returns the part of a view that Describe needs. It does not lock any machine.
 func (rep *Reporter) viewWithoutLocks() *view {
 	v := &view{reporter: rep, now: time.Now(), rates: rep.Node.Stats.Throughput.Rates(), backups: rep.backupStatus()}
 	v.load = rep.loadState(v.now)

@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// Reporter collects the figures of all parts of a node, for INFO, MEMORY, ROLE and monitoring. The server sets the exported fields
+// Reporter collects the figures of all components of a node, for INFO, MEMORY, ROLE and monitoring. The server sets the exported fields
 // before it serves clients. After that, any goroutine may call the methods.
 type Reporter struct {
 	Node      *core.Node
@@ -41,10 +41,10 @@ type Reporter struct {
 	Events                                 func(each func(number uint64, at time.Time, kind, text string))
 
 	traffic      replicationTraffic
-	remoteCounts sync.Map // a *remoteCount for the numbers of some groups
+	remoteCounts sync.Map // maps group numbers to *remoteCount
 }
 
-// Snapshots is what INFO needs to know of SAVE and its variants.
+// Snapshots is what INFO needs to know about SAVE and its variants.
 type Snapshots interface {
 	// InProgress reports whether a snapshot was asked for, and is not complete yet.
 	InProgress() bool

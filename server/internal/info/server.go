@@ -22,7 +22,7 @@ func serverFields() []field {
 		{"monotonic_clock", func(*view) string { return "POSIX clock_gettime" }},
 		{"multiplexing_api", func(*view) string { return "go" }},
 		{"atomicvar_api", func(*view) string { return "sync/atomic" }},
-		{"gcc_version", func(*view) string { return "0.0.0" }}, // as in a Redis that another compiler has built
+		{"gcc_version", func(*view) string { return "0.0.0" }}, // as in a Redis built with another compiler
 		{"go_version", func(*view) string { return runtime.Version() }},
 		{"process_id", func(*view) string { return decimalOf(os.Getpid()) }},
 		{"process_supervised", func(v *view) string { return cmp.Or(v.reporter.Supervisor, "no") }},
@@ -80,7 +80,7 @@ func cpuFields() []field {
 	}
 }
 
-// port returns the TCP port for clients, or plain-port for a client that is connected there.
+// port returns the TCP port for clients, or plain-port for a client that is connected to that port.
 func (v *view) port() int {
 	if port := v.reporter.Node.Config.Int("plain-port"); port != 0 && v.caller.AtPlainPort() {
 		return int(port)

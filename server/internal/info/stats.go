@@ -133,7 +133,7 @@ func statsFields() []field {
 	}
 }
 
-// expiredStalePercent returns the percentage of the keys with a deadline that have expired and are not deleted yet.
+// expiredStalePercent returns the percentage of the keys with a TTL that have expired but have not been deleted yet.
 func expiredStalePercent(v *view) string {
 	expiring := 0
 	for _, db := range v.machine.Databases {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// systemMemory returns the resident set size of the process and the memory of the computer, in bytes; 0 if unknown.
+// systemMemory returns the resident set size of the process and the system's total memory, in bytes; 0 if unknown.
 func systemMemory() (resident, total int64) {
 	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
 		if f := bytes.Fields(b); len(f) > 1 {

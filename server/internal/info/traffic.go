@@ -30,7 +30,7 @@ func (rep *Reporter) replicationCounters() (received, sent int64) {
 	return received + rep.Migrator.ReceivedBytes(), sent
 }
 
-// resetReplicationBytes makes replicationBytes begin at 0. The feed resets its own counter.
+// resetReplicationBytes makes replicationBytes restart at 0. The feed resets its own counter.
 func (rep *Reporter) resetReplicationBytes() {
 	received, sent := rep.replicationCounters()
 	rep.traffic.receivedAtReset.Store(received)

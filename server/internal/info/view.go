@@ -13,21 +13,21 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// view is the data for one INFO reply, collected at once so that its fields agree.
+// view is the data for one INFO reply, collected in one go so that its fields agree.
 type view struct {
 	reporter    *Reporter
-	caller      session.Caller // that has asked
+	caller      session.Caller // the client that asked
 	now         time.Time
 	replication replication
-	attached    bool  // core.Node.Attach was called, so the node has the data of its disk
+	attached    bool  // core.Node.Attach was called, so the node has the data from its disk
 	saving      bool  // Snapshots.InProgress; the cluster may not have begun the snapshot yet
 	logBytes    int64 // size of the log of group 0 on disk
 	storage     groups.Storage
-	spread      *SpreadFigures      // nil unless the cluster is spread
+	spread      *SpreadFigures      // nil unless the cluster is sharded
 	keyspace    []fsm.DatabaseStats // only after countKeys
 	backups     core.BackupStatus
 	load        loadState
-	machine     fsm.Stats // of all copies
+	machine     fsm.Stats // totals for all copies
 	libraries   int
 	functions   int
 	since       fsm.Stats // the machine's counters since the start or the last CONFIG RESETSTAT
@@ -37,7 +37,7 @@ type view struct {
 	rates       stats.Rates
 	tracking    tracking.Stats
 
-	exceededTotal, exceededNow time.Duration // for how long memory has been over maxmemory
+	exceededTotal, exceededNow time.Duration // how long memory has been over maxmemory
 }
 
 func (rep *Reporter) viewFor(caller session.Caller) *view {

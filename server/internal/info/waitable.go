@@ -9,8 +9,8 @@ import (
 )
 
 // waitableReplicas returns connected_slaves of a master. Clients such as Redisson pass that number to WAIT or WAITAOF after each write, so
-// it counts only replicas that these commands count too. That leaves out Redis servers, and members that are down or need a snapshot.
-// In a spread cluster a write reaches only the members of its group, so the group with the fewest decides.
+// it counts only replicas that these commands count too. That leaves out Redis servers, and members that are down or need a snapshot. In a
+// sharded cluster a write reaches only the members of its group, so the group with the fewest such replicas determines the result.
 //
 // shard is the result of leaders.View.OwnShard. own and members describe group 0.
 func waitableReplicas(m *clustermap.Map, shard *topology.Group, own *core.Status, members []core.Member) (count int) {
@@ -41,7 +41,7 @@ func waitableReplicas(m *clustermap.Map, shard *topology.Group, own *core.Status
 	return count
 }
 
-// isConnected reports whether a member has answered lately.
+// isConnected reports whether a member has answered recently.
 func isConnected(m core.Member) bool { return m.Known && m.Contact <= replicaTimeout }
 
 // needsSnapshot reports whether a member lacks entries that this node's log no longer has.

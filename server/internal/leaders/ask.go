@@ -11,8 +11,8 @@ import (
 // AskClusterMode is a request for HandleAsk. The answer is not empty if the node has cluster-enabled.
 const AskClusterMode = 'C'
 
-// AnyClusterMode implements controller.Config.ClusterMode. A node that does not answer in time, or does not know the request, counts as
-// one without cluster-enabled.
+// AnyClusterMode implements controller.Config.ClusterMode. A node that does not answer in time, or does not understand the request, counts
+// as one without cluster-enabled.
 func (v *View) AnyClusterMode(ctx context.Context) bool {
 	if v.node.ClusterMode != nil {
 		return true
@@ -22,7 +22,7 @@ func (v *View) AnyClusterMode(ctx context.Context) bool {
 	return v.anyConfirms(ctx, []byte{AskClusterMode})
 }
 
-// anyConfirms sends a request to all other nodes, and reports whether one gives an answer that is not empty. The caller must cancel ctx
+// anyConfirms sends a request to all other nodes, and reports whether any of them gives a non-empty answer. The caller must cancel ctx
 // afterwards, which ends the remaining requests.
 func (v *View) anyConfirms(ctx context.Context, request []byte) bool {
 	c := v.node.Cluster()
@@ -60,7 +60,7 @@ func (v *View) MayPass(group int) bool {
 	return ctl != nil && ctl.MayPass(group)
 }
 
-// YesOrNo encodes an answer of HandleAsk. No is the empty answer.
+// YesOrNo encodes an answer of HandleAsk. An empty answer means no.
 func YesOrNo(yes bool) []byte {
 	if yes {
 		return []byte{1}

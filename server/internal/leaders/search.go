@@ -23,23 +23,23 @@ const leaderSearchTimeout = 900 * time.Millisecond
 // itself cannot know how long the group was without a leader before the node started.
 const inheritingRounds = 3
 
-// leaderSearches has the results of the last round.
+// leaderSearches holds the results of the last round.
 type leaderSearches struct {
 	running atomic.Bool
-	rounds  atomic.Int64                         // since the node has caught up
+	rounds  atomic.Int64                         // number of rounds since the node caught up
 	last    atomic.Pointer[map[int]leaderSearch] // by group; replaced, never changed
 }
 
 // A leaderSearch is the result of a round for one group.
 type leaderSearch struct {
-	id        string // of the leader; empty if none was found
+	id        string // the leader's ID; empty if no leader was found
 	term      uint64
 	reported  uint64    // the group's term in the cluster map at that time
-	missing   time.Time // since when no leader was found; zero if one was
+	missing   time.Time // when the leader first went missing; zero if a leader was found
 	inherited bool      // the group was lost before this node had caught up, according to another node
 }
 
-// of returns the last result for a group, or the zero value if there is none or the map has had news since.
+// of returns the last result for a group, or the zero value if there is none or the map has newer information.
 func (l *leaderSearches) of(g *clustermap.Group) leaderSearch {
 	if last := l.last.Load(); last != nil && (*last)[g.Number].reported == g.Status.Term {
 		return (*last)[g.Number]
@@ -47,7 +47,7 @@ func (l *leaderSearches) of(g *clustermap.Group) leaderSearch {
 	return leaderSearch{}
 }
 
-// SearchLeaders begins a round in the background, if the cluster is spread or in cluster mode. The server calls it every second.
+// SearchLeaders begins a round in the background, if the cluster is sharded or in cluster mode. The server calls it every second.
 func (v *View) SearchLeaders(now time.Time) {
 	m := v.node.ClusterMap()
 	if v.node.Cluster() == nil || !m.IsSpread() && v.node.ClusterMode == nil {
@@ -94,7 +94,8 @@ func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.T
 	return result
 }
 
-// IsLost reports whether a group has had no leader for longer than request-timeout. Until then commands wait for one, and do not fail.
+// IsLost reports whether a group has had no leader for longer than request-timeout. Until then commands wait for a leader instead of
+// failing.
 func (v *View) IsLost(g *clustermap.Group) bool {
 	last := v.searches.of(g)
 	overdue := !last.missing.IsZero() && time.Since(last.missing) > v.node.Settings.RequestTimeout()
@@ -112,7 +113,7 @@ func (v *View) AnswerLost(group string) []byte {
 	return YesOrNo(err == nil && g != nil && v.IsLost(g))
 }
 
-// isLostElsewhere reports whether another node counts a data group as lost.
+// isLostElsewhere reports whether another node considers a data group lost.
 func (v *View) isLostElsewhere(number int) bool {
 	ctx, cancel := context.WithTimeout(v.node.Ctx, leaderSearchTimeout)
 	defer cancel()
@@ -129,7 +130,8 @@ func (v *View) LostSlots(m *clustermap.Map) (lost slots.Set) {
 	return lost
 }
 
-// reportedLeader returns the ID of the leader of a data group according to the map, or to the last round if that has found a later one.
+// reportedLeader returns the ID of the leader of a data group according to the map, or to the last round if that round found a later
+// leader.
 func (v *View) reportedLeader(g *clustermap.Group) string {
 	if found := v.searches.of(g); found.term > g.Status.Term {
 		return found.id

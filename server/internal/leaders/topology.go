@@ -10,12 +10,12 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose address for clients is not known
-// yet are left out.
+// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose client address is not known yet are
+// left out.
 //
-// Topology does not wait. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
+// Topology does not block. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
 //
-// In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
+// In a sharded cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (v *View) Topology() topology.Map {
 	t, m := v.RootTopology(), v.node.ClusterMap()
 	if m.IsSpread() && len(t.Groups) > 0 {
@@ -29,7 +29,7 @@ func (v *View) Topology() topology.Map {
 	return t
 }
 
-// RootTopology is Topology as if group 0 had all slots.
+// RootTopology is like Topology, but as if group 0 had all slots.
 func (v *View) RootTopology() topology.Map {
 	c := v.node.Cluster()
 	if c == nil {
@@ -55,7 +55,7 @@ func (v *View) RootTopology() topology.Map {
 	return topology.Map{Self: status.NodeID, Groups: []topology.Group{g}}
 }
 
-// AskMembers makes a follower ask the other nodes how far they are. It does not wait for the answers.
+// AskMembers makes a follower ask the other nodes for their progress. It does not wait for the answers.
 func (v *View) AskMembers() {
 	v.node.StartTask(&v.asking, func() {
 		ctx, cancel := context.WithTimeout(v.node.Ctx, core.StateTimeout)
@@ -66,7 +66,7 @@ func (v *View) AskMembers() {
 	})
 }
 
-// OwnShard returns the shard of this node, if the cluster is spread and the client is in cluster mode (clustered). Otherwise it returns
+// OwnShard returns the shard of this node, if the cluster is sharded and the client is in cluster mode (clustered). Otherwise it returns
 // nil, and group 0 decides the node's role.
 func (v *View) OwnShard(clustered bool) *topology.Group {
 	if !clustered || !v.node.ClusterMap().IsSpread() {
@@ -94,8 +94,8 @@ func (v *View) OwnShardGroup() int {
 	return m.Owner(shard.Slots[0].First).Number
 }
 
-// AlwaysSaysMaster reports whether replica-role makes this node call itself a master even if it is none. That is for clients that refuse
-// to write to a replica, so it holds only where the node takes their writes.
+// AlwaysSaysMaster reports whether replica-role makes this node call itself a master even if it is not one. That is for clients that refuse
+// to write to a replica, so it applies only if the node accepts their writes.
 func (v *View) AlwaysSaysMaster(clustered bool) bool {
 	return !clustered && v.node.Config.Get("replica-role") == "master" && v.node.ReplicaWrites() == core.WritesForward &&
 		!v.node.Removed.Load()
@@ -109,7 +109,7 @@ func (v *View) IsMaster(clustered bool) bool {
 	return v.node.Leads()
 }
 
-// HasFixedShard reports whether a node is in a shard that CLUSTER REPLICATE has formed, as a replica or as the home node.
+// HasFixedShard reports whether a node is in a shard that CLUSTER REPLICATE formed, as a replica or as the home node.
 func HasFixedShard(m *clustermap.Map, id string) bool {
 	home := m.HomeGroup(id)
 	return slices.ContainsFunc(m.Roles, func(r clustermap.Role) bool {
@@ -118,7 +118,7 @@ func HasFixedShard(m *clustermap.Map, id string) bool {
 	})
 }
 
-// WatchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys
+// WatchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns about keys
 // that clients cannot reach. The server calls it every second.
 func (v *View) WatchClusterMode() {
 	mode := v.node.ClusterMode

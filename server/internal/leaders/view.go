@@ -14,14 +14,14 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// A View is what this node knows of the leaders of all groups. Its methods may be called from any goroutine.
+// A View is what this node knows about the leaders of all groups. Its methods may be called from any goroutine.
 type View struct {
 	node   *core.Node
 	groups *groups.Set
 
 	searches       leaderSearches
 	lastLeader     atomic.Value // string; see lastKnownLeader
-	asking         atomic.Bool  // AskMembers waits for answers
+	asking         atomic.Bool  // AskMembers is waiting for answers
 	otherDatabases bool         // databases other than 0 had keys at the last tick; only WatchClusterMode uses it
 }
 
@@ -30,9 +30,9 @@ func NewView(node *core.Node, set *groups.Set) *View {
 	return &View{node: node, groups: set}
 }
 
-// LeaderID returns the ID of the leader of a group, or of its last one while it is electing. A member of the group knows that from Raft,
-// unless the map has a later term. Other nodes know what the leader has reported, and learn of an election only if the group is
-// lost (search.go).
+// LeaderID returns the ID of the leader of a group, or of its last leader during an election. A member of the group knows that from Raft,
+// unless the map has a later term. Other nodes know what the leader has reported, and learn of an election only if the group is lost
+// (search.go).
 func (v *View) LeaderID(g *clustermap.Group) (id string, electing bool) {
 	if g.Number == core.RootGroup {
 		id = v.node.Cluster().Status(core.RootGroup).LeaderID
@@ -46,8 +46,8 @@ func (v *View) LeaderID(g *clustermap.Group) (id string, electing bool) {
 	return v.reportedLeader(g), v.IsLost(g)
 }
 
-// LeaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
-// cluster map. ok is false if either is not known.
+// LeaderOf returns the ID and the client address of the leader of a group. A node that has no copy of the group knows it from the cluster
+// map. ok is false if either is not known.
 func (v *View) LeaderOf(number int) (n topology.Node, ok bool) {
 	if v.groups.Serving(number) != nil {
 		members := v.node.Cluster().Members(number)
@@ -61,7 +61,7 @@ func (v *View) LeaderOf(number int) (n topology.Node, ok bool) {
 	return n, n.Port != 0
 }
 
-// lastKnownLeader returns id, the ID of the present leader, and remembers it. If id is empty, it returns the ID that it remembered last.
+// lastKnownLeader returns id, the ID of the current leader, and remembers it. If id is empty, it returns the ID that it remembered last.
 func (v *View) lastKnownLeader(id string) string {
 	if id != "" {
 		v.lastLeader.Store(id)
@@ -96,7 +96,7 @@ func (v *View) LedSlots(m *clustermap.Map) (led slots.Set) {
 	return led
 }
 
-// LeaderlessSlots returns the slots of the groups that have no leader, and whose last one was this node. Clients still see it as their
+// LeaderlessSlots returns the slots of the groups that have no leader, and whose last leader was this node. Clients still see it as their
 // master and ask no other node, so a command on all keys must wait for these groups or fail.
 func (v *View) LeaderlessSlots(m *clustermap.Map) (leaderless slots.Set) {
 	for _, g := range v.groups.HostedGroups() {

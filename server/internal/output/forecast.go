@@ -3,14 +3,14 @@ package output
 // A forecast estimates the size of a long aggregate from its first elements. Without it the buffer would double again and again, and the
 // reply would take twice as many new pages, perhaps under the machine's lock. A wrong estimate costs only address space, or a further copy.
 type forecast struct {
-	elements int // that were announced
-	written  int // about
+	elements int // number of elements announced
+	written  int // approximate number of elements written
 	start    int // offset of the first element
 }
 
 const (
 	forecastFrom   = 1 << 10 // elements
-	forecastFactor = 32      // limits the estimate to so many times the bytes that it is based on
+	forecastFactor = 32      // limits the estimate to this many times the bytes that it is based on
 	forecastMost   = 1 << 30 // bytes
 )
 
@@ -21,7 +21,7 @@ func (f *forecast) begin(elements, offset int) {
 	}
 }
 
-// rest returns how many bytes are expected behind an offset, with an eighth to spare.
+// rest returns how many bytes are expected after an offset, with an eighth to spare.
 func (f *forecast) rest(offset int) int {
 	if f.written == 0 || f.written >= f.elements || offset < f.start {
 		return 0

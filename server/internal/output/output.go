@@ -1,4 +1,4 @@
-// Package output buffers the replies to a client within its output limit, and reads the parts of encoded replies.
+// Package output buffers the replies to a client within its output limit, and parses encoded replies.
 package output
 
 import (
@@ -15,18 +15,18 @@ import (
 // when it grows (package bigbuf), so slices of it are valid only until the next reply is written.
 type Buffer struct {
 	resp.Writer
-	Mark     int       // offset in Buf of the replies to the present commands
+	Mark     int       // offset in Buf of the replies to the current commands
 	Errors   int       // since SetMark
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
-	Flushes []Flush // of these items
+	Flushes []Flush // the flushes of those items
 
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
 
-	// OverLimit reports whether the client may not have so many bytes of replies; nil means that there is no limit. After it has
-	// reported true, Overflowed is set and replies are incomplete: nothing may be sent, and the connection is to be closed.
+	// OverLimit reports whether the given number of reply bytes exceeds the client's limit; nil means that there is no limit. Once it has
+	// returned true, Overflowed is set and the replies are incomplete: nothing may be sent, and the connection must be closed.
 	OverLimit  func(bytes int64) bool
 	Overflowed bool
 }
@@ -53,7 +53,7 @@ func (o *Buffer) Protocol() int {
 // Took implements fsm.Timed.
 func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 
-// A Flush is a FLUSHALL, FLUSHDB or SWAPDB that a script has called, or that was applied with a token.
+// A Flush is a FLUSHALL, FLUSHDB or SWAPDB that a script called, or that was applied with a token.
 type Flush struct {
 	Command string // as in fsm.Flush, followed by "in a script" or "with a token"
 	Index   uint64 // of its entry
@@ -79,16 +79,17 @@ func (o *Buffer) Reset() {
 	o.Overflowed = false
 }
 
-// Free is Reset for replies of which nobody has a slice, for example because they have been sent. It frees a large buffer at once.
+// Free is like Reset, but for replies that nobody refers to anymore, for example because they have been sent. It frees a large buffer
+// immediately.
 func (o *Buffer) Free() {
 	bigbuf.Free(o.Buf)
 	o.Reset()
 }
 
-// SetMark begins the replies to the next commands.
+// SetMark marks the start of the replies to the next commands.
 func (o *Buffer) SetMark() { o.Mark, o.Errors = len(o.Buf), 0 }
 
-// InsertAtMark inserts messages before the replies to the present commands.
+// InsertAtMark inserts messages before the replies to the current commands.
 func (o *Buffer) InsertAtMark(messages []byte) {
 	if len(o.Buf) > bigbuf.Small && len(messages) > 0 {
 		front := bigbuf.Move(bigcopy.Reserve(len(o.Buf)+len(messages)), o.Buf[:o.Mark])
@@ -99,7 +100,7 @@ func (o *Buffer) InsertAtMark(messages []byte) {
 	o.Mark += len(messages)
 }
 
-// FlushBytes is the size from which on replies are sent before further ones are made.
+// FlushBytes is the size at which pending replies are sent before any more are produced.
 const FlushBytes = 1 << 20
 
 // IsLarge reports whether the replies should be sent now.
@@ -115,7 +116,7 @@ func (o *Buffer) Truncate(n int) {
 // copied, since a few short commands can ask for a large value many times.
 func (o *Buffer) fits(n int) bool { return len(o.Buf)+n <= AlwaysAllowed || o.reserve(n) }
 
-// maxFraming is more than the bytes of a number, or of the header and the end of a string.
+// maxFraming is an upper bound on the size of a number, or of a string's header and line ending.
 const maxFraming = 64
 
 func (o *Buffer) reserve(n int) bool {
@@ -198,7 +199,7 @@ func (o *Buffer) WriteRaw(b []byte) {
 	}
 }
 
-// MoveRaw is WriteRaw for bytes that the caller gives up. Large ones become the buffer, or are freed while they are copied.
+// MoveRaw is like WriteRaw, but takes ownership of b. A large b becomes the buffer, or is freed while it is copied.
 func (o *Buffer) MoveRaw(b []byte) {
 	switch {
 	case len(b) <= bigbuf.Small:
@@ -221,7 +222,7 @@ func (o *Buffer) WriteReply(reply []byte) {
 
 var ok, queued = []byte("+OK\r\n"), []byte("+QUEUED\r\n")
 
-// OK returns that reply. The caller must not change it.
+// OK returns the encoded OK reply. The caller must not change it.
 func OK() []byte { return ok }
 
 // Queued returns the reply to a command in a transaction. The caller must not change it.

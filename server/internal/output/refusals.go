@@ -14,7 +14,7 @@ func (o *Buffer) RefuseSlot() {
 	o.Refusals = append(o.Refusals, len(o.Buf))
 }
 
-// RefusalsAreLast reports whether a machine has answered no item behind one that it has refused. That is known after an overflow too,
+// RefusalsAreLast reports whether the machine answered no items after the first item that it refused. That is known even after an overflow,
 // because each item has an execution time.
 func (o *Buffer) RefusalsAreLast() bool {
 	return len(o.Refusals) == 0 || len(o.Times)-o.timesBefore == len(o.Refusals)
@@ -63,7 +63,7 @@ func (o *Buffer) Encode() {
 	o.Refusals = o.Refusals[:0]
 }
 
-// Decode appends the replies and refusals that another node has encoded. It does not observe the output limit.
+// Decode appends the replies and refusals that another node has encoded. It does not enforce the output limit.
 func (o *Buffer) Decode(encoded []byte) {
 	for len(encoded) > 0 {
 		n := resp.ReplyLen(encoded)

@@ -20,7 +20,7 @@ func ErrorText(reply []byte) string {
 	return string(lineIn(reply))
 }
 
-// lineIn returns the first line of a reply, without the byte for its type.
+// lineIn returns the first line of a reply, without its type byte.
 func lineIn(reply []byte) []byte {
 	if n := ReplyHead(reply); n >= 3 {
 		return reply[1 : n-2]
@@ -45,7 +45,7 @@ func BulkIn(reply []byte) (b []byte, ok bool) {
 // ElementsOf returns the elements of a reply that is an array, and nil for other replies.
 func ElementsOf(reply []byte) (elements [][]byte) { return slices.Collect(Elements(reply)) }
 
-// Elements is ElementsOf without a list, which for millions of elements would be larger than the reply.
+// Elements is like ElementsOf, but does not build a slice, which for millions of elements would be larger than the reply.
 func Elements(reply []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if len(reply) == 0 || reply[0] != '*' {
@@ -70,7 +70,7 @@ func FirstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1
 // IsArray reports whether a reply is an array, and not a null.
 func IsArray(reply []byte) bool { return len(reply) > 1 && reply[0] == '*' && reply[1] != '-' }
 
-// MissingBytes returns how many bytes are missing of a bulk string that begins with b, or of its first GiB. For other replies it
+// MissingBytes returns how many bytes are missing from a bulk string that begins with b, or from its first GiB. For other replies it
 // returns 0.
 func MissingBytes(b []byte) int {
 	if len(b) == 0 || b[0] != '$' {

@@ -2,9 +2,10 @@ package output
 
 import "github.com/redraftdb/redraft/server/internal/bigbuf"
 
-// This file writes the short parts of replies. Only millions of them need the output limit, and more room than append should make.
+// This file writes the short elements of replies. They need the output limit, and more room than append should allocate, only when there
+// are millions of them.
 
-// fitsShort is fits for a number, a null or the header of an aggregate.
+// fitsShort is the variant of fits for a number, a null or the header of an aggregate.
 func (o *Buffer) fitsShort() bool { return len(o.Buf) <= bigbuf.Small || o.reserve(0) }
 
 // Int implements reply.Sink.

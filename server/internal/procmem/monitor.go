@@ -5,10 +5,10 @@
 // and without what a garbage collection would free:
 //
 //  1. What is used outside Go's runtime, as by other processes, comes from the cgroup, once a second.
-//  2. The live objects are those that the last collection has found, plus the change of the counted memory (Config.Counted) since then.
-//     So a write or a delete counts at once.
-//  3. The room is what the needed memory may grow by until it reaches a percentage of the limit. While there is none, the garbage is
-//     collected about once a second, so that the estimate of step 2 is right.
+//  2. The live objects are those that the last collection found, plus the change in the counted memory (Config.Counted) since then. So a
+//     write or a delete counts immediately.
+//  3. The room is how much the needed memory may grow before it reaches a percentage of the limit. While there is no room, garbage is
+//     collected about once a second, so that the estimate in step 2 stays accurate.
 //  4. Go's soft memory limit is halfway between that percentage and the limit, so that garbage does not fill the rest.
 package procmem
 
@@ -27,9 +27,9 @@ const Unlimited = math.MaxInt64 / 2
 
 const (
 	readEvery      = time.Second           // how often the cgroup is read if it has a limit
-	lookEvery      = 10 * time.Second      // and if it has none
-	recheckAfter   = 10 * time.Millisecond // for how long Short relies on a measurement that has found no room
-	softLimitSteps = 128                   // the soft limit changes in such parts of the limit, because each change stops the world
+	lookEvery      = 10 * time.Second      // how often it is read if it has no limit
+	recheckAfter   = 10 * time.Millisecond // how long Short relies on a measurement that found no room
+	softLimitSteps = 128                   // the soft limit changes in steps of this fraction of the limit, because each change stops the world
 )
 
 // Config connects a Monitor to its server. Any goroutine may call the functions.
@@ -46,18 +46,18 @@ type Config struct {
 type Monitor struct {
 	c       Config
 	gc      collector
-	ceiling atomic.Int64 // the counted memory at which there is no room, by the last measurement
+	ceiling atomic.Int64 // the counted memory at which there is no room, according to the last measurement
 
 	mu       sync.Mutex
 	percent  int64 // see SetPercent
-	limit    int64 // of the cgroup; 0 for none
+	limit    int64 // the cgroup's limit; 0 for none
 	outside  int64 // what the cgroup uses outside Go's runtime
 	reserved int64 // see Reserve
 	nextRead time.Time
 	last     measurement
 	schedule schedule
 
-	softLimit, givenSoftLimit int64 // the present one, and that of GOMEMLIMIT
+	softLimit, givenSoftLimit int64 // the current soft limit, and the one from GOMEMLIMIT
 }
 
 // A measurement is the state of the process at one time. Sizes are in bytes.
@@ -66,7 +66,7 @@ type measurement struct {
 	at          time.Time
 	counted     int64
 	countedThen int64 // at the last collection
-	needed      int64 // of Go's memory
+	needed      int64 // the share of Go's memory that is needed
 }
 
 // New returns a Monitor. The room is Unlimited until SetPercent is called.
@@ -91,14 +91,14 @@ func (m *Monitor) SetPercent(percent int64) {
 	}
 }
 
-// ApplyPercent is SetPercent for the value of a parameter.
+// ApplyPercent is like SetPercent, but for the value of a parameter.
 func (m *Monitor) ApplyPercent(value string) error {
 	percent, err := strconv.ParseInt(value, 10, 64)
 	m.SetPercent(percent)
 	return err
 }
 
-// Check updates the figures and Go's soft limit. It reports whether Release should be called. It is to be called several times a second.
+// Check updates the figures and Go's soft limit. It reports whether Release should be called. It should be called several times a second.
 func (m *Monitor) Check() (release bool) {
 	m.readCgroup()
 	if m.c.Shared {
@@ -111,7 +111,7 @@ func (m *Monitor) Check() (release bool) {
 	return m.schedule.due(m.last.at, m.last.held, m.last.counted, room < 0)
 }
 
-// Release collects the garbage, and returns all free memory to the system. That may take seconds, but other goroutines go on.
+// Release collects the garbage, and returns all free memory to the system. That may take seconds, but other goroutines keep running.
 func (m *Monitor) Release() {
 	began := time.Now()
 	m.gc.release()
@@ -121,7 +121,7 @@ func (m *Monitor) Release() {
 	m.schedule.released(began, m.last.at, m.last.held-m.last.counted)
 }
 
-// Room returns by how many bytes the needed memory may grow. It may be negative.
+// Room returns how many bytes the needed memory may grow by. It may be negative.
 func (m *Monitor) Room() int64 {
 	if m.ceiling.Load() == Unlimited {
 		return Unlimited
@@ -131,10 +131,10 @@ func (m *Monitor) Room() int64 {
 	return m.measure()
 }
 
-// LastRoom is Room by the last measurement, and the change of the counted memory since then. It takes no lock.
+// LastRoom estimates Room from the last measurement and the change in the counted memory since then. It takes no lock.
 func (m *Monitor) LastRoom() int64 { return m.ceiling.Load() - m.c.Counted() }
 
-// Short reports whether there is no room. While there is some, it takes no lock.
+// Short reports whether there is no room. While there is room, it takes no lock.
 func (m *Monitor) Short() bool {
 	if ceiling := m.ceiling.Load(); ceiling == Unlimited || m.c.Counted() <= ceiling {
 		return false
@@ -148,8 +148,9 @@ func (m *Monitor) Short() bool {
 	return m.measure() < 0
 }
 
-// Reserve sets so many more bytes aside for a short time, and reports whether they were free. allocated bytes of the caller's reservations
-// are in use already, and so are part of the needed memory. What other callers have allocated may count twice.
+// Reserve sets aside the given number of additional bytes for a short time, and reports whether they were free. allocated is how many bytes
+// of the caller's reservations are already in use, and therefore included in the needed memory. Memory that other callers have allocated
+// may be counted twice.
 //
 // Unlike Room, Reserve allows the whole limit of the cgroup, so that reads still work while writes are refused.
 func (m *Monitor) Reserve(bytes, allocated int64) bool {
@@ -183,7 +184,7 @@ func (m *Monitor) Usage() (limit, needed int64) {
 	return m.limit, m.outside + m.last.needed
 }
 
-// readCgroup reads the cgroup if that is due. The kernel may take long, so m.mu is not locked meanwhile.
+// readCgroup reads the cgroup if that is due. The kernel may be slow, so m.mu is not locked meanwhile.
 func (m *Monitor) readCgroup() {
 	m.mu.Lock()
 	due := !time.Now().Before(m.nextRead)
@@ -204,11 +205,11 @@ func (m *Monitor) readCgroup() {
 	}
 }
 
-// measure updates last and ceiling, and returns the room. m.mu is locked.
+// measure updates last and ceiling, and returns the room. The caller holds m.mu.
 func (m *Monitor) measure() (room int64) {
 	now := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
 	if now.cycles != m.last.cycles {
-		// The collection was between the two measurements. The smaller figure gives the larger estimate.
+		// The collection happened between the two measurements. The smaller figure gives the larger estimate.
 		now.countedThen = min(m.last.counted, now.counted)
 		m.schedule.collected = now.at
 	}
@@ -224,8 +225,8 @@ func (m *Monitor) measure() (room int64) {
 	return room
 }
 
-// setSoftLimit sets Go's soft memory limit by the last measurement. It stays above the needed memory, or Go would collect without pause.
-// m.mu is locked.
+// setSoftLimit sets Go's soft memory limit from the last measurement. It stays above the needed memory, or Go would collect continuously.
+// The caller holds m.mu.
 func (m *Monitor) setSoftLimit() {
 	soft, step := m.givenSoftLimit, int64(0)
 	if m.limit != 0 && m.percent != 0 {

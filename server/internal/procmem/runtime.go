@@ -10,7 +10,7 @@ type heap struct {
 	held    int64 // taken from the system, and not returned
 	free    int64 // the part of held that is ready for new objects
 	objects int64 // the part of held that has objects, including garbage
-	live    int64 // the objects that the last collection has kept
+	live    int64 // the objects that the last collection kept
 	cycles  int64 // the number of collections
 }
 

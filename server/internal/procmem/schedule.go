@@ -3,26 +3,27 @@ package procmem
 import "time"
 
 const (
-	// leastSurplus is the surplus, in bytes, that is not worth a release. Neither is a quarter of the counted memory.
+	// leastSurplus is the surplus, in bytes, up to which a release is not worthwhile. Nor is a release worthwhile for up to a quarter of
+	// the counted memory.
 	leastSurplus = 64 << 20
 	// firstPause and longestPause limit the time since the last collection after which a release is due. Go itself collects every 2 minutes.
 	firstPause   = 2 * time.Second
 	longestPause = 64 * time.Second
-	// restFactor limits the share of time that releases take: the next one waits so many times as long as the last one took.
+	// restFactor limits the share of time that releases take: the next one waits this many times as long as the last one took.
 	restFactor = 10
 )
 
 // A schedule decides when to collect the garbage and return memory to the system.
 //
 // Go collects when the program has allocated enough. So an idle node would keep deleted data, or the buffers of a large command, for
-// minutes. A release is due when the process has a large surplus, which is memory beyond the counted one, and Go has not collected for a
-// while. The surplus may still be in use, for example by a snapshot, or come back as the garbage of a light load. So the interval
-// grows with each release, until a new large surplus comes on top of what the last one has left.
+// minutes. A release is due when the process has a large surplus, which is memory beyond the counted memory, and Go has not collected for a
+// while. The surplus may still be in use, for example by a snapshot, or come back as the garbage of a light load. So the interval grows
+// with each release, until a new large surplus comes on top of what the last release left.
 type schedule struct {
 	collected time.Time     // when the last collection was noticed
 	notBefore time.Time     // the earliest time of the next release
 	pause     time.Duration // how long a release waits for a collection by Go
-	left      int64         // the least surplus since the last release
+	left      int64         // the smallest surplus since the last release
 }
 
 // due reports whether a release is due. If short is set, writes are being refused, perhaps only because of garbage.
@@ -36,7 +37,7 @@ func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
 	return !now.Before(s.notBefore) && (short || worthwhile)
 }
 
-// released records a release, and the surplus that it has left.
+// released records a release, and the surplus that it left.
 func (s *schedule) released(began, ended time.Time, surplus int64) {
 	s.notBefore = ended.Add(max(time.Second, restFactor*ended.Sub(began)))
 	s.pause = min(2*s.pause, longestPause)

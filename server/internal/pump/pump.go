@@ -1,7 +1,8 @@
 // Package pump lets the event loop serve any net.Conn, without epoll.
 //
-// The loop needs three things that net.Conn lacks: a read that does not wait, an event when something arrives, and a notice when a write
-// has to wait. Here a goroutine for each connection reads into a bounded buffer, and makes the events. A timer notices a write that waits.
+// The loop needs three things that net.Conn lacks: a read that does not block, an event when something arrives, and a notice when a write
+// has to wait. Here one goroutine per connection reads into a bounded buffer, and generates the events. A timer detects a write that
+// blocks.
 package pump
 
 import (
@@ -15,13 +16,13 @@ import (
 )
 
 const (
-	readSize    = 16 << 10         // bytes of one read from the connection
+	readSize    = 16 << 10         // bytes per read from the connection
 	maxBuffered = 128 << 10        // bytes at which the goroutine stops reading, so that the sender has to wait
 	slowWrite   = time.Millisecond // a write that takes longer counts as waiting
 )
 
-// Conn is a connection that a goroutine reads ahead. The first error ends reading for good, even that of a deadline. Writes are not
-// buffered. One goroutine at a time may write; the other methods may be called from any goroutine.
+// Conn is a connection that a goroutine reads ahead. The first error ends reading for good, even a deadline error. Writes are not buffered.
+// One goroutine at a time may write; the other methods may be called from any goroutine.
 type Conn struct {
 	net.Conn
 	writing *time.Timer   // runs during a write
@@ -30,12 +31,12 @@ type Conn struct {
 	mu          sync.Mutex
 	changed     sync.Cond // buffered or err has changed
 	buffered    bytes.Buffer
-	err         error // follows the buffered bytes
+	err         error // returned after the buffered bytes
 	onArrival   func(ended bool)
 	onWriteWait func()
 }
 
-// New begins to read from conn. The caller must close the result. fatal gets a panic of its goroutines, as in panics.Catch.
+// New starts reading from conn. The caller must close the result. fatal receives the panics of its goroutines, as in panics.Catch.
 func New(conn net.Conn, fatal func(error)) *Conn {
 	c := &Conn{Conn: conn, stopped: make(chan struct{}), onArrival: func(bool) {}, onWriteWait: func() {}}
 	c.changed.L = &c.mu
@@ -77,8 +78,8 @@ func (c *Conn) arrived(p []byte, err error) {
 	c.onArrival(err != nil)
 }
 
-// OnArrival makes the connection call f at once, and then each time something arrives. ended says that nothing more will. f replaces
-// the function of an earlier call. It must not wait, or use the connection. After Close the error is net.ErrClosed.
+// OnArrival makes the connection call f immediately, and then each time something arrives. ended is set if nothing more will arrive. f
+// replaces the function of an earlier call. It must not block or use the connection. After Close the error is net.ErrClosed.
 func (c *Conn) OnArrival(f func(ended bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,12 +93,12 @@ func (c *Conn) OnArrival(f func(ended bool)) error {
 
 // State describes the buffer of a Conn.
 type State struct {
-	Unread bool // it has bytes
-	Full   bool // it has no room, so more may wait in the connection
+	Unread bool // the buffer holds bytes
+	Full   bool // the buffer is full, so more may be waiting in the connection
 	Ended  bool // the end of the input follows its bytes
 }
 
-// State returns the present state of the buffer.
+// State returns the current state of the buffer.
 func (c *Conn) State() State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +115,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return c.take(p)
 }
 
-// ReadNow reads what has arrived, without waiting. If that is nothing, the error is syscall.EAGAIN.
+// ReadNow reads what has arrived, without waiting. If nothing has arrived, the error is syscall.EAGAIN.
 func (c *Conn) ReadNow(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

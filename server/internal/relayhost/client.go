@@ -15,8 +15,8 @@ import (
 
 // This file makes the stream's router.Client stand for the client that the header of a request describes.
 
-// adoptUser takes the user of a request, once this node knows as much about users as the origin. It returns false if that takes too long,
-// or the user has been deleted since.
+// adoptUser adopts the user of a request, once this node's users are as up to date as the origin's. It returns false if that takes too
+// long, or if the user has been deleted since.
 func (s *stream) adoptUser(h *relay.Header) bool {
 	c := s.client
 	if s.node.Access().Index < h.ACLIndex {
@@ -31,7 +31,7 @@ func (s *stream) adoptUser(h *relay.Header) bool {
 	return c.Rights.Rules != nil
 }
 
-// adopt takes the rest of the header. The stream ends when this node gives up the copy, because the origin relies on that for watched and
+// adopt applies the rest of the header. The stream ends when this node drops the copy, because the origin relies on that for watched and
 // tracked keys.
 func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 	c := s.client
@@ -83,5 +83,5 @@ func (t tracker) ID() uint64 { return t.client.ID }
 // Invalidate implements tracking.Session. The origin tells the message from replies by its type in RESP3.
 func (t tracker) Invalidate(m *push.Message, _ bool) { t.client.Outbox.PushBytes(m.Bytes(true)) }
 
-// Wants implements tracking.Filter. The client hears of other groups from other members.
+// Wants implements tracking.Filter. The client hears about other groups from other members.
 func (t tracker) Wants(key []byte) bool { return t.copy.Owns(int(command.Slot(key))) }

@@ -3,8 +3,9 @@
 // Each request names a group and describes its client. Its commands become a router.Request for this node's copy. What the copy refuses
 // goes back to the client's node, the origin, which finds the right group.
 //
-// The origin counts the commands, shows them to its monitors, and has the limits for its client. So a stream is no client of this node:
-// CLIENT commands, pauses, maxclients and the idle timeout do not concern it. It has a goroutine instead of turns in the event loop.
+// The origin counts the commands, shows them to its monitors, and enforces the limits for its client. So a stream is not a client of this
+// node: CLIENT commands, pauses, maxclients and the idle timeout do not apply to it. It has its own goroutine instead of turns in the event
+// loop.
 package relayhost
 
 import (
@@ -24,7 +25,7 @@ import (
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// Config has what a Host needs.
+// Config holds what a Host needs.
 type Config struct {
 	Node    *core.Node
 	Groups  *groups.Set
@@ -55,7 +56,7 @@ func NewHost(cfg Config) *Host {
 	return h
 }
 
-// Serve serves a connection from the node with an ID, until it ends.
+// Serve serves a connection from the node with the given ID, until it ends.
 func (h *Host) Serve(from string, conn net.Conn) {
 	defer panics.Catch(h.cfg.Node.Fatal, nil)
 	h.relays.Serve(from, conn, func(conn *relay.Conn) relay.Session {
@@ -90,7 +91,8 @@ func (h *Host) all() []*stream {
 // Len returns the number of streams.
 func (h *Host) Len() int { return len(h.all()) }
 
-// EndIdle ends the streams that run no request, or wait on this node only. It returns how many others there are.
+// EndIdle ends the streams that are not running a request, or that are waiting on this node only. It returns the number of streams that
+// remain.
 func (h *Host) EndIdle() (left int) {
 	for _, s := range h.all() {
 		if b := s.client.Blocked.Load(); b != nil && b.Origin == nil {
@@ -105,7 +107,7 @@ func (h *Host) EndIdle() (left int) {
 // Drain waits until the origins have noticed that their streams have ended; see relay.Host.Drain.
 func (h *Host) Drain(ctx context.Context) { h.relays.Drain(ctx) }
 
-// Disconnect ends all streams at once.
+// Disconnect ends all streams immediately.
 func (h *Host) Disconnect() {
 	for _, s := range h.all() {
 		s.Kill()

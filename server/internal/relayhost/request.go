@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// serve runs a request, and reports whether the stream goes on. If it declines the request, the origin learns that nothing has run.
+// serve runs a request, and reports whether the stream stays open. If it declines the request, the origin learns that nothing has run.
 func (s *stream) serve(request *relay.Request) bool {
 	s.serving.Lock()
 	defer s.serving.Unlock()
@@ -47,16 +47,16 @@ func (s *stream) serve(request *relay.Request) bool {
 	return true
 }
 
-// A transaction has the commands since the beginning of a relayed transaction.
+// A transaction holds the commands received since the start of a relayed transaction.
 type transaction struct {
 	open, broken bool
 	queue        []router.Call
 }
 
-// addCommands adds the commands of a relayed request to the router's. It returns false if they are malformed.
+// addCommands adds the commands of a relayed request to the router's request. It returns false if they are malformed.
 func (s *stream) addCommands(request *relay.Request) bool {
 	t := transaction{open: request.Multi}
-	var token *fsm.Token // of the next command
+	var token *fsm.Token // token of the next command
 	for rest := request.Commands; len(rest) > 0; {
 		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
 			rest = after
@@ -111,8 +111,9 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 	}
 }
 
-// addQueued adds the reply to a command of a transaction. If nothing precedes it, it needs no call, of which a long transaction would have
-// millions. For a client that tracks, the request decides where invalidations go among the replies.
+// addQueued adds the reply to a command of a transaction. If nothing precedes the reply, it is written without a call, because a long
+// transaction would otherwise need millions of calls. For a client that tracks keys, the request decides where invalidations go among the
+// replies.
 func (s *stream) addQueued(h *relay.Header) {
 	if s.request.Last() != nil || h.Tracks {
 		s.request.AddReply(output.Queued())
@@ -138,8 +139,8 @@ func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte,
 	*t = transaction{}
 }
 
-// check looks a command up, and returns an error text if it must not run. The origin has checked it, but may know older users, and does not
-// know whether a script keeps this node busy.
+// check looks a command up, and returns an error text if it must not run. The origin has checked it, but may have outdated users, and does
+// not know whether a script keeps this node busy.
 func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	spec, found := s.node.Commands.Specs.Lookup(args)
 	if found != command.Found || !s.node.Machine.Accepts(spec, len(args)) {

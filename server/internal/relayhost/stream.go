@@ -29,11 +29,11 @@ type stream struct {
 	serving sync.Mutex // held during a request; others only try to lock it
 	killed  atomic.Bool
 
-	copy    *groups.Copy // of the last request
+	copy    *groups.Copy // the copy that the last request used
 	release func() bool  // stops watching for the end of copy
 
-	confirms bool         // the origin of the present request decides whether a write that has waited is proposed
-	result   relay.Result // of the present request, so far
+	confirms bool         // the origin of the current request decides whether a write that has waited is proposed
+	result   relay.Result // the result of the current request so far
 }
 
 func newStream(h *Host, id uint64, conn *relay.Conn) *stream {
@@ -58,11 +58,11 @@ func (s *stream) Run() {
 	s.client.Outbox.Close()
 }
 
-// serveNext waits for a request and runs it. It reports whether the stream goes on.
+// serveNext waits for a request and runs it. It reports whether the stream stays open.
 func (s *stream) serveNext() bool {
 	request, ok := s.conn.Next()
 	defer bigbuf.Free(request.Commands)
-	if ok = ok && s.serve(&request); ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for long
+	if ok = ok && s.serve(&request); ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for a long time
 		s.request.Shrink()
 		s.result = relay.Result{}
 	}
@@ -76,7 +76,7 @@ func (s *stream) Kill() {
 	s.client.Deadline.Cancel() // after Close, so that a command that was waiting gets no reply
 }
 
-// killIfIdle ends the stream unless it runs a request, and reports whether it has ended.
+// killIfIdle ends the stream unless it is running a request, and reports whether it has ended.
 func (s *stream) killIfIdle() bool {
 	if s.serving.TryLock() {
 		defer s.serving.Unlock()
@@ -113,7 +113,7 @@ func (s *stream) Unblock(withError bool) {
 	}
 }
 
-// send sends replies or a notice at once. An error ends the stream.
+// send sends replies or a notice immediately. An error ends the stream.
 func (s *stream) send(b []byte) { _ = s.client.Outbox.WriteReplies(b, func() {}) }
 
 // overLimit reports whether n bytes of waiting output reach the hard limit of normal clients.
@@ -159,7 +159,7 @@ func (s *stream) Denied(e *commands.Info, args [][]byte, v acl.Decision) {
 	s.node.LogDenial(core.Denial(e.Name, args, v, "toplevel", user), "addr="+s.client.Addr+" user="+user)
 }
 
-// HandOff implements router.Conn. The stream has a goroutine of its own.
+// HandOff implements router.Conn. The stream has its own goroutine.
 func (s *stream) HandOff() {}
 
 // Wake implements router.Conn. The stream leaves no request in flight.

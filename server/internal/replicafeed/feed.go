@@ -24,11 +24,12 @@ type Feed struct {
 	node     *core.Node
 	groups   *groups.Set
 	pinging  atomic.Bool  // pingReplicas is proposing an item
-	checking atomic.Bool  // checkContact waits for the cluster
-	pinged   atomic.Int64 // Unix time of the last item of pingReplicas that was applied, or of the start
+	checking atomic.Bool  // checkContact is waiting for the cluster
+	pinged   atomic.Int64 // Unix time when the last PING from pingReplicas was applied, or when the node started
 }
 
-// New returns a Feed that keeps the replication stream in its backlog, including that of the entries which the node applies at its start.
+// New returns a Feed that keeps the replication stream in its backlog, including the stream of the entries that the node replays at
+// startup.
 func New(node *core.Node, set *groups.Set) *Feed {
 	f := &Feed{node: node, groups: set}
 	f.Hub = replicas.NewHub(f, node.Config.Get("dir"), node.Log)
@@ -46,8 +47,8 @@ var (
 	errSpreadNow = errors.New("the cluster is spread over several groups now")
 )
 
-// IDMapper implements replicas.Node. The id depends on that of the cluster: a cluster that was recovered or restored has the
-// machine's id of the old one, but may lack writes that replicas of the old one have.
+// IDMapper implements replicas.Node. The ID depends on the cluster's ID, because a recovered or restored cluster has the same stream ID in
+// its machine as the old cluster, but may lack writes that the old cluster's replicas have.
 func (f *Feed) IDMapper() func(string) string {
 	cluster := f.node.ClusterID()
 	return func(id string) string {
@@ -87,7 +88,7 @@ func (f *Feed) Export(ctx context.Context, content replicas.Content, before func
 	})
 }
 
-// Configure puts the parameters of package replicas into force, at the start and after CONFIG SET.
+// Configure applies the parameters of package replicas, at startup and after CONFIG SET.
 func (f *Feed) Configure() {
 	limit := f.node.Settings.OutputLimits.Load()[config.ReplicaClient]
 	var delay time.Duration
@@ -114,7 +115,7 @@ func (f *Feed) KeepAlive(now time.Time) {
 	}
 }
 
-// pingReplicas proposes PING for the stream, at most once in each repl-ping-replica-period. now is the Unix time.
+// pingReplicas proposes PING for the stream, at most once per repl-ping-replica-period. now is the Unix time.
 func (f *Feed) pingReplicas(now int64) {
 	if last := f.pinged.Load(); now >= last && now < last+f.node.Machine.ReplicaPingPeriod() { // the clock may have been set back
 		return
@@ -126,8 +127,8 @@ func (f *Feed) pingReplicas(now int64) {
 	})
 }
 
-// checkContact disconnects the replicas if this node has no contact with a leader for request-timeout. They would otherwise report
-// a working link, and miss writes. They can continue at another node, or here when the contact is back.
+// checkContact disconnects the replicas if this node has had no contact with a leader for request-timeout. They would otherwise report a
+// working link, and miss writes. They can continue on another node, or here once contact is restored.
 func (f *Feed) checkContact() {
 	ctx, cancel := context.WithTimeout(f.node.Ctx, f.node.Settings.RequestTimeout())
 	defer cancel()

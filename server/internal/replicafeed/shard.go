@@ -38,8 +38,8 @@ func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write
 	})
 }
 
-// freeze adds an export of each data group in rest to frozen, calls use with the result, and releases them. Each export has all writes
-// that were acknowledged before.
+// freeze adds an export of each data group in rest to frozen, calls use with the result, and releases them. Each export has all writes that
+// were acknowledged before the call.
 func (f *Feed) freeze(ctx context.Context, rest []*clustermap.Group, frozen []*fsm.Export, use func([]*fsm.Export) error) error {
 	if len(rest) == 0 {
 		return use(frozen)

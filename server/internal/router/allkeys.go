@@ -146,8 +146,8 @@ func WithOwnership(read Task) Task {
 	}
 }
 
-// readWithOwnership is WithOwnership for a read of the machine. Slots are allowed to move once the read has taken its view. Otherwise a
-// long read would never succeed while the cluster is being rebalanced.
+// readWithOwnership is like WithOwnership, but for a read of the machine. Slots are allowed to move once the read has taken its view.
+// Otherwise a long read would never succeed while the cluster is being rebalanced.
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answerWithOwnership(g, out, func() (seen *ownership.State) {
 		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}

@@ -126,8 +126,8 @@ func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember boo
 	return call
 }
 
-// NewRelayedCall is NewCall for a command that another node has relayed. A command on all keys covers only one group. ok is false for a
-// command that nodes never relay.
+// NewRelayedCall is like NewCall, but for a command that another node has relayed. A command on all keys covers only one group. ok is false
+// for a command that nodes never relay.
 func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remember bool) (call Call, ok bool) {
 	switch task := c.router.tasks[e]; {
 	case e.Route == commands.OnSession:

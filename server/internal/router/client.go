@@ -108,7 +108,7 @@ func (c *Client) Close() {
 // afterwards.
 func (c *Client) Begin() context.Context { return c.Deadline.Begin(c.node.Settings.RequestTimeout()) }
 
-// Untimed calls wait, and excludes its duration from the execution time of the present command.
+// Untimed calls wait, and excludes its duration from the execution time of the current command.
 func (c *Client) Untimed(wait func() string) string {
 	started, waited := time.Now(), c.Waited
 	text := wait()

@@ -70,7 +70,7 @@ func (d *Delays) DropsWrite() bool {
 	return d.dropped
 }
 
-// beginProposal is Client.Begin for a request that may forward writes.
+// beginProposal is like Client.Begin, but for a request that may forward writes.
 func (d *Delays) beginProposal(timeout time.Duration) context.Context {
 	if ctx := d.client.Deadline.Begin(timeout); d.proposal == nil || d.proposal.Context != ctx {
 		d.proposal = &proposalContext{Context: ctx, delays: d}
@@ -88,7 +88,7 @@ type proposalContext struct {
 // Began returns when the request began.
 func (c *proposalContext) Began() time.Time { return c.delays.client.Deadline.Began() }
 
-// Withdrawn is DropsWrite for a frame that the cluster is about to send after a delay, or to resend.
+// Withdrawn is like DropsWrite, but for a frame that the cluster is about to send after a delay, or to resend.
 func (c *proposalContext) Withdrawn() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

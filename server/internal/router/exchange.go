@@ -18,7 +18,7 @@ import (
 // relayCheck is how often a client that is waiting for a member checks whether it should keep waiting.
 const relayCheck = 100 * time.Millisecond
 
-// readPatience is for how long a member may work on a read whose client has closed its side of the connection.
+// readPatience is how long a member may work on a read whose client has closed its side of the connection.
 const readPatience = 10 * time.Second
 
 // errWriteDropped is the failure of a request that was not sent because of Delays.DropsWrite.

@@ -62,7 +62,7 @@ func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 	return c.awaitLevel(g, l, timeout)
 }
 
-// awaitLevel is AwaitLevel for the reads of the present request.
+// awaitLevel is like AwaitLevel, but for the reads of the current request.
 func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
 	if c.hasLevel(g, l) {
 		return c.awaitKeys(g, timeout)
@@ -94,7 +94,7 @@ func (c *Client) awaitKeys(g *groups.Copy, timeout time.Duration) string {
 	return ""
 }
 
-// hasLevel reports whether a copy is known to be recent enough for the reads of the present request.
+// hasLevel reports whether a copy is known to be recent enough for the reads of the current request.
 func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 	switch l.Kind {
 	case consistency.Stale:
@@ -185,7 +185,7 @@ func (c *Client) Copies() (local, replicas int64) {
 	return local, replicas
 }
 
-// AskForCopies asks the other nodes whether they have the client's writes, for a later call of Copies. It does not wait.
+// AskForCopies asks the other nodes whether they have the client's writes, for a later call of Copies. It does not block.
 func (c *Client) AskForCopies() {
 	c.router.leaders.AskMembers()
 	for _, w := range c.written {
@@ -195,7 +195,8 @@ func (c *Client) AskForCopies() {
 	}
 }
 
-// copiesOf is Copies for one write. If no member answers, it returns the number of copies that every committed entry is known to have.
+// copiesOf is like Copies, but for one write. If no member answers, it returns the number of copies that every committed entry is known to
+// have.
 func (c *Client) copiesOf(w ownWrite) (local, replicas int64) {
 	if g := c.router.groups.Serving(w.group); g != nil {
 		return g.LocalCopies(w.index), g.ReplicasWith(w.index)

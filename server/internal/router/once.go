@@ -22,7 +22,7 @@ import (
 type token struct {
 	fsm.Token
 	recallBy *commands.Info // the command whose Task is Recall; nil after the recall, and for a call that another node has relayed
-	barred   bool           // a spread cluster does not allow the command
+	barred   bool           // a sharded cluster does not allow the command
 }
 
 // tokenBytes is an upper bound on the bytes that a token adds to an item.
@@ -31,7 +31,7 @@ const tokenBytes = 64
 // RelayedToken is the name of a relayed command whose argument is the fsm.Token of the next command. It gets no reply.
 const RelayedToken = "redraft-once"
 
-// TokenRefusal returns the error for a command that cannot have a token outside of a transaction, or "".
+// TokenRefusal returns the error for a command that cannot have a token outside a transaction, or "".
 func TokenRefusal(e *commands.Info, db int, args [][]byte) string {
 	switch {
 	case !e.Writes() || e.Route == commands.OnSession:

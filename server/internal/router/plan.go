@@ -173,7 +173,7 @@ func (r *Request) chooseTarget(b *batch) target {
 	return b.local.open(b, g)
 }
 
-// locate sets the slot and the group of a call in a spread cluster. Only database 0 is divided into slots. Shard channels belong to no
+// locate sets the slot and the group of a call in a sharded cluster. Only database 0 is divided into slots. Shard channels belong to no
 // database, so they go with the slots of database 0.
 func (r *Request) locate(call *Call) {
 	c := r.client
@@ -237,7 +237,7 @@ func (r *Router) ledGroup(m *clustermap.Map) int {
 	return core.RootGroup
 }
 
-// concernsOtherGroups reports whether a call of a spread cluster must run alone, because it runs in several groups or changes what they
+// concernsOtherGroups reports whether a call of a sharded cluster must run alone, because it runs in several groups or changes what they
 // share. A new script counts as such a change, because EVALSHA may follow in another group.
 func (r *Request) concernsOtherGroups(call *Call) bool {
 	if call.kind == readKind && call.slot >= 0 {

@@ -20,7 +20,7 @@ func (c *Client) SharesRefusal() bool { return c.refusal != "" }
 // EndPipeline ends rule 2. It is called after the last of the commands that had arrived when the error was sent.
 func (c *Client) EndPipeline() { c.refusal = "" }
 
-// NoteFailure applies rule 2 to a failure that the client gets outside of a request.
+// NoteFailure applies rule 2 to a failure that the client gets outside a request.
 func (c *Client) NoteFailure(failure errs.Failure) {
 	if c.refusal == "" && !c.Options.Clustered && failure.InvitesRetry() {
 		c.refusal = failure

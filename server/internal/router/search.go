@@ -12,7 +12,7 @@ import (
 )
 
 // A search index covers all keys of database 0, even for a client in cluster mode. With one group, onIndex runs a command on its documents.
-// In a spread cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush. While the index is being built, these
+// In a sharded cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush. While the index is being built, these
 // commands wait as they would for a moving slot.
 
 // usesDocuments reports whether the call reads or deletes the documents of a search index.

@@ -65,8 +65,8 @@ func (c *Client) execute(transaction Call) *Call {
 	return call
 }
 
-// transactionRefusal returns the error for a transaction that a spread cluster does not allow, or "". Its commands may have been queued
-// before this node learned that the cluster is spread.
+// transactionRefusal returns the error for a transaction that a sharded cluster does not allow, or "". Its commands may have been queued
+// before this node learned that the cluster is sharded.
 func (c *Client) transactionRefusal(call *Call) string {
 	for i := range call.Queue {
 		if q := &call.Queue[i]; SpreadRefusal(c.node.Machine, q.Spec, q.DB, q.Args, true) != "" {
@@ -200,7 +200,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 	return output.ErrorText(c.do(rules{in: root}, Call{kind: taskKind, task: check}).Reply)
 }
 
-// WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not wait.
+// WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not block.
 func (c *Client) WriteRefusal(g *groups.Copy, e *commands.Info, args [][]byte) string {
 	text := g.RefusesWrite(e, args)
 	if text == "" || !c.Options.Redirects || c.Options.Clustered {

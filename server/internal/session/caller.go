@@ -151,7 +151,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 }
 
-// RunAtSlot runs the Task of the present command in the group that owns slot, and returns the reply.
+// RunAtSlot runs the Task of the current command in the group that owns slot, and returns the reply.
 func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	s := c.s
 	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {

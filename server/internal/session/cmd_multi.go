@@ -103,7 +103,7 @@ func discardCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// watchCommand records the present state of the keys, so it waits for whatever a read would wait for. At any consistency level it also
+// watchCommand records the current state of the keys, so it waits for whatever a read would wait for. At any consistency level it also
 // waits for the connection's own writes, which would otherwise count as changes by other clients.
 func watchCommand(s *session, args [][]byte, out reply.Sink) {
 	if s.multi.open {

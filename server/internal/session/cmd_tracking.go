@@ -90,7 +90,7 @@ func (r *trackingRequest) redirectTo(arg []byte, connected func(id uint64) bool)
 	return ""
 }
 
-// conflict returns the error for options that contradict each other or the client's present options, or "" if there is none.
+// conflict returns the error for options that contradict each other or the client's current options, or "" if there is none.
 func (r *trackingRequest) conflict(now *tracking.Client) string {
 	var old tracking.Options
 	var prefixes []string

@@ -56,7 +56,7 @@ func arityGate(s *session, e *commands.Info, args [][]byte) string {
 	if s.node.Machine.Accepts(e.Spec, len(args)) || e.Spec.Container() {
 		return ""
 	}
-	if !s.node.Ready.Load() && e.Spec.Accepts(len(args)) { // the machine may not have the present level yet
+	if !s.node.Ready.Load() && e.Spec.Accepts(len(args)) { // the machine may not have the current level yet
 		return s.node.Start.Explain(errs.Loading)
 	}
 	return errs.Arity(e.Name)
@@ -123,7 +123,7 @@ func removedGate(s *session, e *commands.Info, _ [][]byte) string {
 	return ""
 }
 
-// spreadGate refuses what cannot work in a spread cluster.
+// spreadGate refuses what cannot work in a sharded cluster.
 func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	switch {
 	case !s.node.ClusterMap().IsSpread():

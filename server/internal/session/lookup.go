@@ -45,7 +45,7 @@ type finder struct {
 func (f *finder) find(args [][]byte) (*commands.Info, string) {
 	e, text := f.lookup(f.node.Commands, args)
 	if text == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
-		if !f.node.Ready.Load() { // the machine may not have the present level yet
+		if !f.node.Ready.Load() { // the machine may not have the current level yet
 			return nil, f.node.Start.Explain(errs.Loading)
 		}
 		return nil, errs.NotIntroduced(e.Spec, args)

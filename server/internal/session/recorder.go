@@ -32,7 +32,7 @@ type recorder struct {
 	life   *lifecycle
 
 	executed   int // number of commands that have run since publish
-	batchBytes int // size of the present batch
+	batchBytes int // size of the current batch
 }
 
 // publish adds the commands that have run to the totals of the node and of the client.
@@ -213,7 +213,7 @@ func (r *recorder) addToLog(l *stats.Slowlog, value int64, e *commands.Info, arg
 	}
 }
 
-// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data are shown
+// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data is shown
 // when they are accepted, so a script is shown before the commands that it calls. Redis needs the SkipMonitor flag for that; here the flag
 // has no effect.
 func (r *recorder) monitored(e *commands.Info, db int, args [][]byte) {

@@ -19,7 +19,7 @@ func (f fields) number(name string, value int64) {
 	f.Int(value)
 }
 
-// WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted for each job.
+// WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted per job.
 func (j *Job) WriteRedis(out reply.Sink) {
 	operation := "migrate"
 	busy := "send-bulk-and-stream"
@@ -70,7 +70,8 @@ func (j *Job) WriteValkey(out reply.Sink) {
 	f.number("remaining_repl_size", 0)
 }
 
-// Info returns the lines of CLUSTER INFO about jobs. Those about trimming are 0: the keys of a slot that has left are hidden at once.
+// Info returns the lines of CLUSTER INFO about jobs. The trimming fields are 0, because the keys of a slot that has moved away are hidden
+// immediately.
 func (l *List) Info() string {
 	const prefix = "cluster_slot_migration_"
 	text := prefix + "active_tasks:" + strconv.Itoa(len(l.Jobs((*Job).Running))) + "\r\n"

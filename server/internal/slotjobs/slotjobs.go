@@ -1,7 +1,7 @@
-// Package slotjobs remembers the moves of slots that clients have asked a node for, and reports them as Redis 8 and Valkey 9 do.
+// Package slotjobs remembers the slot moves that clients have requested from a node, and reports them as Redis 8 and Valkey 9 do.
 //
 // A job does no work. The cluster map has the plan, and the controllers carry it out. A job only compares later maps with what was asked
-// for, and keeps the outcome. Jobs are in the memory of one node; the move goes on if that restarts.
+// for, and keeps the outcome. Jobs live in one node's memory; the move continues if that node restarts.
 package slotjobs
 
 import (
@@ -31,18 +31,18 @@ const (
 type Job struct {
 	ID             string // set by List.Add
 	Slots          slots.Set
-	Ranges         string // Slots for clients, such as "0-9 20-20". valkey-cli finds its job by this text
+	Ranges         string // Slots as shown to clients, such as "0-9 20-20". valkey-cli finds its job by this text
 	Source, Target string // names of nodes, as in CLUSTER NODES
-	Import         bool   // the target has got the request, and not the source
-	Group          int    // that is to get the slots
-	Epoch          uint64 // of a map that has the plan
+	Import         bool   // the request was sent to the target rather than the source
+	Group          int    // the group that should receive the slots
+	Epoch          uint64 // epoch of a map that contains the plan
 
 	state          state
-	reason         string // why it has failed
+	reason         string // why the job failed
 	created, ended time.Time
 }
 
-// Pending returns the slots of the job that are still to move in m.
+// Pending returns the slots of the job that have yet to move, according to m.
 func (j *Job) Pending(m *clustermap.Map) (set slots.Set) {
 	if g := m.Group(j.Group); g != nil && j.Running() {
 		set = g.Incoming.Intersect(j.Slots)
@@ -74,13 +74,13 @@ func (j *Job) update(m *clustermap.Map, now time.Time) {
 	j.ended = now
 }
 
-// A List has the latest jobs of a node. The zero value is empty. Its methods may be called from any goroutine.
+// A List holds the latest jobs of a node. The zero value is empty. Its methods may be called from any goroutine.
 type List struct {
 	mu   sync.Mutex
 	jobs []*Job // the newest first
 }
 
-// Add adds a job, and returns its new ID. If the list is full, it drops the oldest job, if possible one that has ended.
+// Add adds a job, and returns its new ID. If the list is full, it drops the oldest job, preferably a finished one.
 func (l *List) Add(j Job) string {
 	var id [20]byte
 	_, _ = rand.Read(id[:]) // never fails
@@ -111,7 +111,7 @@ func (l *List) Update(m *clustermap.Map) {
 	}
 }
 
-// Jobs returns copies of the jobs that match, the newest first. match may be nil for all.
+// Jobs returns copies of the jobs that match, the newest first. match may be nil to match all jobs.
 func (l *List) Jobs(match func(*Job) bool) (jobs []Job) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// keyCount has the figures of a copy that need the lock of its machine.
+// keyCount holds the figures of a copy that need the lock of its machine.
 type keyCount struct {
 	known          bool
 	keys, expiring int
@@ -17,11 +17,11 @@ type keyCount struct {
 // A keyCounter counts keys in the background, because a long command may hold the lock of a machine for minutes.
 type keyCounter struct {
 	mu       sync.Mutex
-	counts   map[int]keyCount // by group; it is replaced, and never changed
+	counts   map[int]keyCount // by group; replaced, never modified
 	counting chan struct{}    // closed when counts has been set; nil while no count runs
 }
 
-// start begins a count unless one is running, and returns a channel that is closed at its end.
+// start begins a count unless one is running, and returns a channel that is closed when the count is done.
 func (k *keyCounter) start(node *core.Node, set *groups.Set) <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -39,7 +39,7 @@ func (k *keyCounter) start(node *core.Node, set *groups.Set) <-chan struct{} {
 	return k.counting
 }
 
-// last returns the result of the last count that has ended.
+// last returns the result of the last completed count.
 func (k *keyCounter) last() map[int]keyCount {
 	k.mu.Lock()
 	defer k.mu.Unlock()

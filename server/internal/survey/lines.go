@@ -16,10 +16,10 @@ import (
 // A Line is a line of INFO overview. docs/reference/status.md describes them.
 type Line struct{ Name, Value string }
 
-// A record has the fields of one line. An empty value is the same as none.
+// A record holds the fields of one line. An empty value is the same as a missing field.
 type record map[string]string
 
-// String returns the fields in the form a=1,b=2. It escapes values as in a URL, as far as that is needed.
+// String returns the fields in the form a=1,b=2. It escapes values as in a URL, where necessary.
 func (r record) String() string {
 	var fields []string
 	for _, name := range slices.Sorted(maps.Keys(r)) {
@@ -50,7 +50,7 @@ func numbered(kind string, records ...record) (lines []Line) {
 	return lines
 }
 
-// startingLines returns the lines of a node that knows no cluster yet.
+// startingLines returns the lines of a node that has no cluster yet.
 func startingLines(own report) []Line {
 	own.Node["self"] = flag(true)
 	own.Node["up"] = flag(true)

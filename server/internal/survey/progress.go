@@ -12,7 +12,7 @@ import (
 
 // This file measures the progress of moves, and of the backups that clients fetch.
 
-// moveTotal counts the slots that were planned to move since the cluster map last had no plan. The map has only those that are left.
+// moveTotal counts the slots that were planned to move since the cluster map last had no plan. The map lists only the slots that remain.
 type moveTotal struct {
 	pending, total atomic.Int64
 }
@@ -28,7 +28,7 @@ func (t *moveTotal) note(pending int64) {
 	}
 }
 
-// WatchBackups returns b, changed so that this node's report shows each backup from Open until it is closed. It returns nil for nil.
+// WatchBackups returns b, changed so that this node's report shows each backup from Open until it is closed. It returns nil if b is nil.
 func (s *Survey) WatchBackups(b core.Backups) core.Backups {
 	if b == nil {
 		return nil

@@ -15,7 +15,7 @@ import (
 // AskReport is the request for server.Server.HandleAsk that calls Answer.
 const AskReport = 'O'
 
-// A report is what a node says about itself. The node that has asked passes the records on, including fields that it does not know.
+// A report is what a node says about itself. The node that asked passes the records on, including fields that it does not know.
 type report struct {
 	Node      record   `json:"node"`
 	Copies    []record `json:"copies"`    // one for each group of which the node has a copy
@@ -100,7 +100,7 @@ func (s *Survey) addCopies(r *report, counts map[int]keyCount) {
 	}
 }
 
-// lagOf returns by how many entries a member is behind this node; empty if that is not known.
+// lagOf returns how many entries a member is behind this node, or an empty string if that is not known.
 func lagOf(m core.Member) string {
 	if !m.Known {
 		return ""
@@ -146,8 +146,8 @@ func refusal(g *groups.Copy, count keyCount) string {
 	return ""
 }
 
-// consoleURL returns http-console-url, or else the URL of the console on the host that this node announces to clients. That is empty if
-// the console is off there.
+// consoleURL returns http-console-url, or else the URL of the console on the host that this node announces to clients. The result is empty
+// if the console is disabled on that host.
 func (s *Survey) consoleURL() string {
 	c := s.Node.Config
 	if given := c.Get("http-console-url"); given != "" {

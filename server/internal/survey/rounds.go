@@ -9,7 +9,7 @@ import (
 type rounds struct {
 	mu    sync.Mutex
 	next  *round    // the round that has not begun yet; nil if there is none
-	began time.Time // of the last round
+	began time.Time // start of the last round
 }
 
 type round struct {
@@ -17,7 +17,7 @@ type round struct {
 	lines []Line
 }
 
-// join returns the result of a call of collect that has begun after join was called. The first request of a round makes that call.
+// join returns the result of a call of collect that started after join was called. The first request of a round makes that call.
 func (r *rounds) join(collect func() []Line) []Line {
 	r.mu.Lock()
 	if shared := r.next; shared != nil {

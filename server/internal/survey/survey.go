@@ -1,7 +1,9 @@
-// Package survey collects the facts of all nodes, for INFO overview. It judges nothing: cmd/redraft/internal/overview does that.
+// Package survey collects status reports from all nodes, for INFO overview. It draws no conclusions: cmd/redraft/internal/overview does
+// that.
 //
 //  1. A request joins the next round. So every fact is newer than the request, and a node that has just stopped never counts as up.
-//  2. A round asks all members for their reports at once (report.go). Rounds begin at least roundInterval apart, however many clients ask.
+//  2. A round asks all members for their reports in parallel (report.go). Rounds begin at least roundInterval apart, however many clients
+//     ask.
 //  3. When all have answered, or after roundTimeout, the round adds this node's membership and cluster map (lines.go).
 //
 // No step needs a leader, or waits long for the lock of a machine.
@@ -23,7 +25,7 @@ import (
 
 const (
 	roundInterval = 200 * time.Millisecond
-	// roundTimeout leaves time for the network after a report that has taken as long as it may.
+	// roundTimeout leaves time for the network after a report that took the maximum time.
 	roundTimeout = core.StateTimeout + 300*time.Millisecond
 )
 
@@ -40,7 +42,7 @@ type Survey struct {
 	rounds    rounds
 	counter   keyCounter
 	moves     moveTotal
-	downloads sync.Map // has each open *download as a key
+	downloads sync.Map // its keys are the open *download values
 }
 
 // Lines returns the lines of INFO overview, which the caller must not change. It takes a second at most.
@@ -56,12 +58,12 @@ func (s *Survey) collect() []Line {
 	}
 	reports := map[string]*report{}
 	s.askMissing(ctx, s.members(), reports)
-	members := s.members() // this node has caught up for its own report, and may know more members now
+	members := s.members() // this node has caught up for its own report, and may know of more members now
 	s.askMissing(ctx, members, reports)
 	return s.lines(members, reports)
 }
 
-// members returns the members of group 0. It includes this node, even if that has not joined yet or was removed.
+// members returns the members of group 0. It includes this node, even if it has not joined yet or was removed.
 func (s *Survey) members() []core.Member {
 	members := s.Node.Cluster().Members(core.RootGroup)
 	for _, m := range members {
@@ -72,10 +74,10 @@ func (s *Survey) members() []core.Member {
 	return append(members, core.Member{ID: s.Node.ID})
 }
 
-// askMissing adds the reports of the members that reports lacks. That of a member that does not answer is empty.
+// askMissing adds the reports of the members that reports lacks. The report of a member that does not answer is empty.
 func (s *Survey) askMissing(ctx context.Context, members []core.Member, reports map[string]*report) {
 	var asking sync.WaitGroup
-	if len(reports) == 0 { // for the lag of earlier versions, and for what the plans wait for
+	if len(reports) == 0 { // for the lag of nodes that run earlier versions, and for what the plans are waiting for
 		asking.Go(panics.Guard(s.Node.Fatal, func() { s.Node.Cluster().AskMembers(ctx, core.RootGroup) }))
 	}
 	for _, m := range members {
@@ -88,7 +90,7 @@ func (s *Survey) askMissing(ctx context.Context, members []core.Member, reports 
 	asking.Wait()
 }
 
-// ask returns the report of the member with an id, or an empty one if it does not answer.
+// ask returns the report of the member with the given id, or an empty one if it does not answer.
 func (s *Survey) ask(ctx context.Context, id string) (r report) {
 	if id == s.Node.ID {
 		return s.report(ctx)
@@ -102,7 +104,7 @@ func (s *Survey) ask(ctx context.Context, id string) (r report) {
 	case err != nil && !errors.As(err, &refusal):
 		return report{}
 	}
-	// The node runs, but has an earlier version or is still starting.
+	// The node is running, but runs an earlier version or is still starting.
 	answer, err = c.Ask(ctx, core.RootGroup, id, []byte{groups.AskUnready})
 	return report{Node: record{"ready": flag(err == nil && string(answer) == string(leaders.YesOrNo(false)))}}
 }

@@ -1,4 +1,4 @@
-// Package nodetest runs a real cluster of redraft inside a test, so that the test can see what a failover does to an application.
+// Package nodetest runs a real redraft cluster inside a test, so that the test can see what a failover does to an application.
 //
 //	c := nodetest.Start(t, 3)
 //	client := redis.NewClient(&redis.Options{Addr: c.Addr(1)})
@@ -22,7 +22,7 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// Cluster is a running cluster. Its nodes have the numbers 0 to n-1. Methods fail the test if something goes wrong, so only the test's
+// Cluster is a running cluster. Its nodes are numbered from 0 to n-1. Methods fail the test if something goes wrong, so only the test's
 // goroutine may call them, except for Addr, Addrs and Dial.
 type Cluster struct {
 	t       testing.TB
@@ -48,7 +48,7 @@ func Start(t testing.TB, n int, parameters ...string) *Cluster {
 	for range n {
 		c.members = append(c.members, c.newMember(parameters))
 	}
-	t.Cleanup(c.close) // before the directories and the ports are given up
+	t.Cleanup(c.close) // before the directories and the ports are released
 	for i := range n {
 		c.start(i)
 		c.awaitReady(i)
@@ -59,7 +59,7 @@ func Start(t testing.TB, n int, parameters ...string) *Cluster {
 	return c
 }
 
-// newMember returns the next member, which does not run yet.
+// newMember returns the next member, which is not running yet.
 func (c *Cluster) newMember(parameters []string) *member {
 	c.t.Helper()
 	m := &member{addr: redistest.FreeAddr(c.t)}
@@ -82,7 +82,7 @@ func (c *Cluster) newMember(parameters []string) *member {
 	return m
 }
 
-// Addr returns the address of node i for clients. It stays the same when the node is restarted.
+// Addr returns the client address of node i. It stays the same when the node is restarted.
 func (c *Cluster) Addr(i int) string { return c.members[i].addr }
 
 // Addrs returns the addresses of all nodes.
@@ -94,8 +94,8 @@ func (c *Cluster) Addrs() []string {
 	return addrs
 }
 
-// Dial connects to the first node that accepts the connection, as a load balancer would. It ignores network and addr, which are there so
-// that it fits the option Dialer of go-redis.
+// Dial connects to the first node that accepts the connection, as a load balancer would. It ignores network and addr, which exist so that
+// it matches the Dialer option of go-redis.
 func (c *Cluster) Dial(ctx context.Context, network, addr string) (conn net.Conn, err error) {
 	for _, m := range c.members {
 		conn, err = new(net.Dialer).DialContext(ctx, "tcp", m.addr)
@@ -106,8 +106,8 @@ func (c *Cluster) Dial(ctx context.Context, network, addr string) (conn net.Conn
 	return conn, err
 }
 
-// Leader waits until the running nodes agree on a leader among them, and returns its number. In a spread cluster it is the leader of
-// group 0.
+// Leader waits until the running nodes agree on a leader among them, and returns its number. In a sharded cluster it is the leader of group
+// 0.
 func (c *Cluster) Leader() (leader int) {
 	c.t.Helper()
 	running := c.running()
@@ -130,7 +130,7 @@ func (c *Cluster) Leader() (leader int) {
 	return leader
 }
 
-// Kill ends node i as a crash would. It does nothing if the node is stopped.
+// Kill stops node i as a crash would. It does nothing if the node is stopped.
 func (c *Cluster) Kill(i int) {
 	c.t.Helper()
 	c.end(i, (*node.Node).Kill)
@@ -142,8 +142,8 @@ func (c *Cluster) Stop(i int) {
 	c.end(i, func(n *node.Node) error { return n.Close(context.Background()) })
 }
 
-// Restart starts node i again, with its data and its address. If the node runs, Restart stops it first. If a majority of the nodes runs
-// afterwards, Restart waits until all of those have caught up.
+// Restart starts node i again, with its data and its address. If the node is running, Restart stops it first. If a majority of the nodes is
+// running afterwards, Restart waits until all of them have caught up.
 func (c *Cluster) Restart(i int) {
 	c.t.Helper()
 	c.Stop(i)
@@ -165,7 +165,7 @@ func (c *Cluster) running() (numbers []int) {
 	return numbers
 }
 
-// runs reports whether the node serves or starts. It may have stopped by itself, after SHUTDOWN or an error.
+// runs reports whether the node is serving or starting. It may have stopped on its own, after SHUTDOWN or an error.
 func (m *member) runs() bool {
 	if m.node == nil {
 		return false
@@ -200,7 +200,7 @@ func (c *Cluster) awaitReady(i int) {
 	}
 }
 
-// end ends node i with stop. The test fails if the node has failed.
+// end stops node i by calling stop. The test fails if the node has failed.
 func (c *Cluster) end(i int, stop func(*node.Node) error) {
 	c.t.Helper()
 	if i < 0 || i >= len(c.members) {
@@ -214,7 +214,7 @@ func (c *Cluster) end(i int, stop func(*node.Node) error) {
 	}
 }
 
-// close ends all nodes, and prints their logs if the test has failed.
+// close stops all nodes, and prints their logs if the test has failed.
 func (c *Cluster) close() {
 	for i := range c.members {
 		c.Kill(i)

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	askTimeout    = time.Second           // for an answer, in addition to the time for which the request may be open
+	askTimeout    = time.Second           // time to wait for an answer, in addition to the time for which the request may be open
 	pauseDown     = time.Second           // between requests to a node that is down
 	pauseStarting = 20 * time.Millisecond // between requests to a node that does not answer, but sends requests itself
 )
 
 var errNoCopy = errors.New("an answer continues others that this node does not have")
 
-// Answer answers a request of the node from. ctx ends when the node does not wait for the answer any more.
+// Answer answers a request from the node from. ctx ends when that node stops waiting for the answer.
 func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte, error) {
 	var q request
 	if err := q.decode(body); err != nil {
@@ -36,7 +36,7 @@ func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte
 	return a.append(nil), nil
 }
 
-// ask keeps a request open at another node, until ctx ends.
+// ask keeps a request open on another node, until ctx ends.
 func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 	q := request{open: openTime}
 	var next *subscriptions // collects the topics after answer.first; it replaces the copy when it is complete

@@ -1,19 +1,18 @@
 // Package peers lets the nodes of a cluster tell each other how many subscribers their channels have. The replies to PUBLISH and
 // PUBSUB contain these numbers. The messages themselves go through the log (package pubsub).
 //
-// Each node has a copy of the subscriptions of every other node: the topics, each with its number of subscribers. To keep a copy up
-// to date, a node always has a request open at the other one:
+// Each node has a copy of the subscriptions of every other node: the topics, each with its number of subscribers. To keep a copy up to
+// date, a node always has a request open on the other node:
 //
 //  1. The request names the last answer that the asking node has received, and so acknowledges it.
-//  2. The other node answers as soon as topics have changed since that answer. The answer has these topics and their present
-//     numbers. If the request does not name the last answer, because a node was started again or an answer was lost, the answers
-//     begin anew with all topics.
+//  2. The other node answers as soon as topics have changed since that answer. The answer has these topics and their current numbers. If
+//     the request does not name the last answer, because a node restarted or an answer was lost, the answers start over with all topics.
 //  3. A client learns that its subscription has begun, or ended, when every connected node has acknowledged it (Exchange.AwaitAcknowledged).
 //     So whoever publishes after that gets the right number, from any node.
-//  4. A node that does not acknowledge a change in time is not waited for any more until its next request. A node to which two
-//     requests in a row fail is down, and its copy is dropped.
+//  4. A node that does not acknowledge a change in time is no longer waited for until its next request. A node to which two requests in a
+//     row fail is down, and its copy is dropped.
 //
-// A node of an earlier version does not know these requests. It is treated like one that is down.
+// A node that runs an earlier version does not understand these requests. It is treated as down.
 package peers
 
 import (
@@ -31,7 +30,7 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// Cluster is what an Exchange needs of the cluster.
+// Cluster is what an Exchange needs from the cluster.
 type Cluster interface {
 	// Others returns the ids of the other members.
 	Others() []string
@@ -41,24 +40,25 @@ type Cluster interface {
 
 // Exchange exchanges subscriptions with the other nodes. New returns one. Its methods may be called from any goroutine.
 type Exchange struct {
-	// Fatal gets a panic of a goroutine that the Exchange has started; nil means that the panic goes on. Set it before the first use.
+	// Fatal receives the panics of goroutines that the Exchange has started. If it is nil, the panic propagates. Set it before the first
+	// use.
 	Fatal func(error)
 
 	hub     *pubsub.Hub
 	log     *slog.Logger
-	run     uint64                  // a random number, which tells the starts of this node apart
+	run     uint64                  // a random number that distinguishes the runs of this node
 	peers   atomic.Pointer[[]*peer] // the other nodes; only Run changes the list
 	listed  chan struct{}           // closed when Run has listed them for the first time
-	refresh chan struct{}           // of capacity 1: makes Run list them again at once
+	refresh chan struct{}           // capacity 1; makes Run list them again immediately
 }
 
 // peer is another node.
 type peer struct {
 	id    string
-	end   context.CancelFunc            // ends the goroutine that asks the node
-	told  *teller                       // tells it the subscriptions of this node
+	end   context.CancelFunc            // stops the goroutine that asks the node
+	told  *teller                       // tells the node about this node's subscriptions
 	heard atomic.Pointer[subscriptions] // what it has told this node; nil while it is down
-	up    chan struct{}                 // of capacity 1: the node has sent a request
+	up    chan struct{}                 // capacity 1; signals that the node has sent a request
 }
 
 // New returns an Exchange for the subscriptions in hub, which must not have any yet.
@@ -95,7 +95,7 @@ func (e *Exchange) Run(ctx context.Context, c Cluster) {
 	}
 }
 
-// RefreshMembers makes Run look for members that were added or removed. It does not wait. It is to be called about once a second.
+// RefreshMembers makes Run look for members that were added or removed. It does not block. It should be called about once a second.
 func (e *Exchange) RefreshMembers() { signal(e.refresh) }
 
 // list updates the list of the other nodes, and returns those that are new.
@@ -118,7 +118,7 @@ func (e *Exchange) list(ids []string) (added []*peer) {
 	return added
 }
 
-// peer returns the node with an id, or nil.
+// peer returns the node with the given id, or nil.
 func (e *Exchange) peer(id string) *peer {
 	for _, p := range *e.peers.Load() {
 		if p.id == id {
@@ -128,7 +128,7 @@ func (e *Exchange) peer(id string) *peer {
 	return nil
 }
 
-// awaitPeer is peer, but waits until the node is a member, or ctx ends.
+// awaitPeer is like peer, but waits until the node is a member, or ctx ends.
 func (e *Exchange) awaitPeer(ctx context.Context, id string) (*peer, error) {
 	for {
 		if p := e.peer(id); p != nil {
@@ -143,8 +143,8 @@ func (e *Exchange) awaitPeer(ctx context.Context, id string) (*peer, error) {
 	}
 }
 
-// AwaitAcknowledged waits until the other nodes know the present subscriptions of this one. When the deadline of ctx has passed, it returns, and
-// the nodes that have not acknowledged them are not waited for any more until their next request. Run must have been called.
+// AwaitAcknowledged waits until the other nodes know the current subscriptions of this one. When the deadline of ctx has passed, it
+// returns, and the nodes that have not acknowledged them are no longer waited for until their next request. Run must have been called.
 func (e *Exchange) AwaitAcknowledged(ctx context.Context) {
 	select {
 	case <-e.listed:
@@ -155,9 +155,8 @@ func (e *Exchange) AwaitAcknowledged(ctx context.Context) {
 	}
 }
 
-// Receivers returns how many clients of the other nodes receive a message. It leaves out the nodes whose IDs are in except. It is
-// called with the lock of the machine that the budget belongs to. If comparing the channel with all patterns takes too long, some are
-// missing.
+// Receivers returns how many clients of the other nodes receive a message. It leaves out the nodes whose IDs are in except. It is called
+// with the lock of the machine that the budget belongs to. If comparing the channel with all patterns takes too long, the count is too low.
 func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, except []string) (n int) {
 	kind := pubsub.Channel
 	if m.Shard {
@@ -189,7 +188,7 @@ func (e *Exchange) Subscribers(kind pubsub.Kind, name []byte) (n int) {
 	return n
 }
 
-// AppendNames appends the names of a kind that have subscribers at other nodes. A name may be appended several times.
+// AppendNames appends the names of a kind that have subscribers on other nodes. A name may be appended several times.
 func (e *Exchange) AppendNames(names []string, kind pubsub.Kind) []string {
 	for _, p := range *e.peers.Load() {
 		if s := p.heard.Load(); s != nil {

@@ -16,11 +16,11 @@ const version = 1 // the first byte of requests and answers
 
 var errMessage = errors.New("a message about subscriptions that cannot be read")
 
-// request asks a node for the changes of its subscriptions.
+// request asks a node for the changes to its subscriptions.
 type request struct {
 	run  uint64        // Exchange.run of the node that gave the last answer
 	last uint64        // number of that answer; 0 if there is none
-	open time.Duration // for which the request may wait for changes
+	open time.Duration // how long the request may wait for changes
 }
 
 func (q *request) append(dst []byte) []byte {
@@ -43,16 +43,16 @@ func (q *request) decode(b []byte) error {
 	return nil
 }
 
-// answer tells topics with their numbers of subscribers.
+// answer lists topics with their subscriber counts.
 type answer struct {
 	run    uint64 // Exchange.run of the answering node
 	number uint64
-	first  bool // all that earlier answers have told is void
-	more   bool // further answers follow at once
+	first  bool // discard everything from earlier answers
+	more   bool // further answers follow immediately
 	topics []count
 }
 
-// count is a topic with its number of subscribers, 0 if it has none any more.
+// count is a topic with its subscriber count, which is 0 if it no longer has subscribers.
 type count struct {
 	topic
 	subscribers int

@@ -11,16 +11,16 @@ import (
 
 const (
 	copyBytes   = 128 << 20 // approximate memory of the copy of a node's subscriptions; further topics are not counted
-	topicBytes  = 64        // of a topic in a copy, without the name
+	topicBytes  = 64        // memory of a topic in a copy, without the name
 	patternCost = 5         // units of push.Budget for each pattern, in addition to the bytes that are compared
 )
 
 // subscriptions is a copy of another node's subscriptions.
 type subscriptions struct {
-	topics atomic.Int64 // their number; without any, PUBLISH does not look further
+	topics atomic.Int64 // number of topics; if there are none, PUBLISH looks no further
 
 	mu      sync.RWMutex
-	numbers [pubsub.Kinds]map[string]int // of subscribers, by name
+	numbers [pubsub.Kinds]map[string]int // subscriber counts, by name
 	bytes   int
 }
 

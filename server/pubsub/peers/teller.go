@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	openTime    = 10 * time.Second // for which a request is open if nothing changes
-	answerBytes = 32 << 10         // of topics in an answer; the last topic may exceed it
+	openTime    = 10 * time.Second // how long a request stays open if nothing changes
+	answerBytes = 32 << 10         // bytes of topics in an answer; the last topic may exceed it
 	maxChanged  = 100_000          // changed topics that are kept for a node; with more, it is told all topics
-	longestName = 64 << 10         // longer names are not told, and not counted at other nodes
+	longestName = 64 << 10         // longer names are not sent, and not counted on other nodes
 )
 
-// errAskAgain ends a request that a newer one has replaced, or after which the answers have to begin anew.
+// errAskAgain ends a request that a newer one has replaced, or after which the answers have to start over.
 var errAskAgain = errors.New("the request has to be repeated")
 
 // topic is a channel, pattern or shard channel.
@@ -25,12 +25,12 @@ type topic struct {
 	name string
 }
 
-// teller tells one other node the subscriptions of this one, in answers to its requests.
+// teller tells one other node about this node's subscriptions, in the answers to its requests.
 type teller struct {
 	mu       sync.Mutex         // may be locked while the Hub is, but not the other way round
-	topics   map[topic]struct{} // that the node has yet to be told; nil if it has to be told all of them
+	topics   map[topic]struct{} // topics that the node has yet to be told about; nil if it must be told about all of them
 	most     int                // the length of topics above which it is told all of them instead
-	first    bool               // the next answer is the first of those that tell all topics
+	first    bool               // the next answer starts a full listing of the topics
 	answers  uint64             // number of the last answer
 	last     uint64             // the same, or 0 if the next request must be answered with all topics
 	changes  uint64             // counts the changes of subscriptions
@@ -38,7 +38,7 @@ type teller struct {
 	known    uint64             // the changes that the node has acknowledged
 	silent   bool               // it did not acknowledge changes in time, or is down
 	replaced chan struct{}      // closed by a newer request; nil if none is open
-	news     chan struct{}      // of capacity 1: there are topics to tell
+	news     chan struct{}      // capacity 1; signals that there are topics to send
 	progress chan struct{}      // closed, and replaced, when known or silent changes
 }
 
@@ -62,27 +62,27 @@ func (t *teller) change(x topic) {
 	signal(t.news)
 }
 
-// forget ends the open request, and makes the next one be answered with all topics. The mutex is locked.
+// forget ends the open request, and causes the next one to be answered with all topics. The caller holds the mutex.
 func (t *teller) forget() {
 	t.topics = nil
 	t.last = 0
 	signal(t.news)
 }
 
-// advance wakes those who wait in awaitAcknowledged. The mutex is locked.
+// advance wakes the goroutines that are waiting in awaitAcknowledged. The caller holds the mutex.
 func (t *teller) advance() {
 	close(t.progress)
 	t.progress = make(chan struct{})
 }
 
-// giveUp makes awaitAcknowledged not wait for the node until its next request. The mutex is locked.
+// giveUp stops awaitAcknowledged from waiting for the node until its next request. The caller holds the mutex.
 func (t *teller) giveUp() {
 	t.silent = true
 	t.forget()
 	t.advance()
 }
 
-// down is called when requests to the node fail. It may still be able to send some itself.
+// down is called when requests to the node fail. The node may still be able to send requests itself.
 func (t *teller) down() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -180,7 +180,7 @@ func (t *teller) end(replaced chan struct{}) {
 	}
 }
 
-// isAsked reports whether a request of the node is open.
+// isAsked reports whether a request from the node is open.
 func (t *teller) isAsked() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -223,7 +223,7 @@ func (t *teller) take(replaced chan struct{}) (*answer, error) {
 	return a, nil
 }
 
-// signal sends to a channel of capacity 1 unless there is a value in it.
+// signal sends to a channel of capacity 1 unless it is already full.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

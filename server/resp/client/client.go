@@ -1,5 +1,5 @@
-// Package client is the small RESP2 client with which a node and the subcommands of redraft talk to nodes. Applications should use a full
-// client library.
+// Package client is the small RESP2 client with which a node and redraft's subcommands talk to nodes. Applications should use a full client
+// library.
 //
 // A reply is a string, an int64, nil, or a []any of replies. An error reply is returned as an [Error].
 package client
@@ -31,7 +31,7 @@ func (e Error) Error() string { return string(e) }
 // maxReplySize limits the length of a string and the number of elements in a reply.
 const maxReplySize = 1 << 20
 
-// ErrProtocol says that a reply is malformed, or too large.
+// ErrProtocol means that a reply is malformed, or too large.
 var ErrProtocol = errors.New("the server does not use the protocol of Redis")
 
 // Dialer opens connections, as net.Dialer does.
@@ -42,8 +42,8 @@ type Dialer interface {
 // New returns a Conn that uses an open connection.
 func New(conn net.Conn) *Conn { return &Conn{conn, bufio.NewReader(conn)} }
 
-// Dial connects to a node, with TLS if secure is not nil. A nil dialer uses TCP. The deadline of ctx, or else one in a minute, applies to
-// the whole life of the connection.
+// Dial connects to a node, with TLS if secure is not nil. A nil dialer uses TCP. The deadline of ctx, or a one-minute deadline if ctx has
+// none, applies to the whole life of the connection.
 func Dial(ctx context.Context, dialer Dialer, addr string, secure *tls.Config) (*Conn, error) {
 	if dialer == nil {
 		dialer = new(net.Dialer)
@@ -104,7 +104,7 @@ func (c *Conn) Send(words ...string) error {
 	return err
 }
 
-// Receive returns the next reply, or a message of a channel.
+// Receive returns the next reply, or a message from a channel.
 func (c *Conn) Receive() (any, error) { return c.read(0) }
 
 // read reads a reply. depth is the number of arrays around it.

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// maxPages limits the pages of one reply. Those of a filter that matches few keys are empty.
+// maxPages limits the number of pages per reply. With a filter that matches few keys, most pages are empty.
 const maxPages = 16
 
 // placeOf returns the place of a change's key in the order of the copy.
@@ -50,7 +50,7 @@ func (r *Reader) copyPage() (done bool, err error) {
 	if !ok {
 		return false, ErrUnreachable
 	}
-	if err := r.reserveFraming(changes, len(page.Frames)); err != nil { // all or none are emitted
+	if err := r.reserveFraming(changes, len(page.Frames)); err != nil { // either all changes are emitted, or none
 		return false, err
 	}
 	unfreed := page.Frames
@@ -68,13 +68,13 @@ func (r *Reader) copyPage() (done bool, err error) {
 // A pageChange is a record that lies within its page.
 type pageChange struct {
 	changefeed.Record
-	following []byte // the frames behind it
+	following []byte // the frames after it
 }
 
-// joinInPlace returns the records of a page. It overwrites the frames of each with their joined pieces, so it needs no copy. ok is false if
-// the page is invalid.
+// joinInPlace returns the records of a page. It overwrites each record's frames with their joined pieces, so it needs no copy. ok is false
+// if the page is invalid.
 func joinInPlace(frames []byte) (changes []pageChange, ok bool) {
-	var joined []byte // nil between two records
+	var joined []byte // nil between records
 	for len(frames) > 0 {
 		f, size := changefeed.NextFrame(frames)
 		if size == 0 || f.First != (joined == nil) {

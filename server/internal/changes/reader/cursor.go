@@ -12,17 +12,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A Cursor says which changes a consumer has got. Consumers store its text, so every later version must read that.
+// A Cursor says which changes a consumer has received. Consumers store its text, so every later version must be able to read it.
 type Cursor struct {
 	groups    []*progress // ordered by number
 	lastGroup int         // the highest number that was added; a lower one that is not in groups is finished
 	next      int         // the number of the group that is read first, so that a busy one does not keep the others waiting
 	partial   bool        // the offset of that group may be within a unit
 	copying   bool
-	place     changefeed.Place // of the copy
+	place     changefeed.Place // how far the copy has progressed
 }
 
-// progress is the part of a Cursor for one group.
+// progress is a Cursor's state for one group.
 type progress struct {
 	number int
 	stage  stage
@@ -33,7 +33,7 @@ type progress struct {
 	history changefeed.History
 }
 
-// continuesIn reports whether the consumer may go on in a feed that has the history h at the offset.
+// continuesIn reports whether the consumer may continue in a feed that has the history h at the offset.
 func (g *progress) continuesIn(h changefeed.History) bool { return g.history == 0 || g.history == h }
 
 // A stage is the last marker that group 0 has had about a group.
@@ -73,7 +73,7 @@ func (c *Cursor) group(number int) *progress {
 	return nil
 }
 
-// hasPassed reports whether the cursor is behind the Gave of a move.
+// hasPassed reports whether the cursor is past the Gave of a move.
 func (c *Cursor) hasPassed(m changefeed.Move) bool {
 	if g := c.group(m.Group); g != nil {
 		return g.given >= m.Attempt
@@ -125,7 +125,7 @@ const (
 
 func clusterTag(id string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(id))) }
 
-// Text returns the cursor for a consumer of the cluster with an ID.
+// Text returns the cursor for a consumer of the cluster with the given ID.
 func (c *Cursor) Text(cluster string) []byte {
 	b := append(make([]byte, 0, 64), cursorVersion, 0)
 	numbers := func(all ...uint64) {
@@ -193,10 +193,10 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 	return c, nil
 }
 
-// Begin returns a cursor at the present ends of all feeds. With withCopy, it begins with a copy of the keys.
+// Begin returns a cursor at the current ends of all feeds. With withCopy, it begins with a copy of the keys.
 //
-// The groups are asked one after the other. If slots move meanwhile, the cursor could be before the last changes at the source and behind the
-// first ones at the target, which would be a gap. Then the error is ErrChanging, and the caller tries again.
+// The groups are asked one after the other. If slots move meanwhile, the cursor could be before the last changes at the source and after
+// the first changes at the target, which would be a gap. Then the error is ErrChanging, and the caller tries again.
 func Begin(s Source, withCopy bool) (*Cursor, error) {
 	root, err := s.Position(0)
 	if err != nil {

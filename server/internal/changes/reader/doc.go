@@ -1,11 +1,11 @@
-// Package reader merges the feeds of all groups into the changes that one consumer gets. All that it knows of the consumer is in the Cursor,
-// so any node can continue what another has begun. It does no I/O of its own.
+// Package reader merges the feeds of all groups into the changes that one consumer gets. Everything that it knows about the consumer is in
+// the Cursor, so any node can continue what another has begun. It does no I/O of its own.
 //
 // # Order across groups
 //
 // The cursor has an offset for each group. The feeds are read side by side, with three rules:
 //
-//  1. The marker Took is passed only after the marker Gave of the same move. Otherwise a change at the target could overtake an earlier
+//  1. The Took marker is passed only after the Gave marker of the same move. Otherwise a change at the target could overtake an earlier
 //     change of the same key at the source. Give precedes Take, so the groups cannot wait for each other in a circle.
 //  2. The feed of group 0 says which groups there are. A new group is read from offset 0, once the map has given it slots. So a consumer also
 //     finds a group that has come and gone while it was away.
@@ -13,16 +13,16 @@
 //
 // # Histories
 //
-// With each offset the cursor has a changefeed.History. It must equal the one in the next record or, at the end of the feed, in the head.
-// A cursor without a history is not checked, and adopts the first one that it meets.
+// With each offset the cursor has a changefeed.History. It must equal the one in the next record or, at the end of the feed, in the head. A
+// cursor without a history is not checked, and adopts the first one that it encounters.
 //
 // # Copies
 //
-// A copy needs no frozen state. The cursor has a place in the order of SCAN, and the consumer has exactly the keys before that place:
+// A copy needs no frozen state. The cursor has a place in SCAN order, and the consumer has exactly the keys before that place:
 //
-//  1. A change of a key before the place is returned. A change of a later key is left out.
+//  1. A change to a key before the place is returned. A change to a later key is left out.
 //  2. When the consumer has caught up, the reader gets the next page, which shows its keys at an offset of their group.
-//  3. It reads that group up to this offset, returns the page in the same reply, and moves the place behind it.
+//  3. It reads that group up to this offset, returns the page in the same reply, and moves the place past it.
 //
-// So each change is either contained in a page or follows it. After the last page, the consumer has the data as they were at its cursor.
+// So each change is either contained in a page or follows it. After the last page, the consumer has the data as it was at its cursor.
 package reader

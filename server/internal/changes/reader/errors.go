@@ -40,12 +40,12 @@ const (
 type NoRoom struct {
 	Key   []byte // a copy of at most the first shownKey bytes; nil if the key is not known
 	Bytes int64  // of the change's frames
-	Extra int64  // bytes that the reply needs beyond those for any change of this size
+	Extra int64  // bytes that the reply needs beyond what it needs for any change of this size
 }
 
 const shownKey = 100
 
-// NewNoRoom returns the error for a change whose frames have so many bytes. key may be nil.
+// NewNoRoom returns the error for a change whose frames total the given number of bytes. key may be nil.
 func NewNoRoom(key []byte, bytes int64) *NoRoom {
 	return &NoRoom{Key: slices.Clone(key[:min(len(key), shownKey)]), Bytes: bytes}
 }
@@ -69,7 +69,7 @@ var (
 	ErrUnknown = errors.New("this node has not heard of the group yet")
 )
 
-// isFinal reports whether a repetition would get the same error.
+// isFinal reports whether a retry would get the same error.
 func isFinal(err error) bool {
 	return err == ErrPattern || err != nil && strings.HasPrefix(err.Error(), lost)
 }

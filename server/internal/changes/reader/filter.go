@@ -5,10 +5,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/glob"
 )
 
-// AllDatabases is the Filter.DB of a consumer that has named none.
+// AllDatabases is the Filter.DB of a consumer that has not selected a database.
 const AllDatabases = -1
 
-// maxTries limits the comparisons of a pattern with one key, to a fraction of a second. A reply ends when all its keys have needed so many.
+// maxTries limits the comparisons of a pattern with one key, to a fraction of a second. A reply ends when all its keys together have needed
+// this many.
 const maxTries = 100_000_000
 
 // A Filter says which keys a consumer gets. It serves one reply.

@@ -11,25 +11,25 @@ import (
 
 // A Source gives access to the feeds of all groups.
 type Source interface {
-	// Head returns the head of a group, or ErrDropped. With confirm, it covers all that was acknowledged before the call. Otherwise it is what
-	// the node knows, and the error may be ErrUnknown.
+	// Head returns the head of a group, or ErrDropped. With confirm, it covers everything that was acknowledged before the call. Otherwise
+	// it is what the node knows, and the error may be ErrUnknown.
 	Head(group int, confirm bool) (changefeed.Head, error)
 	// Position is like a confirmed Head.
 	Position(group int) (changefeed.Position, error)
-	// Frames returns at least one intact frame from an offset on. They are valid until the next call.
+	// Frames returns at least one intact frame starting at an offset. They are valid until the next call.
 	Frames(group int, offset uint64) ([]byte, error)
-	// Page returns about count keys that pass the consumer's filter, from a place on. It reserves memory for them, as for one change
-	// of the page's size. The caller may overwrite and free the frames.
+	// Page returns about count keys that pass the consumer's filter, starting at a place. It reserves memory for them, as for one change of
+	// the page's size. The caller may overwrite and free the frames.
 	Page(from changefeed.Place, count int) (changefeed.Page, error)
 }
 
 // Memory limits the size of one reply.
 type Memory interface {
-	// Reserve is called before more bytes of changes are kept. The error is ErrMemory. After it the reply ends, even within a unit.
+	// Reserve is called before more bytes of changes are kept. The error is ErrMemory. After an error the reply ends, even within a unit.
 	Reserve(bytes int64) error
-	// ReserveMoved is Reserve for bytes that are moved instead of copied, so that they are in memory only once.
+	// ReserveMoved is like Reserve, but for bytes that are moved instead of copied, so that they are in memory only once.
 	ReserveMoved(bytes int64) error
-	// Scarce reports whether the reply should end with the present unit.
+	// Scarce reports whether the reply should end with the current unit.
 	Scarce() bool
 }
 
@@ -40,31 +40,31 @@ type Status string
 const (
 	Partial Status = "partial" // the rest of the last unit may follow
 	Copying Status = "copying" // the copy is not complete
-	Behind  Status = "behind"  // more changes may wait
-	Current Status = "current" // none wait
+	Behind  Status = "behind"  // more changes may be waiting
+	Current Status = "current" // no changes are waiting
 )
 
-// An ID names a unit: what one command, transaction or script has changed, or one key of a copy.
+// An ID names a unit: what one command, transaction or script changed, or one key of a copy.
 type ID struct {
 	Copy   bool
 	Group  int    // for a copy, the database
 	Offset uint64 // for a copy, the place of the key
 }
 
-// A reply ends with the unit in which it has read softBytes of records. It ends within a unit after unitBytes of that.
+// A reply ends with the unit in which it has read softBytes of records. It ends within a unit after unitBytes of that unit.
 const (
 	softBytes = 4 << 20
 	unitBytes = 16 << 20
 )
 
-// A Reader makes one reply.
+// A Reader builds one reply.
 type Reader struct {
 	Source    Source
 	Memory    Memory
 	Cursor    *Cursor
 	Filter    Filter
-	Count     int                          // of changes after which no further unit begins
-	Databases int                          // how many there are
+	Count     int                          // number of changes after which no further unit starts
+	Databases int                          // the number of databases
 	Seed      uint64                       // see changefeed.Head
 	Confirm   bool                         // see Source.Head
 	Emit      func(ID, *changefeed.Record) // may free the record's Commands with package bigbuf
@@ -80,8 +80,8 @@ type headResult struct {
 	err error
 }
 
-// Read emits the next changes, and moves the cursor behind them. waits says that another call would find no more until a head has changed.
-// An error is returned only if that costs the consumer no progress. Otherwise the next reply meets it.
+// Read emits the next changes, and moves the cursor past them. waits is set if another call would find nothing more until a head changes.
+// An error is returned only if the consumer loses no progress because of it. Otherwise the next reply runs into the error.
 func (r *Reader) Read() (s Status, waits bool, err error) {
 	c, current := r.Cursor, false
 	current, err = r.readGroups()
@@ -106,13 +106,13 @@ func (r *Reader) isFull() bool {
 	return r.emitted > 0 && r.Memory.Scarce()
 }
 
-// readGroups reads all groups up to their heads, and reports whether it has got there. A group that fails does not stop the others.
+// readGroups reads all groups up to their heads, and reports whether it reached them. A group that fails does not stop the others.
 func (r *Reader) readGroups() (current bool, failure error) {
 	c := r.Cursor
 	for _, g := range c.groups {
 		if g.stage == added {
 			continue
-		} else if _, err := r.end(g); isFinal(err) { // at once, so that the changes of other groups do not hide it
+		} else if _, err := r.end(g); isFinal(err) { // immediately, so that the changes of other groups do not hide it
 			return false, err
 		}
 	}
@@ -141,7 +141,7 @@ func (r *Reader) readGroups() (current bool, failure error) {
 				return false, cmp.Or(err, failure)
 			}
 		}
-		again = r.read > before || c.owed() > owed // a marker may have let another group go on
+		again = r.read > before || c.owed() > owed // a marker may have let another group continue
 	}
 	return current, failure
 }
@@ -174,7 +174,7 @@ func (r *Reader) end(g *progress) (uint64, error) {
 	case h.On && g.offset == h.End && g.continuesIn(h.History):
 		g.history = h.History
 		return h.End, nil
-	case !r.Confirm: // this node may be behind
+	case !r.Confirm: // this node may be lagging
 		return 0, ErrUnknown
 	}
 	return 0, ErrDiverged
@@ -193,12 +193,13 @@ func (r *Reader) readGroup(g *progress) (done bool, err error) {
 	}
 	done, err = r.readUpTo(g, end, true)
 	if done {
-		_, err = r.end(g) // the files may be left over from another history than the head's
+		_, err = r.end(g) // the files may be left over from a history other than the head's
 	}
 	return done && err == nil, err
 }
 
-// readUpTo reads a group up to an offset between two units, and reports whether it has got there. With limited, it stops when the reply is full.
+// readUpTo reads a group up to an offset between two units, and reports whether it reached that offset. If limited is set, it stops when
+// the reply is full.
 func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err error) {
 	c, unit := r.Cursor, g.offset
 	in := records{offset: g.offset, memory: r.Memory,
@@ -245,7 +246,7 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 	return true, nil
 }
 
-// emitIfWanted emits or skips the change that in has begun.
+// emitIfWanted emits or skips the change that in has started to read.
 func (r *Reader) emitIfWanted(id ID, in *records, change *changefeed.Record) error {
 	wanted, err := r.wants(change)
 	if err != nil {
@@ -275,7 +276,7 @@ func (r *Reader) wants(change *changefeed.Record) (bool, error) {
 	return r.Filter.Key(change.DB, change.Key)
 }
 
-// wantsSwap is wants for SWAPDB. A consumer can repeat that only if it has the same part of both databases.
+// wantsSwap is the variant of wants for SWAPDB. A consumer can replay a swap only if it has the same subset of both databases.
 func (r *Reader) wantsSwap(low, high int) (bool, error) {
 	c := r.Cursor
 	hasKeys := func(db int) bool {

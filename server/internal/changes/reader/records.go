@@ -13,14 +13,14 @@ const MovedFrom = 24 << 20
 // records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the
 // consumer wants it.
 type records struct {
-	offset  uint64             // of frames
+	offset  uint64             // offset of frames
 	history changefeed.History // at offset, once a record has begun
 	frames  []byte
 	fetch   func(offset uint64) ([]byte, error) // returns at least one frame, or an error
 	memory  Memory
 
-	start  uint64 // the offset of the present record
-	joined []byte // the pieces of the present record, if it has several
+	start  uint64 // the offset of the current record
+	joined []byte // the pieces of the current record, if it has several
 	more   bool   // that record has further frames
 }
 
@@ -59,7 +59,7 @@ func (s *records) finish(r *changefeed.Record) error {
 		err = s.joinNext(moved)
 	}
 	if s.joined != nil {
-		r.Decode(s.joined) // begin has found it valid
+		r.Decode(s.joined) // begin has already validated it
 	}
 	framing := 0
 	if err == nil && moved {
@@ -69,8 +69,8 @@ func (s *records) finish(r *changefeed.Record) error {
 	return s.explain(err, r.Key, framing+2*len(r.Key))
 }
 
-// explain turns ErrMemory into a NoRoom for the present record, and returns any other error as it is. extra is for NoRoom.Extra; it includes
-// two more copies of the key, which is never moved.
+// explain turns ErrMemory into a NoRoom for the current record, and returns any other error as it is. extra is for NoRoom.Extra; it
+// includes two more copies of the key, which is never moved.
 func (s *records) explain(err error, key []byte, extra int) error {
 	if err != ErrMemory {
 		return err
@@ -86,9 +86,9 @@ func (s *records) explain(err error, key []byte, extra int) error {
 	return e
 }
 
-// Framing returns an upper bound for the number of bytes by which commands grow when they are encoded in RESP.
+// Framing returns an upper bound on the number of bytes by which commands grow when they are encoded in RESP.
 func Framing(commands changefeed.Commands) (bytes int) {
-	const perElement = 7 // with less than 128 bytes or words; larger ones add less than a byte for each 128
+	const perElement = 7 // for elements of less than 128 bytes or words; larger elements add less than one byte per 128
 	for in := wire.NewReader(commands); in.Len() > 0 && !in.Failed(); {
 		bytes += perElement
 		for words := in.Uvarint(); words > 0 && !in.Failed(); words-- {
@@ -123,7 +123,7 @@ func (s *records) joinNext(moved bool) error {
 	return err
 }
 
-// nextPiece returns the next piece of the present record.
+// nextPiece returns the next piece of the current record.
 func (s *records) nextPiece() ([]byte, error) {
 	f, frame, err := s.nextFrame(false)
 	if err == nil {

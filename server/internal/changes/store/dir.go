@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// A Dir has the stores of a node, each in a directory "GROUP-CLUSTER". They are not in the directories of their groups, because a consumer
-// may need a feed after its group was dropped. Any goroutine may use a Dir.
+// A Dir holds the stores of a node, each in a directory "GROUP-CLUSTER". They are not in the directories of their groups, because a
+// consumer may need a feed after its group was dropped. Any goroutine may use a Dir.
 type Dir struct {
 	// Reserved is the number of bytes that the stores leave free on the disk.
 	Reserved atomic.Int64
@@ -27,7 +27,7 @@ type Dir struct {
 	stores map[int]*Store
 }
 
-// OpenDir opens the stores of a cluster. It deletes those of other clusters: after a recovery, the same offsets have other changes.
+// OpenDir opens the stores of a cluster. It deletes those of other clusters: after a recovery, the same offsets refer to different changes.
 // The directory is created with the first file.
 func OpenDir(disk fileutil.Disk, path, cluster string, log *slog.Logger) *Dir {
 	d := &Dir{disk: disk, path: path, cluster: cluster, log: log, stores: map[int]*Store{}}
@@ -67,7 +67,7 @@ func (d *Dir) Find(group int) *Store {
 	return d.stores[group]
 }
 
-// All returns the stores by their groups.
+// All returns the stores by group.
 func (d *Dir) All() map[int]*Store {
 	d.mu.Lock()
 	defer d.mu.Unlock()

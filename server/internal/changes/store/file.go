@@ -20,7 +20,7 @@ var (
 	errNoRoom  = errors.New("the rest of the disk is needed for the log; lower changes-keep-bytes, or enlarge the disk")
 )
 
-// A file has the frames of a range of the feed. It is open only while it is used. The lock of its Store guards end, checked and synced.
+// A file holds the frames of a range of the feed. It is open only while it is in use. The lock of its Store guards end, checked and synced.
 type file struct {
 	disk       fileutil.Disk
 	path       string
@@ -73,7 +73,7 @@ func (f *file) openForWriting() (fileutil.File, error) {
 	return f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 }
 
-// read returns the intact frames between two offsets, as far as they fit into buf. A file that is gone has none.
+// read returns the intact frames between two offsets, as many as fit into buf. A file that is gone has none.
 func (f *file) read(from, to uint64, buf []byte) ([]byte, error) {
 	in, err := os.Open(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -88,7 +88,7 @@ func (f *file) read(from, to uint64, buf []byte) ([]byte, error) {
 	return changefeed.Intact(from, buf[:n]), errors.Join(err, in.Close())
 }
 
-// differs reports whether the file can be read at an offset, and has other bytes than b there.
+// differs reports whether the file can be read at an offset, and differs from b there.
 func (f *file) differs(offset uint64, b []byte) bool {
 	in, err := os.Open(f.path)
 	if err != nil {

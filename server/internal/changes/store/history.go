@@ -34,7 +34,7 @@ func (s *Store) startsBefore(offset uint64) (starts []uint64) {
 	return starts
 }
 
-// historyAt reads the frames between two offsets, and returns the history behind them. found is false if no record begins among them. It is
+// historyAt reads the frames between two offsets, and returns the history after them. found is false if no record begins among them. It is
 // an error if they cannot be read, or no record ends with them.
 func (s *Store) historyAt(from, end uint64) (h changefeed.History, found bool, err error) {
 	buf := make([]byte, tailBytes)

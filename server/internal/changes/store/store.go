@@ -1,9 +1,9 @@
 // Package store keeps the change feeds of groups in files.
 //
-// A feed is the same bytes on all nodes (package changefeed), so a Store is a set of ranges of it. It keeps no state but its files, each of
-// which is named for its first offset. Frames that it has already are ignored, whether the machine repeats them after a restart or another
-// node sends them. What is damaged is cut off. That leaves a gap, as a snapshot from the leader does, and the caller fills gaps from other
-// nodes. So no failure of a Store stops the node.
+// A feed is the same bytes on all nodes (package changefeed), so a Store is a set of ranges of it. It keeps no state besides its files,
+// each of which is named for its first offset. Frames that it already has are ignored, whether the machine repeats them after a restart or
+// another node sends them. Damaged data is truncated. That leaves a gap, as a snapshot from the leader does, and the caller fills gaps from
+// other nodes. So no failure of a Store stops the node.
 package store
 
 import (
@@ -23,12 +23,13 @@ import (
 )
 
 const (
-	tailBytes = 256 << 10 // of the newest frames wait in memory
-	maxTail   = 8 << 20   // while they cannot be written. Then they are dropped
-	fileBytes = 16 << 20  // after so many, a new file begins
+	tailBytes = 256 << 10 // bytes of the newest frames that are buffered in memory
+	maxTail   = 8 << 20   // bytes that are buffered while they cannot be written; beyond that they are dropped
+	fileBytes = 16 << 20  // size at which a new file is started
 )
 
-// A Store has what this node keeps of the feed of one group. Any goroutine may use it. Readers do not hold its lock while they read files.
+// A Store holds what this node keeps of the feed of one group. Any goroutine may use it. Readers do not hold its lock while they read
+// files.
 type Store struct {
 	disk     fileutil.Disk
 	dir      string
@@ -42,7 +43,7 @@ type Store struct {
 	files    []*file // ordered, and without overlap
 	tail     []byte  // the newest frames
 	tailAt   uint64
-	segment  uint64 // of the tail; see changefeed.Sink
+	segment  uint64 // the tail's segment; see changefeed.Sink
 	modified time.Time
 }
 
@@ -108,7 +109,7 @@ func (s *Store) flush() {
 }
 
 // dropOtherHistory discards what the files have from the tail on, if they contradict it. That happens when the disks were rolled back, and
-// these files come from a later moment than the log that has prevailed. The caller holds mu.
+// these files come from a later moment than the log that prevailed. The caller holds mu.
 func (s *Store) dropOtherHistory() {
 	later := s.files[max(0, s.after(s.tailAt)-1):]
 	contradicts := func(f *file) bool {
@@ -147,7 +148,7 @@ func (s *Store) truncate(offset uint64) {
 	s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
 }
 
-// Fill stores intact frames from another node, and reports whether that has succeeded.
+// Fill stores intact frames from another node, and reports whether it succeeded.
 func (s *Store) Fill(offset uint64, frames []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,14 +163,14 @@ func (s *Store) after(offset uint64) int {
 	return i
 }
 
-// put writes those of the frames that no file has. It extends no file that begins before segment, so that Trim can delete that.
+// put writes the frames that no file has yet. It never extends a file that starts before segment, so that Trim can delete that file.
 func (s *Store) put(segment, offset uint64, frames []byte) error {
 	for len(frames) > 0 {
 		i, n := s.after(offset), uint64(len(frames))
 		if i < len(s.files) {
 			n = min(n, s.files[i].start-offset)
 		}
-		var f *file // that has the offset, or ends there
+		var f *file // the file that contains the offset, or ends there
 		if i > 0 && s.files[i-1].end >= offset {
 			f = s.files[i-1]
 		}
@@ -221,7 +222,7 @@ func (s *Store) removeIfEmpty(f *file) bool {
 }
 
 // Read returns intact frames from an offset on, or none if the store lacks them. It reads them into buf, which must have room for
-// changefeed.MaxFrame bytes unless a frame is known to end with it. An error says that the frames may be there.
+// changefeed.MaxFrame bytes unless a frame is known to end with it. An error means that the frames may exist, but cannot be read.
 func (s *Store) Read(offset uint64, buf []byte) ([]byte, error) {
 	f, end, n := s.locate(offset, buf)
 	if f == nil {
@@ -275,7 +276,7 @@ func (s *Store) check(f *file, end uint64) error {
 	return nil
 }
 
-// Gap returns the first range at or after an offset that the store lacks. to is math.MaxUint64 if it has nothing behind from.
+// Gap returns the first range at or after an offset that the store lacks. to is math.MaxUint64 if it has nothing after from.
 func (s *Store) Gap(offset uint64) (from, to uint64) {
 	from, to, unchecked := s.gap(offset)
 	for unchecked != nil && s.check(unchecked, from) == nil { // it may end within a frame
@@ -290,7 +291,7 @@ func (s *Store) GiveUp(offset uint64) { s.givenUp.Store(offset) }
 // Wanted returns the offset from which gaps are worth filling, given the start of the feed.
 func (s *Store) Wanted(start uint64) uint64 { return max(start, s.givenUp.Load()) }
 
-// Lacks returns how many bytes of a range are known to be missing. It reads no file.
+// Lacks returns how many bytes of a range are known to be missing. It does not read any file.
 func (s *Store) Lacks(start, end uint64) (bytes int64) {
 	for start < end {
 		from, to, _ := s.gap(start)
@@ -300,7 +301,7 @@ func (s *Store) Lacks(start, end uint64) (bytes int64) {
 	return bytes
 }
 
-// gap is Gap without reading. It also returns the file that ends at from, if that was never checked.
+// gap is like Gap, but does not read any file. It also returns the file that ends at from, if that was never checked.
 func (s *Store) gap(offset uint64) (from, to uint64, unchecked *file) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -374,7 +375,7 @@ func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 		s.warn(s.files[0].remove())
 		s.files = s.files[1:]
 		if len(s.files) == 0 {
-			_ = s.disk.Remove(s.dir) // it may have files of others
+			_ = s.disk.Remove(s.dir) // the directory may contain other files
 		}
 	}
 	s.mu.Unlock()

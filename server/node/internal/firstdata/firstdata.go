@@ -23,15 +23,15 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// Items returns the first items in the log of a new cluster. They set the feature level, the replicated parameters, and the
-// users if aclfile or user lines define some. Parameters that the level does not have are left out.
+// Items returns the first items in the log of a new cluster. They set the feature level, the replicated parameters, and the users if
+// aclfile or user lines define any. Parameters that the level does not have are left out.
 func Items(c *config.Config, srv *server.Server, level uint64) [][]byte {
 	settings := slices.DeleteFunc(c.InitialSettings(), func(s fsm.Setting) bool {
 		p, _ := c.Lookup(s.Name)
 		return p.LevelOf(s.Value) > level
 	})
 	items := [][]byte{fsm.SetLevel(level), fsm.SetParameters(settings...)}
-	if users, err := srv.ConfiguredUsers(); err == nil && users != nil { // an error would have ended the start
+	if users, err := srv.ConfiguredUsers(); err == nil && users != nil { // an error would already have aborted startup
 		items = append(items, fsm.ReplaceUsers(users))
 	}
 	return items
@@ -76,8 +76,8 @@ func (f *Loader) replacesClusterNode() bool {
 	return len(found) > 0 && f.options.Config.Bool("cluster-enabled")
 }
 
-// checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node has created
-// the cluster from those files. They may have been removed since, or replaced by this node's newest snapshot.
+// checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node created the cluster from
+// those files. They may have been removed since, or replaced by this node's newest snapshot.
 func (f *Loader) checkRestored(origin *cluster.Origin) error {
 	path := f.options.Restore
 	now, err := originOf(path)
@@ -126,7 +126,7 @@ func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	return nil, nil
 }
 
-// isOwnDump reports whether path is dbfilename in the data directory, and a node with this directory has written that file.
+// isOwnDump reports whether path is dbfilename in the data directory, and a node with this directory wrote that file.
 func (f *Loader) isOwnDump(path string) bool {
 	dir, name := f.options.Config.Get("dir"), f.options.Config.Get("dbfilename")
 	return path == filepath.Join(dir, name) && backup.NewDump(dir, name, f.log).IsOwn()
@@ -138,7 +138,7 @@ func InDirectory(c *config.Config) bool {
 	return err == nil && !dump.IsDir() || findAOF(c) != ""
 }
 
-// findAOF returns the path of an AOF of Redis in the data directory, or "".
+// findAOF returns the path of a Redis AOF in the data directory, or "".
 func findAOF(c *config.Config) string {
 	dir := c.Get("dir")
 	for _, name := range []string{c.Get("appenddirname"), c.Get("appendfilename")} {
@@ -169,8 +169,8 @@ func (f *Loader) firstData(path string) (*cluster.FirstData, error) {
 	return &cluster.FirstData{Origin: origin, Load: func(ctx context.Context) error { return f.Load(ctx, path) }}, nil
 }
 
-// loadError says what an error of loading means, and what to do. It returns nil for nil. It does not wrap err: otherwise the node
-// would add advice about the data directory.
+// loadError explains a loading error, and says what to do. It returns nil if err is nil. It does not wrap err: otherwise the node would add
+// advice about the data directory.
 func loadError(err error) error {
 	if err == nil {
 		return nil
@@ -213,7 +213,7 @@ func (f *Loader) load(ctx context.Context, path string) error {
 	return nil
 }
 
-// loadFiles reads the files into the loader, and shows how far it is in the log and in INFO.
+// loadFiles reads the files into the loader, and reports its progress in the log and in INFO.
 func (f *Loader) loadFiles(ctx context.Context, files *datafile.Files, loader *fsm.Loader) error {
 	m := meter.New(files.Size(), meter.Bytes)
 	defer f.server.ShowLoad(m)()
@@ -235,7 +235,7 @@ func (f *Loader) loadOptions() (o fsm.LoadOptions, err error) {
 	return o, err
 }
 
-// skipsLogged is how many of the things that are left out are named in the log.
+// skipsLogged is the maximum number of skipped objects that are named in the log.
 const skipsLogged = 20
 
 // moduleData returns the function for fsm.LoadOptions.ModuleData.

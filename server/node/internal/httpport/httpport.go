@@ -27,7 +27,7 @@ const (
 	httpHeaderBytes  = 32 << 10
 	httpReadTimeout  = 10 * time.Second // for a whole request
 	httpWriteTimeout = 30 * time.Second // for a whole response
-	httpIdleTimeout  = 2 * time.Minute  // longer than the usual intervals of scrapes
+	httpIdleTimeout  = 2 * time.Minute  // longer than the usual scrape intervals
 )
 
 // Port serves http-port, from before the node loads its data until it has closed its stores.
@@ -41,16 +41,16 @@ type Port struct {
 	Metrics   *metrics.Metrics // nil without http-port
 }
 
-// Options are the parts of a node that the HTTP port shows.
+// Options are the components of a node that the HTTP port shows.
 type Options struct {
 	Setup    *setup.Options
 	Server   *server.Server
-	Profiles http.Handler // of /debug/pprof/; nil for none
-	Fatal    func(error)  // gets a panic of the metrics; net/http itself logs that of a handler
+	Profiles http.Handler // serves /debug/pprof/; nil disables it
+	Fatal    func(error)  // receives panics from the metrics; net/http itself logs the panics of handlers
 	Log      *slog.Logger
 }
 
-// New returns a Port that does not listen yet. running ends when the node begins to shut down.
+// New returns a Port that is not listening yet. running ends when the node begins to shut down.
 func New(running context.Context, o Options) *Port {
 	c, srv, log := o.Setup.Config, o.Server, o.Log
 	h := &Port{config: c, log: log, mux: http.NewServeMux(), tls: server.ConsoleOf(srv).TLS}
@@ -79,7 +79,7 @@ func New(running context.Context, o Options) *Port {
 	return h
 }
 
-// newConsole connects a console to the server, which closes the listeners when it ends.
+// newConsole connects a console to the server, which closes the listeners when it stops.
 func newConsole(c *config.Config, srv *server.Server) http.Handler {
 	backend := server.ConsoleOf(srv)
 	views := console.NewPairListener()

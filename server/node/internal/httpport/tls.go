@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// withTLS returns a listener for HTTPS. Each handshake gets the present configuration, so that certificates can be renewed.
+// withTLS returns a listener for HTTPS. Each handshake gets the current configuration, so that certificates can be renewed.
 func withTLS(l net.Listener, present func() *tls.Config) net.Listener {
 	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return present(), nil }})
 }
 
-// closeNow closes a connection without TLS's last message, which might wait for the client.
+// closeNow closes a connection without sending the TLS close_notify alert, which might wait for the client.
 func closeNow(conn net.Conn) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
@@ -21,7 +21,7 @@ func closeNow(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// errorLog logs the lines of net/http. Failed handshakes are no warnings, since every TCP health check causes one.
+// errorLog logs the lines of net/http. Failed handshakes are not logged as warnings, since every TCP health check causes one.
 type errorLog struct{ log *slog.Logger }
 
 func (e errorLog) Write(line []byte) (int, error) {

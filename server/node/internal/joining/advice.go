@@ -13,7 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// setupAdvice says what the operator should change, here or at target, after joining has failed with err. It returns "" for no advice.
+// setupAdvice says what the operator should change, on this node or on target, after joining has failed with err. It returns "" if there is
+// no advice.
 func setupAdvice(o *setup.Options, target string, err error) string {
 	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
 	var refusal client.Error
@@ -69,7 +70,7 @@ func joinAdvice(err error) string {
 	return ""
 }
 
-// isNotRedraft reports whether err is the reply of another kind of server to the command RAFT.
+// isNotRedraft reports whether err is another kind of server's reply to the RAFT command.
 func isNotRedraft(err error) bool {
 	var refusal client.Error
 	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR unknown command")

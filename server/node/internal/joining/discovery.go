@@ -36,7 +36,7 @@ func NewDiscovery(o *setup.Options) *cluster.Discovery {
 
 // joinResolver finds the cluster ports of the nodes that --join names.
 type joinResolver struct {
-	targets  []string // host:port, where port is the one for clients
+	targets  []string // host:port, with the client port
 	raftPort int64    // the cluster port of all nodes; 0 for the client port plus config.ClusterPortOffset
 	own      string   // the cluster address of this node
 	lookup   func(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -66,10 +66,10 @@ func (n joinResolver) clusterAddresses(ctx context.Context) ([]string, error) {
 	return slices.Compact(all), errors.Join(failures...)
 }
 
-// resolve returns the cluster addresses of one target. If the name has both IPv4 and IPv6 addresses, only those of this node's own
-// kind count, because a node may listen on only one kind. If this node is known by a host name, IPv4 counts.
+// resolve returns the cluster addresses of one target. If the name has both IPv4 and IPv6 addresses, only those in this node's own address
+// family are used, because a node may listen on only one family. If this node is known by a host name, IPv4 is used.
 func (n joinResolver) resolve(ctx context.Context, target string) ([]string, error) {
-	host, text, _ := net.SplitHostPort(target) // the parameter was checked
+	host, text, _ := net.SplitHostPort(target) // the parameter has been validated
 	port, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
 		return nil, fmt.Errorf("the port of %s is not a number", target)

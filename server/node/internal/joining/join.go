@@ -42,18 +42,18 @@ func (e *Error) Unwrap() error { return e.err }
 
 // joiner finds a member of the cluster that a new node joins.
 //
-// Members are given by their addresses for clients. A member's cluster port usually follows from that, and both nodes prove there
-// that they know the cluster secret. So the joiner asks there first. If the cluster port is another one, it asks as a client, which
-// may need a password.
+// Members are identified by their client addresses. A member's cluster port can usually be derived from that address, and on that port both
+// nodes prove that they know the cluster secret. So the joiner tries the cluster port first. If the member uses a different port, the
+// joiner asks as a client, which may require a password.
 type joiner struct {
 	targets  string             // client addresses of members, separated by commas
 	raftPort int64              // the cluster port of this node, if the configuration has one; other nodes may have the same
-	password string             // of the cluster's default user; empty for none
+	password string             // the password of the cluster's default user; empty for none
 	secure   func() *tls.Config // TLS for connections to client ports; without TLS it is nil or returns nil
-	options  *setup.Options     // of this node
+	options  *setup.Options     // this node's options
 
-	wrongTargets bool                 // in the last attempt no target was a node of redraft
-	due          map[string]time.Time // by target: from when on findAny waits for its answer
+	wrongTargets bool                 // in the last attempt, none of the targets was a redraft node
+	due          map[string]time.Time // for each target, when findAny next waits for its answer
 }
 
 // Func is the type of cluster.Options.Join.
@@ -62,8 +62,8 @@ type Func = func(context.Context, cluster.AskFunc) (string, error)
 // NewFunc returns the function for cluster.Options.Join, or nil if there are no members to ask. The cluster package calls the
 // function until the node has joined, and later to find members that have moved. secure returns the TLS configuration for client ports.
 //
-// The function calls giveUp if twice in a row no target is a node of redraft. No other failure is final, because an operator may still
-// be setting up the other node.
+// The function calls giveUp if, twice in a row, none of the targets is a redraft node. No other failure is final, because an operator may
+// still be setting up the other node.
 func NewFunc(o *setup.Options, secure func() *tls.Config, giveUp context.CancelCauseFunc) Func {
 	c := o.Config
 	j := &joiner{targets: c.Get("join"), raftPort: c.Int("raft-port"), password: c.Get("masterauth"), secure: secure, options: o}
@@ -83,8 +83,8 @@ func NewFunc(o *setup.Options, secure func() *tls.Config, giveUp context.CancelC
 
 // findAny asks all targets at the same time, and returns the cluster address of the first member that it finds.
 //
-// If the calls go on, it also waits for each slower target now and then, and returns that member instead. Otherwise nodes that have all
-// moved would find only their neighbors, and two zones would never meet.
+// If it is called repeatedly, it also waits for each slower target from time to time, and returns that member instead. Otherwise nodes that
+// have all moved would find only their neighbors, and two zones would never meet.
 func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskFunc) (string, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -127,7 +127,7 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 			return first, nil
 		}
 	}
-	// The log repeats a reason whenever its text changes, so the order must not depend on who has answered first.
+	// The log repeats a reason whenever its text changes, so the order must not depend on who answered first.
 	slices.SortFunc(failures, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return "", errors.Join(failures...)
 }
@@ -149,7 +149,7 @@ func (j *joiner) overdueTargets(targets []string) map[string]bool {
 	return overdue
 }
 
-// noneIsRedraft reports whether an error of findAny says that no target is a node of redraft.
+// noneIsRedraft reports whether an error of findAny says that no target is a redraft node.
 func noneIsRedraft(err error) bool {
 	failures, ok := err.(interface{ Unwrap() []error })
 	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool { return !isNotRedraft(err) })
@@ -177,7 +177,7 @@ func (j *joiner) find(ctx context.Context, target string, ask cluster.AskFunc) (
 	}
 }
 
-// checkSecret returns an error if the node at a cluster address has another secret than this one. It ignores other failures.
+// checkSecret returns an error if the node at a cluster address has a different secret from this node. It ignores other failures.
 func checkSecret(ctx context.Context, addr string, ask cluster.AskFunc) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -191,7 +191,7 @@ func checkSecret(ctx context.Context, addr string, ask cluster.AskFunc) error {
 // address is target.
 func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.AskFunc) (string, error) {
 	host, text, err := net.SplitHostPort(target)
-	port, _ := strconv.Atoi(text) // the parameter was checked
+	port, _ := strconv.Atoi(text) // the parameter has been validated
 	if err != nil {
 		return "", err
 	}
@@ -221,7 +221,7 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 	return "", cmp.Or(refusal, failure)
 }
 
-// Reasons why a target of --join is of no use.
+// Reasons why a --join target is unusable.
 var (
 	ErrOwnAddress     = errors.New("that is the address of this node")
 	errLoopbackMember = errors.New("that node listens for other nodes on a loopback address")
@@ -231,8 +231,8 @@ var (
 
 var errNoMember = errors.New("the node is not a member of a cluster")
 
-// askClient asks the node at a client address for its leader, and returns the address of the leader's cluster port. If the node knows
-// no leader, it returns that of the node itself.
+// askClient asks the node at a client address for its leader, and returns the address of the leader's cluster port. If the node knows no
+// leader, it returns the node's own cluster address.
 func (j *joiner) askClient(ctx context.Context, target string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()

@@ -11,12 +11,12 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Wait keeps the reason why a node waits for other nodes. The zero value has none. Any goroutine may call its methods.
+// Wait holds the reason why a node is waiting for other nodes. The zero value holds no reason. Any goroutine may call its methods.
 type Wait struct {
 	reason atomic.Pointer[string]
 }
 
-// Set implements cluster.Options.OnWait. Anybody may read the reason without a password, so it takes no text from cause, which has
+// Set implements cluster.Options.OnWait. Anybody may read the reason without a password, so it includes no text from cause, which contains
 // addresses and the replies of other servers.
 func (w *Wait) Set(what string, cause error) {
 	if what == "" {
@@ -37,8 +37,8 @@ func (w *Wait) Reason() string {
 	return ""
 }
 
-// describeCause names the kind of a failure, or returns "". If several nodes were asked, a mistake in the setup wins over a node that is
-// down.
+// describeCause names the kind of a failure, or returns "". If several nodes were asked, a mistake in the setup takes precedence over a
+// node that is down.
 func describeCause(err error) string {
 	_, refused := errors.AsType[client.Error](err)
 	_, inNetwork := errors.AsType[net.Error](err)

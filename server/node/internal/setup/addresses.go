@@ -20,8 +20,8 @@ type Addresses struct {
 	Client    string // where clients reach it
 }
 
-// skipMissing returns bound without the optional addresses at its start on which the node cannot listen. It always keeps the last
-// address, because the cluster port needs one.
+// skipMissing returns bound without the optional addresses at its front on which the node cannot listen. It always keeps the last address,
+// because the cluster port needs one.
 func (o *Options) skipMissing(bound []bind.Address) []bind.Address {
 	listen := new(net.ListenConfig).Listen
 	if o.Network != nil {
@@ -64,7 +64,7 @@ func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	switch {
 	case known != "":
 	case isWildcard(host):
-		// A member keeps its address family, because the others may not reach it in the other one.
+		// A member keeps its address family, because the others may not be able to reach it in the other family.
 		last, _, _ := net.SplitHostPort(datadir.LastAddr(c.Get("dir")))
 		known = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(last), onlyFamily(bound)))
 	default:
@@ -74,7 +74,7 @@ func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	return Addresses{Listen: at(host, nodePort), Advertise: at(known, nodePort), Client: at(known, port)}, nil
 }
 
-// checkPlainPort returns an error if plain-port does not fit the other options.
+// checkPlainPort returns an error if plain-port conflicts with the other options.
 func checkPlainPort(o *Options, nodePort int64) error {
 	c := o.Config
 	switch plain := c.Int("plain-port"); {

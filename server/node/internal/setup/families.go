@@ -11,8 +11,8 @@ import (
 
 // chooseFamilies sets ListenNetwork. If the first address of bind is a wildcard, the cluster port opens the families of all wildcards in bind.
 //
-// Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and
-// closing that family would cut it off. In that case chooseFamilies opens both, and sets BindWarning.
+// Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and closing
+// that family would cut the member off. In that case chooseFamilies opens both, and sets BindWarning.
 func (o *Options) chooseFamilies(bound []bind.Address) {
 	family := onlyFamily(bound)
 	announced, _, _ := net.SplitHostPort(o.Addresses.Advertise)

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
-// lookupTimeout limits how long the start of a node waits for the addresses of its own name.
+// lookupTimeout limits how long a starting node waits to resolve its own name.
 const lookupTimeout = 2 * time.Second
 
 // machine answers questions about the network of the machine on which the node runs. Each function returns IP addresses, or nil if it fails.
@@ -32,7 +32,7 @@ func globalAddresses() (hosts []string) {
 	return hosts
 }
 
-// sourceAddress sends nothing to the target.
+// sourceAddress returns the address from which this machine would connect to target. It does not send anything.
 func sourceAddress(f bind.Family, target string) []string {
 	conn, err := net.Dial("udp"+string(f), target)
 	if err != nil {
@@ -69,7 +69,7 @@ func (m *machine) ownHost(join string, preferred bind.Family) string {
 	return append(inFamily(global, bind.IPv4), "127.0.0.1")[0]
 }
 
-// isReachable reports whether a listener of one family is enough for those who connect to host, which stands for this machine.
+// isReachable reports whether a listener of one family is enough for clients that connect to host, which refers to this machine.
 func (m *machine) isReachable(host string, f bind.Family) bool {
 	if literal := bind.FamilyOf(host); literal != bind.Any {
 		return literal == f

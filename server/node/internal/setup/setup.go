@@ -37,13 +37,13 @@ type Options struct {
 	WallClock       func() time.Time
 	LeaseClock      func() time.Duration
 	Disk            fileutil.Disk
-	FeatureLevel    uint64 // the newest one that the node announces
+	FeatureLevel    uint64 // the newest level that the node announces
 
 	// Complete sets these.
 	Secret         []byte
 	FallbackSecret []byte // the undecoded secret, which versions up to 0.2.0 use; nil if it equals Secret
 	Addresses      Addresses
-	ListenNetwork  string // of Addresses.Listen, as for net.Listen
+	ListenNetwork  string // the network of Addresses.Listen, as for net.Listen
 	BindWarning    string // for the log, if the node listens in an address family that bind lacks
 
 	machine *machine // nil for the real one
@@ -69,7 +69,8 @@ func (o *Options) Complete() (err error) {
 	return nil
 }
 
-// CheckServing returns an error if a node could not serve with these options: they do not fit together, or the certificates cannot be used.
+// CheckServing returns an error if a node could not serve with these options: they conflict with each other, or the certificates cannot be
+// used.
 func (o *Options) CheckServing() error {
 	if err := checkDiscovery(o); err != nil {
 		return err
@@ -78,7 +79,7 @@ func (o *Options) CheckServing() error {
 	return err
 }
 
-// CertificateWarnings returns the problems of the TLS files that do not prevent a start. CheckServing reports the others.
+// CertificateWarnings returns the problems of the TLS files that do not prevent startup. CheckServing reports the others.
 func (o *Options) CertificateWarnings() (warnings []string) {
 	t, err := o.Config.TLS()
 	if err != nil || t == nil {
@@ -94,7 +95,7 @@ func (o *Options) CertificateWarnings() (warnings []string) {
 	return warnings
 }
 
-// checkDiscovery returns an error if bootstrap-expect does not fit the other options.
+// checkDiscovery returns an error if bootstrap-expect conflicts with the other options.
 func checkDiscovery(o *Options) error {
 	c := o.Config
 	switch expect := c.Int("bootstrap-expect"); {
