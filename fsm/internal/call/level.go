@@ -6,8 +6,7 @@ import "github.com/redraftdb/redraft/snapshot"
 // program that knows a new level, an entry of the log raises the level (cluster/level.go). So all nodes change their behaviour at
 // the same index. Code that changes the state, or replies, differently from an earlier version must depend on State.Level.
 //
-// A node whose version does not know a level stops at the entry that raises it, and refuses snapshots taken after that. fsm.NewestLevel
-// says whether the last level is final.
+// A node whose version does not know a level stops at the entry that raises it, and refuses snapshots taken after that.
 const (
 	// LevelBoundedWork limits the work of a command, and of an entry.
 	LevelBoundedWork = 1
@@ -71,6 +70,11 @@ const (
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	LevelProduction = 12
 )
+
+// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
+//
+// Level 12 is not final: no release has it yet.
+const NewestLevel = LevelProduction
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.
 func (ctx *Context) HasRedis8() bool { return ctx.State.Level >= LevelRedis8 }

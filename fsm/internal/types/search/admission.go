@@ -10,22 +10,22 @@ import (
 // A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write.
 // They stop the command by an estimate. catalog.Catalog.Update handles what the estimates miss.
 
-// AffordWork stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
-func AffordWork(ctx *call.Context) {
+// affordWork stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
+func affordWork(ctx *call.Context) {
 	if ctx.Spec.LastKey() > 0 {
 		return
 	}
 	var work int64
 	ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) {
 		spendMatching(ctx, key)
-		work += hostOf(ctx).Indexes().Estimate(key)
+		work += indexesFor(ctx).Estimate(key)
 		ctx.Afford(work)
 	})
 }
 
 func spendMatching(ctx *call.Context, key []byte) {
 	if ctx.State.Level >= call.LevelProduction {
-		ctx.Spend(hostOf(ctx).Indexes().WorkMatching(key))
+		ctx.Spend(indexesFor(ctx).WorkMatching(key))
 	}
 }
 
@@ -36,8 +36,8 @@ const (
 	groupKeys = "generic"
 )
 
-// WritesDocuments reports whether a command may add to what an index has of a key.
-func WritesDocuments(spec *command.Spec) bool {
+// writesDocuments reports whether a command may add to what an index has of a key.
+func writesDocuments(spec *command.Spec) bool {
 	switch spec.Group {
 	case groupHash, groupJSON:
 		return spec.IsWrite()
@@ -47,8 +47,8 @@ func WritesDocuments(spec *command.Spec) bool {
 	return false
 }
 
-// WritesAnyKey reports whether a command changes keys of any type, as EXPIRE does.
-func WritesAnyKey(spec *command.Spec) bool { return spec.Group == groupKeys && spec.IsWrite() }
+// writesAnyKey reports whether a command changes keys of any type, as EXPIRE does.
+func writesAnyKey(spec *command.Spec) bool { return spec.Group == groupKeys && spec.IsWrite() }
 
 // copiesKey reports whether a command gives its last key the value of its first, possibly in another database.
 func copiesKey(spec *command.Spec) bool {
@@ -63,8 +63,8 @@ func storesInDatabase0(ctx *call.Context) bool {
 	return ctx.DBNumber == 0
 }
 
-// AffordMemory stops a command that writes documents if indexing them would probably take more than room bytes.
-func AffordMemory(ctx *call.Context, room int64) {
+// affordMemory stops a command that writes documents if indexing them would probably take more than room bytes.
+func affordMemory(ctx *call.Context, room int64) {
 	size := int64(logitem.Size(ctx.Args))
 	switch {
 	case !storesInDatabase0(ctx):
@@ -82,7 +82,7 @@ func AffordMemory(ctx *call.Context, room int64) {
 	if ctx.Spec.LastKey() < 0 {
 		documents = len(ctx.Args) // at most
 	}
-	if hostOf(ctx).Indexes().WorstGrowth(documents, size) <= room {
+	if indexesFor(ctx).WorstGrowth(documents, size) <= room {
 		return
 	}
 	keys, _ := ctx.Spec.AppendKeys(nil, ctx.Args)
@@ -94,7 +94,7 @@ func AffordMemory(ctx *call.Context, room int64) {
 		spendMatching(ctx, key)
 		step := (len(ctx.Args) - 1) / len(keys) // each key is followed by its own arguments
 		args := ctx.Args[1+i*step:][1:step]
-		for _, x := range hostOf(ctx).Indexes().All() {
+		for _, x := range indexesFor(ctx).All() {
 			if x.Definition().Covers(key) {
 				need += estimateGrowth(ctx, x, args, room-need)
 				call.NeedRoom(ctx, size+need)

@@ -25,7 +25,7 @@ func aliasCommands() []*command.Spec {
 }
 
 func aliasAddCommand(ctx *call.Context) {
-	if hostOf(ctx).Indexes().Aliased(string(ctx.Args[1])) != nil {
+	if indexesFor(ctx).Aliased(string(ctx.Args[1])) != nil {
 		conflict(ctx, errAliasExists)
 		return
 	}
@@ -33,7 +33,7 @@ func aliasAddCommand(ctx *call.Context) {
 }
 
 func aliasUpdateCommand(ctx *call.Context) {
-	indexes, alias := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	indexes, alias := indexesFor(ctx), string(ctx.Args[1])
 	switch old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2])); {
 	case x == nil:
 		conflict(ctx, errUnknownToAlias)
@@ -52,7 +52,7 @@ func aliasUpdateCommand(ctx *call.Context) {
 }
 
 func aliasDelCommand(ctx *call.Context) {
-	indexes, alias := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	indexes, alias := indexesFor(ctx), string(ctx.Args[1])
 	if x := indexes.Aliased(alias); x == nil {
 		conflict(ctx, errNoAlias)
 	} else if permitted(ctx, x.Definition(), command.Access) {
@@ -62,7 +62,7 @@ func aliasDelCommand(ctx *call.Context) {
 }
 
 func aliasListCommand(ctx *call.Context) {
-	indexes, name := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	indexes, name := indexesFor(ctx), string(ctx.Args[1])
 	if x := indexes.Named(name); x == nil {
 		ctx.Out.Error(errUnknownToAlias)
 		return

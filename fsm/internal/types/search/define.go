@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
@@ -38,18 +39,20 @@ func defineCommands() []*command.Spec {
 // or a script can bring the command.
 func redefining(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
-		if hostOf(ctx).Ownership().Group != 0 {
+		if machine.ContextOf(ctx).State.Ownership.Group != 0 {
 			ctx.Out.Error(errOnlyGroup0)
 			return
 		}
-		ctx.Spend(int64(len(hostOf(ctx).Indexes().All()) + len(hostOf(ctx).Indexes().Aliases())))
+		ctx.Spend(int64(len(indexesFor(ctx).All()) + len(indexesFor(ctx).Aliases())))
 		do(ctx)
 	}
 }
 
 // redefined ends a command that has changed definitions or aliases.
 func redefined(ctx *call.Context) {
-	hostOf(ctx).IndexesRedefined()
+	outer := machine.ContextOf(ctx)
+	outer.State.SharedChanged()
+	BeginBuilding(outer)
 	ctx.Result.Changes++
 	ctx.Out.Status("OK")
 }
@@ -63,7 +66,7 @@ func spendParsing(ctx *call.Context, args [][]byte) {
 
 func createCommand(ctx *call.Context) {
 	spendParsing(ctx, ctx.Args)
-	indexes := hostOf(ctx).Indexes()
+	indexes := indexesFor(ctx)
 	switch def, err := schema.Parse(ctx.Args[1:]); {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errCreateDatabase)
@@ -93,14 +96,14 @@ func alterCommand(ctx *call.Context) {
 		ctx.Out.Error(err.Error())
 	default:
 		call.NeedRoom(ctx, def.Bytes()+index.EmptyBytes(def))
-		hostOf(ctx).Indexes().Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
+		indexesFor(ctx).Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
 		redefined(ctx)
 	}
 }
 
 func listCommand(ctx *call.Context) {
 	var names []string
-	for _, x := range hostOf(ctx).Indexes().All() {
+	for _, x := range indexesFor(ctx).All() {
 		names = append(names, x.Name())
 	}
 	answerNames(ctx, names)

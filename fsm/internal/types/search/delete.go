@@ -17,7 +17,7 @@ func deleteCommand(ctx *call.Context) {
 	switch options := ctx.Args[3:]; {
 	case len(options) > 1 || len(options) == 1 && !command.IsWord(options[0], "DD"):
 		ctx.Out.Error(errArgument)
-	case hostOf(ctx).Indexes().Find(string(ctx.Args[1])) == nil:
+	case indexesFor(ctx).Find(string(ctx.Args[1])) == nil:
 		ctx.Out.Error(errUnknown)
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errDatabase)

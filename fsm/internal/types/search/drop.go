@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -17,7 +18,7 @@ const partWork = 1_000_000
 func deletesKeys(args [][]byte) bool { return len(args) == 3 && command.IsWord(args[2], "DD") }
 
 func dropCommand(ctx *call.Context) {
-	if hostOf(ctx).IsPart() {
+	if isPartial(ctx) {
 		deletePart(ctx)
 	} else {
 		redefining(drop)(ctx)
@@ -46,7 +47,7 @@ func drop(ctx *call.Context) {
 
 // remove drops an index. Replicas get the command without DD, and then DEL for each key that it has deleted.
 func remove(ctx *call.Context, x *catalog.Index) {
-	hostOf(ctx).Indexes().Drop(x)
+	indexesFor(ctx).Drop(x)
 	send(ctx, []byte(x.Name()))
 	redefined(ctx)
 }
@@ -88,15 +89,15 @@ func deletePart(ctx *call.Context) {
 		ctx.Out.Error(call.ErrSyntax)
 		return
 	}
-	x, host := lookup(ctx, ctx.Args[1], errUnknownToDrop), hostOf(ctx)
+	x := lookup(ctx, ctx.Args[1], errUnknownToDrop)
 	if x == nil || !mayDeleteKeys(ctx, x) {
 		return
 	}
 	var done slots.Set
 	end := ctx.Budget - min(partWork, ctx.Budget/2)
-	for slot := range wanted.Intersect(host.Ownership().Writable()).Slots() {
+	for slot := range wanted.Intersect(machine.ContextOf(ctx).State.Ownership.Writable()).Slots() {
 		deleteKeys(ctx, keysInSlot(ctx, x, slot))
-		host.UpdateIndexes()
+		updateForCommand(machine.ContextOf(ctx))
 		done.Add(slot)
 		if ctx.Budget < end {
 			break

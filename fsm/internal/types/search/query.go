@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -72,7 +73,7 @@ func (r reader) declare(s command.Spec) *command.Spec {
 }
 
 func (r reader) handle(ctx *call.Context) {
-	x, host := lookup(ctx, ctx.Args[1], r.missing(ctx.Args[1])), hostOf(ctx)
+	x := lookup(ctx, ctx.Args[1], r.missing(ctx.Args[1]))
 	if x == nil {
 		return
 	}
@@ -81,12 +82,12 @@ func (r reader) handle(ctx *call.Context) {
 		ctx.Out.Error(errBuilding(ctx))
 	case isNested(ctx) && r.wantsCursor(ctx.Args):
 		ctx.Out.Error(errNestedCursor)
-	case host.IsPart():
+	case isPartial(ctx):
 		out := ctx.Out
 		defer func() { ctx.Out = out }()
 		ctx.Out = partSink{out, x.Revision()}
 		r.Part(ctx, target)
-	case !ctx.State.Guarded || host.Ownership().Owned == slots.All():
+	case !ctx.State.Guarded || machine.ContextOf(ctx).State.Ownership.Owned == slots.All():
 		r.Answer(ctx, target)
 	case ctx.Scripted:
 		ctx.Out.Error(errScriptSpread)

@@ -14,27 +14,14 @@
 package search
 
 import (
-	"slices"
-
+	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
-	"github.com/redraftdb/redraft/fsm/ownership"
 )
-
-// Type returns the declaration of search. It has no keys of its own.
-func Type() datatype.Type {
-	return datatype.Type{
-		Module: command.Module{Name: "search", Version: 80600, Category: "search"},
-		Level:  call.LevelModules,
-		Commands: func() []*command.Spec {
-			return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands(), deleteCommands())
-		},
-	}
-}
 
 // replicated declares that the writes among specs are sent to replicas with their own arguments. FT.DROPINDEX is sent by its handler.
 func replicated(specs []*command.Spec) []*command.Spec {
@@ -51,23 +38,11 @@ func send(ctx *call.Context, args ...[]byte) {
 	ctx.Send("PING", foreign.Wrap(ctx.Spec.Name, args...))
 }
 
-// A Host is a call.Host that has indexes.
-type Host interface {
-	// Indexes returns the indexes of the state that the command runs on.
-	Indexes() *catalog.Catalog
-	// IndexesRedefined is called after a change of definitions or aliases.
-	IndexesRedefined()
-	// UpdateIndexes indexes the keys that the command has changed so far, and counts the work.
-	UpdateIndexes()
-	// Ownership returns the machine's group and slots.
-	Ownership() *ownership.State
-	// IsPart reports whether the command is one group's part of a client's command.
-	IsPart() bool
-	// AllowsPrefixes reports whether the user may run the command on all keys with these prefixes.
-	AllowsPrefixes(prefixes []string, use command.KeyFlags) bool
-}
+// indexesFor returns the indexes of the state that a command runs on.
+func indexesFor(ctx *call.Context) *catalog.Catalog { return indexesOf(machine.ContextOf(ctx).State) }
 
-func hostOf(ctx *call.Context) Host { return ctx.Host.(Host) }
+// isPartial reports whether the command is one group's share of a client's command.
+func isPartial(ctx *call.Context) bool { return machine.ContextOf(ctx).Partial }
 
 // isNested reports whether the command is part of a transaction or a script.
 func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested }
@@ -75,7 +50,7 @@ func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested
 // lookup returns the index with a name or an alias. If there is none, it answers with missing and returns nil. It also does so, with another
 // error, if the user must not read the keys of the index.
 func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
-	switch x := hostOf(ctx).Indexes().Find(string(name)); {
+	switch x := indexesFor(ctx).Find(string(name)); {
 	case x == nil:
 		conflict(ctx, missing)
 	case ctx.DBNumber != 0:
@@ -92,7 +67,7 @@ func permitted(ctx *call.Context, def *schema.Definition, use command.KeyFlags) 
 	if len(prefixes) == 0 {
 		prefixes = []string{""}
 	}
-	ok := hostOf(ctx).AllowsPrefixes(prefixes, use)
+	ok := allowsPrefixes(machine.ContextOf(ctx), prefixes, use)
 	if !ok {
 		ctx.Out.Error(errRights)
 	}
@@ -107,4 +82,20 @@ func conflict(ctx *call.Context, text string) {
 	} else {
 		ctx.Out.Error(text)
 	}
+}
+
+// allowsPrefixes reports whether the user may run the command on all keys with these prefixes. An item that names no user comes from a node
+// or from another server.
+func allowsPrefixes(ctx *machine.Context, prefixes []string, use command.KeyFlags) bool {
+	if ctx.State.Foreign {
+		return true
+	}
+	u := ctx.State.Users.Named(ctx.User)
+	if u == nil {
+		return ctx.User == ""
+	}
+	left := acl.Budget(ctx.Budget)
+	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, use, &left)
+	ctx.Spend(ctx.Budget - int64(left))
+	return allowed
 }

@@ -1,0 +1,101 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/hll"
+	"github.com/redraftdb/redraft/fsm/internal/inspect"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// Stats contains figures about a machine for INFO.
+type Stats = machine.Stats
+
+// IndexStats are the figures of the search indexes.
+type IndexStats = machine.IndexStats
+
+// DatabaseStats are the figures of one database.
+type DatabaseStats = state.DatabaseStats
+
+// Stats returns the figures as they are now.
+func (m *Machine) Stats() Stats { return m.core().Stats() }
+
+// ScanLengths visits about a thousand keys of a database, from a cursor as for SCAN, and returns the next cursor.
+func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, length int)) uint64 {
+	return inspect.ScanLengths(m.core(), number, cursor, visit)
+}
+
+// AwaitedKeys returns how many different keys are watched in this machine, and for how many the blocking writes of a node's clients wait.
+func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
+	return inspect.AwaitedKeys(m.core(), node)
+}
+
+// CountKeysInSlot returns the number of keys of database 0 in a hash slot.
+func (m *Machine) CountKeysInSlot(slot uint16) int { return inspect.CountKeysInSlot(m.core(), slot) }
+
+// KeysInSlot returns at most limit keys of database 0 in a hash slot, in the order of SCAN.
+func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
+	return inspect.KeysInSlot(m.core(), slot, limit)
+}
+
+// BytesInSlot returns the memory of the keys of database 0 in a hash slot.
+func (m *Machine) BytesInSlot(slot uint16) (bytes int64) { return inspect.BytesInSlot(m.core(), slot) }
+
+// SlotBytes returns the number of keys in a slot of database 0, and an estimate of their memory in bytes.
+func (m *Machine) SlotBytes(slot int) (keys int, bytes int64) {
+	return inspect.SlotBytes(m.core(), slot)
+}
+
+// UsesOtherDatabases reports whether a database other than 0 has keys.
+func (m *Machine) UsesOtherDatabases() bool { return inspect.UsesOtherDatabases(m.core()) }
+
+// TakeDigest returns the item that makes every node calculate the digest of its data.
+func TakeDigest() []byte { return machine.TakeDigest() }
+
+// Digest returns the result of the last RAFT DIGEST: the index of its entry, 0 if there was none, and the digest.
+func (m *Machine) Digest() (index uint64, hex string) {
+	d := m.core().Digest()
+	return d.Index, d.Hex
+}
+
+// StateDigest is Machine.Digest for all replicated state, including TTLs, users and tokens. The digest is empty if the machine has loaded a
+// snapshot since the last RAFT DIGEST. Different versions of redraft may calculate different digests.
+func StateDigest(m *Machine) (index uint64, hex string) {
+	d := m.core().Digest()
+	return d.Index, d.OfState
+}
+
+// DigestSlots returns the digest of the keys of database 0 in a set of slots, with their deadlines, in hexadecimal.
+func (m *Machine) DigestSlots(set slots.Set) string { return inspect.DigestSlots(m.core(), set) }
+
+// DebugDigest returns the digest of all keys, as DEBUG DIGEST does, in hexadecimal.
+func (m *Machine) DebugDigest() string { return inspect.DebugDigest(m.core()) }
+
+// DebugDigestPart returns what the keys in the machine's slots of database 0 add to the digest of all keys.
+func (m *Machine) DebugDigestPart() []byte { return inspect.DebugDigestPart(m.core()) }
+
+// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups.
+func (m *Machine) DebugDigestWith(parts [][]byte) string {
+	return inspect.DebugDigestWith(m.core(), parts)
+}
+
+// DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
+func (m *Machine) DebugDigestValue(db int, key []byte) string {
+	return inspect.DebugDigestValue(m.core(), db, key)
+}
+
+// DebugObject describes the value at a key, as DEBUG OBJECT does.
+func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, found bool) {
+	return inspect.DebugObject(m.core(), db, key, elapsed)
+}
+
+// ErrReloadTwice is returned by Reload if the state is not empty and was to be kept.
+var ErrReloadTwice = inspect.ErrReloadTwice
+
+// Reload writes the state to a snapshot in memory, and replaces the state by what it reads from the snapshot, as DEBUG RELOAD does.
+func (m *Machine) Reload(keep bool) error { return inspect.Reload(m.core(), keep) }
+
+// TestSketches executes PFSELFTEST with elements that depend on seed.
+func (m *Machine) TestSketches(seed uint64) error {
+	return hll.SelfTest(seed, m.core().Settings().Data.HLLSparse)
+}

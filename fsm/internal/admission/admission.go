@@ -1,0 +1,67 @@
+// Package admission tells the leader what an item needs, and how to propose it while memory or disk space is short. Package headroom has
+// the wrappers, and their effect on Apply. The functions take no lock.
+package admission
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// NeedsLimit reports whether the leader should wrap an item, or what AdmitShort makes of it, with headroom.Limited.
+func NeedsLimit(m *machine.Machine, item []byte) bool {
+	if tokens.HasToken(item) {
+		if m.HasLevel(call.LevelProduction) {
+			return true
+		}
+		item = tokens.Unwrap(item)
+	}
+	spec, found := m.Commands().Lookup([][]byte{logitem.Name(item)})
+	switch {
+	case found != command.Found:
+		return false
+	case spec.Is(command.Amplifies) || machine.ItemHooksOf(spec).CarriesShortage:
+		return m.HasLevel(call.LevelSizes)
+	}
+	writesModuleValue := spec.InModule() && spec.IsWrite()
+	return m.HasLevel(call.LevelProduction) && (writesModuleValue || search.Of(m).MayGrow(spec))
+}
+
+// AdmitShort returns the item to propose instead of the given one, which CheckItem has accepted, while the leader is out of
+// memory or, if disks is set, out of disk space. It returns nil if the item must be refused.
+func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
+	if m.HasFlag(item, command.DenyOOM) {
+		return nil
+	}
+	spec, _, _, err := m.ReadItem(item, nil)
+	if err != nil || !machine.ItemHooksOf(spec).CarriesShortage {
+		return item
+	}
+	if disks && m.Level() > 0 {
+		return headroom.Short(item, headroom.OutOfSpace)
+	}
+	return headroom.Short(item, headroom.OutOfMemory)
+}
+
+// NeedsSpace reports whether an item may make the data larger. This is assumed of scripts, unless AdmitShort has wrapped the item.
+func NeedsSpace(m *machine.Machine, item []byte) bool {
+	item, _ = headroom.UnwrapGrowth(item)
+	if _, short := headroom.UnwrapShortage(item); short != headroom.NoShortage {
+		return false
+	}
+	spec, args, _, err := m.ReadItem(item, nil)
+	if err != nil {
+		return false
+	}
+	h := machine.ItemHooksOf(spec)
+	if h.Items != nil && h.CountsAs == 0 {
+		return slices.ContainsFunc(h.Items(args), func(inner []byte) bool { return NeedsSpace(m, inner) })
+	}
+	return h.Script || m.HasFlag(item, command.DenyOOM)
+}

@@ -1,0 +1,96 @@
+// Package databases has the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL and SWAPDB.
+//
+// It also tells the node which entry has flushed, so that the node can keep what is needed to undo that.
+package databases
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// Component declares the component.
+func Component() machine.Component {
+	return machine.Component{
+		Name:     "databases",
+		Commands: databaseCommands,
+		Attach:   func(*machine.Machine) machine.Instance { return new(Flushes) },
+	}
+}
+
+// Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied. Nodes store it as JSON, with the files that undo it.
+type Flush struct {
+	Command    string `json:"command"`               // with its databases, such as "FLUSHDB of database 3"
+	Keys       uint64 `json:"keys"`                  // that it has deleted or swapped
+	ScriptUser string `json:"script_user,omitempty"` // whose script has called the command; empty without a script
+	// Part is set if the command concerns database 0 of a sharded cluster, so that other groups apply it too. Slots are then those that
+	// it has emptied in this group.
+	Part  bool      `json:"part,omitempty"`
+	Slots slots.Set `json:"slots,omitzero"`
+}
+
+// CommandFlushAll is Flush.Command for FLUSHALL.
+const CommandFlushAll = "FLUSHALL"
+
+// String describes the flush for the log.
+func (f *Flush) String() string {
+	if f.ScriptUser != "" {
+		return fmt.Sprintf("%s (keys: %d) in a script of user %.100s", f.Command, f.Keys, f.ScriptUser)
+	}
+	return fmt.Sprintf("%s (keys: %d)", f.Command, f.Keys)
+}
+
+// Flushes is the component's instance. It remembers the first flush in an entry, which is not replicated.
+type Flushes struct {
+	first *Flush // nil if there was none
+	item  int    // the position of its item
+}
+
+// Of returns the instance of a machine.
+func Of(m *machine.Machine) *Flushes { return machine.Find[*Flushes](m) }
+
+// Hooks implements machine.Instance.
+func (fs *Flushes) Hooks() machine.Hooks {
+	return machine.Hooks{BeginEntry: func() { *fs = Flushes{} }}
+}
+
+// Last returns the first *Flush of the entry that was applied last, and the position of its item. flush is nil if there was none.
+// Only the goroutine that calls Apply may call it.
+func (fs *Flushes) Last() (item int, flush fmt.Stringer) {
+	if fs.first == nil {
+		return 0, nil
+	}
+	return fs.item, fs.first
+}
+
+// A flushSink is a sink that needs to know if a script or a write with a token has flushed. The reply does not show that.
+type flushSink interface {
+	Flushed(command string, index uint64)
+}
+
+// noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
+// its slots were empty.
+func noteFlush(ctx *machine.Context, f Flush) {
+	entry := ctx.Machine.Entry()
+	_, hasToken := ctx.Out.(machine.Keeper)
+	how := ""
+	switch {
+	case ctx.Scripted:
+		f.ScriptUser = ctx.User
+		how = " in a script"
+	case hasToken:
+		how = " with a token"
+	}
+	if sink, ok := entry.Out.(flushSink); ok && how != "" {
+		sink.Flushed(f.Command+how, ctx.State.Index)
+	}
+
+	fs := Of(ctx.Machine)
+	firstPart := f.Part && fs.first == nil
+	firstWithKeys := f.Keys > 0 && (fs.first == nil || fs.first.Keys == 0)
+	if firstPart || firstWithKeys {
+		fs.first = &f
+		fs.item = entry.Item
+	}
+}

@@ -1,0 +1,113 @@
+// Package messages passes the messages of PUBLISH and SPUBLISH, and keyspace events, to a node's subscribers.
+//
+// A message changes no key. It goes through the log so that it reaches the subscribers of every node, and so that each node has the data
+// that was written before it. Subscriptions belong to a node, and package server keeps them.
+package messages
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// ParamEvents is the parameter that chooses which keyspace events are published.
+const ParamEvents = "notify-keyspace-events"
+
+// Component declares the component.
+func Component() machine.Component {
+	return machine.Component{
+		Name:       "messages",
+		Commands:   func() []*command.Spec { return append(pubsubCommands(), passedOnCommands()...) },
+		Parameters: parameters,
+		Attach:     func(m *machine.Machine) machine.Instance { return &Messages{machine: m} },
+	}
+}
+
+func parameters() []*parameter.Spec {
+	return []*parameter.Spec{
+		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: call.LevelFailover, Usage: "letters",
+			EarlierCheck: checkEarlierEvents, CheckLevel: call.LevelRedis8,
+			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, " +
+				"and classes such as A for nearly all events; empty for no events"},
+	}
+}
+
+// Publication is a message of PUBLISH or SPUBLISH. Its bytes are valid during the call that passes it.
+type Publication struct {
+	Channel, Message []byte
+	Shard            bool // of SPUBLISH, whose channels have their own subscribers and no patterns
+	Event            bool // a keyspace event
+	// From and Index name the data group and the entry in which the message was published, if group 0 only passes it on. Otherwise
+	// they are 0.
+	From    int
+	Index   uint64
+	Counted bool // the number of receivers is needed, for a reply
+}
+
+// Messages is the component's instance.
+type Messages struct {
+	machine        *machine.Machine
+	deliver        func(p Publication) int
+	chooseObserver func(value string, ok bool) machine.Observer
+	silentUpTo     uint64 // see TellAfter
+}
+
+// Of returns the instance of a machine.
+func Of(m *machine.Machine) *Messages { return machine.Find[*Messages](m) }
+
+// Hooks implements machine.Instance.
+func (ms *Messages) Hooks() machine.Hooks { return machine.Hooks{ParametersChanged: ms.updateObserver} }
+
+// Deliver sets the function that passes publications to this node's subscribers; nil for none. It is called under the machine's
+// lock and in the order of the log. If the publication is Counted, it returns how many clients on all nodes receive it.
+func (ms *Messages) Deliver(deliver func(p Publication) (receivers int)) {
+	ms.machine.Lock()
+	defer ms.machine.Unlock()
+	ms.deliver = deliver
+}
+
+// Observe sets the function that chooses the observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, and
+// returns nil if no events are wanted. ok is false if the cluster has no value, and each node uses its own. The function is called under the
+// machine's lock: now, and whenever the cluster's value may have changed. The next event is reported to the new observer.
+func (ms *Messages) Observe(choose func(value string, ok bool) machine.Observer) {
+	ms.machine.Lock()
+	defer ms.machine.Unlock()
+	ms.chooseObserver = choose
+	ms.updateObserver()
+}
+
+func (ms *Messages) updateObserver() {
+	var observer machine.Observer
+	if ms.chooseObserver != nil {
+		observer = ms.chooseObserver(ms.machine.State().Settings.Lookup(ParamEvents))
+	}
+	if observer == nil {
+		ms.machine.SetObserver(nil)
+		return
+	}
+	ms.machine.SetObserver(func(class call.EventClass, event string, db int, key []byte) {
+		if !ms.silent() {
+			observer(class, event, db, key)
+		}
+	})
+}
+
+// TellAfter suppresses the publications and keyspace events of the entries up to an index. These were in the log when the node
+// started, before anybody could subscribe.
+func (ms *Messages) TellAfter(index uint64) {
+	ms.machine.Lock()
+	defer ms.machine.Unlock()
+	ms.silentUpTo = index
+}
+
+// silent reports whether TellAfter suppresses the messages of the present entry.
+func (ms *Messages) silent() bool { return ms.machine.State().Index <= ms.silentUpTo }
+
+// announce passes a publication to this node's subscribers, and returns the result of the function set by Deliver.
+func (ms *Messages) announce(p Publication) int {
+	if ms.deliver == nil || ms.silent() {
+		return 0
+	}
+	return ms.deliver(p)
+}

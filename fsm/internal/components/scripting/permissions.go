@@ -1,0 +1,75 @@
+package scripting
+
+import (
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// allowed checks whether the user of a script may run a command with these arguments. If not, problem is the error for the
+// script. The ACL rules are replicated state, so all nodes decide alike.
+//
+// Because a user may have many rules, the check counts as work. If work is greater than most, the check was stopped without a
+// decision.
+func (h *Host) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
+	if h.ctx.State.Foreign {
+		return v, "", 0
+	}
+	if !h.ctx.CountsAll() {
+		left := acl.Unlimited
+		v, problem = h.checkScript(spec, args, &left)
+		return v, problem, 0
+	}
+	left := acl.Budget(most)
+	v, problem = h.checkScript(spec, args, &left)
+	return v, problem, most - int64(left)
+}
+
+// checkScript compares a command of a script with its user's rules, as the feature level demands.
+func (h *Host) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
+	st := h.ctx.State
+	script := acl.Script{User: h.ctx.User, Place: acl.Place{DB: h.db, Databases: st.Settings.Databases},
+		Wording: acl.Wording{NamesUser: h.ctx.Dialect().ACL.DenialsNameUser}, Inexact: st.Level < call.LevelSafeguards,
+		IgnoresFilters: h.ctx.Writing && st.Level < call.LevelProduction}
+	return script.Check(st.Users, spec, args, left)
+}
+
+// denied calls allowed for a command that the script is about to run, and returns the error if the user may not run it. It also
+// calls the hook ScriptHooks.Denied. If it sets h.inner.Again, the script must run again.
+func (h *Host) denied(spec *command.Spec, args [][]byte, out lua.CommandReply) string {
+	ctx, most := h.ctx, h.callWork(out)
+	v, problem, work := h.allowed(spec, args, most)
+	out.Work(work)
+	if work > most {
+		h.inner.Again = ctx.Retries
+		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-most)
+	}
+	if hook := h.scripting.hooks.Denied; hook != nil && v.Reason != acl.Allowed && machine.ClientOf(ctx.Out) != reply.Discard {
+		hook(ctx.User, v, spec, args)
+	}
+	return problem
+}
+
+// CheckPermission implements redis.acl_check_cmd.
+func (h *Host) CheckPermission(args [][]byte, left int64) (known, permitted bool, steps int64) {
+	args = h.realNames(args)
+	spec, found := h.ctx.Machine.Callable().Lookup(args)
+	if found != command.Found || spec.Is(command.Internal) || !h.ctx.State.Introduced(spec) {
+		return false, false, 0
+	}
+	most := min(left, h.ctx.State.ReadWork())
+	_, problem, work := h.allowed(spec, args, most)
+	if work > most {
+		work = left + 1 // this ends the script
+	}
+	return true, problem == "", work
+}
+
+// WrongArity reports whether args name a command with too many or too few arguments, for redis.acl_check_cmd.
+func (h *Host) WrongArity(args [][]byte) bool {
+	_, problem := h.find(h.realNames(args))
+	return problem == errScriptArity
+}

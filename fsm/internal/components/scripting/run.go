@@ -1,0 +1,127 @@
+package scripting
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// runScript runs a script and answers with its result. Its first numkeys arguments are keys.
+func runScript(ctx *machine.Context, s *lua.Script, readOnly bool, numkeys int) {
+	runLua(ctx, false, readOnly, s.Flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
+		return e.Run(s, c, ctx.Out)
+	})
+}
+
+// runLua runs a script or, if function is set, a function of a library. It calls do to start it.
+func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numkeys int, do func(*lua.Engine, lua.Call) lua.Outcome) {
+	short := shortageFor(ctx, flags)
+	if short != headroom.NoShortage && flags.Declared && !flags.NoWrites {
+		ctx.Out.Error(short.Refusal(&ctx.Machine.Entry().Growth))
+		return
+	}
+	ctx.Reads = false // see Host.trackRead
+
+	s := Of(ctx.Machine)
+	h := s.hosts.Get().(*Host)
+	defer h.release()
+	h.ctx = ctx
+	h.db = ctx.DBNumber
+	h.readOnly = readOnly || flags.NoWrites
+	h.shortage = short
+	if ctx.Writing && s.hooks.Began != nil {
+		s.hooks.Began(function, ctx.Args)
+		defer s.hooks.Ended()
+	}
+	engine := s.engines.Get().(*lua.Engine)
+	defer s.engines.Put(engine)
+
+	limits := scriptLimits(ctx)
+	if room := scriptRoom(ctx); room < limits.Memory {
+		h.room = room
+		limits.Memory = room
+	}
+	keys, args := ctx.Args[3:3+numkeys], ctx.Args[3+numkeys:]
+	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: limits, Seed: ctx.Random.Uint64(), ReuseArgs: true})
+	h.inner.End()
+	if ctx.Bounded() {
+		ctx.Budget -= engine.StepsUsed() // may be a little more than was left
+	}
+	ctx.Abandoned = outcome == lua.Abandoned && !h.inner.Again
+	ctx.Again = h.inner.Again
+}
+
+// shortageFor returns the shortage of the leader that applies to a script. If the leader is short of memory, a script that declares its
+// flags runs only with no-writes or allow-oom. If it is short of disk space, the script runs only with no-writes.
+func shortageFor(ctx *machine.Context, flags lua.Flags) headroom.Shortage {
+	if !ctx.Writing {
+		return headroom.NoShortage
+	}
+	short := ctx.Machine.Entry().Shortage
+	outOfSpace := short == headroom.OutOfSpace && ctx.CountsAll()
+	if flags.AllowOOM && !outOfSpace {
+		return headroom.NoShortage
+	}
+	return short
+}
+
+// scriptLimits returns the limits of a script. As in Redis, a script that only reads may run until it is killed, because only
+// this node waits for it.
+func scriptLimits(ctx *machine.Context) lua.Limits {
+	p := &ctx.State.Settings
+	l := scriptRules(ctx)
+	l.Steps, l.Memory = p.LuaSteps, p.LuaMemory
+	if ctx.State.Foreign && ctx.HasRedis8() { // only Redis 6 and older replicate scripts, and their numbers have 17 digits
+		l.Edition = lua.EditionOf(dialect.Redis70)
+	}
+	switch {
+	case !ctx.Writing:
+		l.Steps = 1 << 62
+	case ctx.Bounded():
+		l.Steps = max(0, min(l.Steps, ctx.Budget))
+		l.Spent = p.LuaSteps - l.Steps
+	}
+	return l
+}
+
+// scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
+func scriptRules(ctx *machine.Context) lua.Limits {
+	return lua.Limits{CountAll: ctx.Bounded(), CountRest: ctx.CountsAll(), Portable: ctx.State.Level >= call.LevelAllWork,
+		Lenient: ctx.State.Level >= call.LevelMigration, Large: ctx.State.Level >= call.LevelSizes, Edition: edition(ctx.State)}
+}
+
+// edition returns the lua.Edition in force.
+func edition(st *state.State) lua.Edition {
+	if st.Level < call.LevelRedis8 {
+		return 0
+	}
+	return lua.EditionOf(st.Settings.Data.Version)
+}
+
+// scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the room, because the script may also
+// store as much. A script always gets a minimum, so that it can still delete keys when memory is full.
+func scriptRoom(ctx *machine.Context) int64 {
+	const least = 8 << 20 // bytes
+	if !ctx.Writing {
+		return math.MaxInt64
+	}
+	room := ctx.Machine.Entry().Growth.Room(ctx.State)
+	if room == headroom.UnlimitedRoom {
+		return math.MaxInt64
+	}
+	return max(room/2, least)
+}
+
+// scriptLog returns this node's log, or nil if the script does not run for a client of this node.
+func scriptLog(ctx *machine.Context) func(level int, text string) {
+	if machine.ClientOf(ctx.Out) == reply.Discard {
+		return nil
+	}
+	return Of(ctx.Machine).hooks.Log
+}

@@ -1,0 +1,23 @@
+package source
+
+// The errors of clients' commands during a migration. These are Redis' texts, and clients retry after them.
+const (
+	ErrReadOnly = "READONLY You can't write against a read only replica."
+	ErrLoading  = "LOADING Redis is loading the dataset in memory"
+)
+
+// More of Redis' texts.
+const (
+	errBecameReplica    = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
+	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."
+	errCutOverID        = "ERR PSYNC FAILOVER replid must match my replid."
+)
+
+// Errors that Redis does not have.
+const (
+	errReplicaofLevel = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
+	errFollowKeys     = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
+		"If that is what you want, send REPLICAOF NO ONE and FLUSHALL first"
+	errFollowSpread  = "ERR REPLICAOF is not allowed in a spread cluster"
+	errCutOverBehind = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
+)

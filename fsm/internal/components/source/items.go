@@ -1,0 +1,81 @@
+package source
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// This file makes the items of a migration. cmd_source.go applies them.
+
+// FollowSource returns the item that makes the server at host:port the source. It answers with an error if the cluster holds keys, unless
+// that server is the source already. In that case a stopped migration begins again with a full sync.
+func FollowSource(addr string) []byte { return machine.Item(nameFollow, addr) }
+
+// LeaveSource returns the item that ends a migration, if there is one. It deletes the data if it is incomplete. It answers OK.
+func LeaveSource() []byte { return machine.Item(nameUnfollow) }
+
+// CutOver returns the item that ends a migration if the source's stream with this id has been applied up to offset, and not further.
+// It answers OK then, and also if it is repeated. Otherwise it answers with an error.
+func CutOver(id string, offset int64) []byte {
+	return machine.Item(nameCutOver, id, decimalText(offset))
+}
+
+// Load returns the step that deletes all keys and functions, because a snapshot of total bytes follows. The position becomes offset 0
+// of the generation next, which must be a number that was never used.
+func (p SourcePosition) Load(next uint64, total int64) []byte {
+	return machine.Item(p.words(nameSourceLoad, strconv.FormatUint(next, 10), decimalText(total))...)
+}
+
+// Apply returns the step that runs items of Translate. The items are the source's commands from p.Offset to the offset end. db is
+// the database that is selected at end. If an item fails, the migration stops.
+func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
+	args := make([][]byte, 0, firstSourceItem+len(items))
+	for _, word := range p.words(nameSourceApply, decimalText(end), strconv.Itoa(db)) {
+		args = append(args, []byte(word))
+	}
+	args = append(args, items...)
+	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
+}
+
+// Stream returns the step that marks the data as complete, and continues with the stream to.ID at to.Offset. It also copies DB, Skipped
+// and Generation from to. The generation must be a number that was never used.
+func (p SourcePosition) Stream(to Source) []byte {
+	next := strconv.FormatUint(to.Generation, 10)
+	return machine.Item(p.words(nameSourceStream, next, decimalText(to.Offset), strconv.Itoa(to.DB), decimalText(to.Skipped), to.ID)...)
+}
+
+// Stop returns the step that stops the migration. The reason must not be empty.
+func (p SourcePosition) Stop(reason string) []byte {
+	return machine.Item(p.words(nameSourceStop, reason)...)
+}
+
+func (p SourcePosition) words(name string, rest ...string) []string {
+	return append([]string{name, strconv.FormatUint(p.Generation, 10), decimalText(p.Offset)}, rest...)
+}
+
+func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
+
+// LoadedKey returns the item, for SourcePosition.Apply, that adds a key of a snapshot. payload has the format of DUMP. deadline is in ms
+// since the epoch, idle in seconds, and freq is the LFU counter. Each of these three is negative if the snapshot does not have it.
+func LoadedKey(db int, key, payload []byte, deadline, idle int64, freq int) []byte {
+	at := int64(0)
+	if deadline >= 0 {
+		at = max(deadline, 1)
+	}
+	args := [][]byte{[]byte("RESTORE"), key, call.Decimal(at), payload, []byte("ABSTTL")}
+	if idle >= 0 {
+		args = append(args, []byte("IDLETIME"), call.Decimal(idle))
+	} else if freq >= 0 {
+		args = append(args, []byte("FREQ"), call.Decimal(freq))
+	}
+	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args)
+}
+
+// LoadedLibrary returns the item, for SourcePosition.Apply, that adds a function library of a snapshot.
+func LoadedLibrary(source []byte) []byte { return machine.Item("FUNCTION", "LOAD", string(source)) }
+
+// LoadedScript returns the item, for SourcePosition.Apply, that adds a script of a snapshot to the cache.
+func LoadedScript(source []byte) []byte { return machine.Item("SCRIPT", "LOAD", string(source)) }

@@ -1,0 +1,97 @@
+// Package topology has the items that change the node table and the cluster map.
+//
+// The node table says at which address clients reach each node. The cluster map says which groups there are, and which slots each of them
+// has. Both are part of the core's state, and only those of group 0 are in use.
+package topology
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+)
+
+const (
+	nameNode   = "redraft-node"
+	nameForget = "redraft-forget"
+	nameMap    = "redraft-map"
+)
+
+const errSpreadFollows = "ERR the cluster cannot be spread while it follows a Redis server"
+
+// Component declares the component.
+func Component() machine.Component { return machine.Component{Name: "topology", Commands: commands} }
+
+func commands() []*command.Spec {
+	const flags = command.Write | command.Internal
+	return []*command.Spec{
+		{Name: nameNode, Usage: "id address", Group: "server",
+			Summary: "Put a node into the node table", Flags: flags, Handler: machine.Handler(nodeCommand)},
+		{Name: nameForget, Usage: "id", Group: "server",
+			Summary: "Take a node out of the node table", Flags: flags, Handler: machine.Handler(forgetCommand)},
+		{Name: nameMap, Usage: "change", Group: "server", Level: call.LevelGroups,
+			Summary: "Change the cluster map", Flags: flags, Handler: machine.InGroup0(machine.Handler(mapCommand))},
+	}
+}
+
+// SetNode returns the item that sets the address at which clients reach a node.
+func SetNode(id, addr string) []byte { return machine.Item(nameNode, id, addr) }
+
+// ForgetNode returns the item that removes a node from the node table.
+func ForgetNode(id string) []byte { return machine.Item(nameForget, id) }
+
+// ChangeMap returns the item that changes the cluster map. It is for group 0, which must have LevelGroups. The item answers with the
+// new epoch, or with an error that is "ERR " and the text of the error of clustermap.Map.Apply.
+func ChangeMap(c clustermap.Change) []byte { return machine.Item(nameMap, string(c.Encode())) }
+
+func nodeCommand(ctx *machine.Context) {
+	n := state.NodeAddr{ID: string(ctx.Args[1]), Addr: string(ctx.Args[2])}
+	nodes := without(ctx.State.Nodes, n.ID)
+	at, _ := slices.BinarySearchFunc(nodes, n, func(a, b state.NodeAddr) int { return strings.Compare(a.ID, b.ID) })
+	ctx.Machine.SetNodes(slices.Insert(nodes, at, n))
+	ctx.Out.Status("OK")
+}
+
+func forgetCommand(ctx *machine.Context) {
+	id := string(ctx.Args[1])
+	ctx.Machine.SetNodes(without(ctx.State.Nodes, id))
+	waiting.Of(ctx.Machine).DropNode(id, 0)
+	ctx.Out.Status("OK")
+}
+
+// without returns a copy of a node table that lacks one node.
+func without(nodes []state.NodeAddr, id string) []state.NodeAddr {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n state.NodeAddr) bool { return n.ID == id })
+}
+
+// ClientAddr returns the address of the node with an id in the node table, or "". It takes no lock.
+func ClientAddr(m *machine.Machine, id string) string {
+	for _, n := range m.Nodes() {
+		if n.ID == id && id != "" {
+			return n.Addr
+		}
+	}
+	return ""
+}
+
+func mapCommand(ctx *machine.Context) {
+	change, err := clustermap.DecodeChange(ctx.Args[1])
+	next := ctx.State.ClusterMap
+	if err == nil {
+		next, err = next.Apply(change)
+	}
+	switch {
+	case err != nil:
+		ctx.Out.Error("ERR " + err.Error())
+	case next.IsSpread() && ctx.State.Following():
+		ctx.Out.Error(errSpreadFollows)
+	default:
+		ctx.Machine.SetClusterMap(next)
+		ctx.Out.Int(int64(next.Epoch))
+	}
+}

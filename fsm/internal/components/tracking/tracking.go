@@ -1,0 +1,110 @@
+// Package tracking tells a node which keys change, for its clients that cache what they have read (CLIENT TRACKING). It has no
+// replicated state.
+package tracking
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// Component declares the component.
+func Component() machine.Component {
+	return machine.Component{
+		Name:   "tracking",
+		Attach: func(m *machine.Machine) machine.Instance { return &Tracking{machine: m} },
+	}
+}
+
+// A Tracker learns which keys change, for clients of this node that cache what they have read. Its methods are called one at a
+// time, in the order of the log and under the machine's lock. Their arguments are valid during the call.
+//
+// Read reports only commands of entries. For those of Machine.Read there is Call.Then, which is called under the lock, too. So a
+// key cannot change after it was read and before the Tracker knows of the read.
+type Tracker interface {
+	// Changed is called when a key of any database has changed or was deleted. author is the client that has changed it. It is
+	// nil if the item does not contain the client (logitem.Header), and for expired keys.
+	Changed(author *logitem.Origin, key []byte)
+	// Flushed is called when any key may have changed. author is as in Changed.
+	Flushed(author *logitem.Origin)
+	// Read is called when a command of an entry has read data for its author, after it was answered. With redis-version 8.6 it is
+	// called for the commands of a script, and not for the script.
+	Read(author *logitem.Origin, spec *command.Spec, args [][]byte)
+	// Applied is called at the end of each entry.
+	Applied()
+}
+
+// Tracking is the component's instance.
+type Tracking struct {
+	machine *machine.Machine
+	tracker Tracker // nil for none
+}
+
+// Of returns the instance of a machine.
+func Of(m *machine.Machine) *Tracking { return machine.Find[*Tracking](m) }
+
+// Track sets the tracker; nil for none.
+func (t *Tracking) Track(tracker Tracker) {
+	t.machine.Lock()
+	defer t.machine.Unlock()
+	t.tracker = tracker
+}
+
+// Hooks implements machine.Instance.
+func (t *Tracking) Hooks() machine.Hooks {
+	return machine.Hooks{
+		EndEntry:         t.endEntry,
+		KeysRead:         t.keysRead,
+		DatabasesChanged: t.databasesChanged,
+		Replacing:        func(*state.State) { t.flushed(nil) },
+		Writes: &machine.WriteHooks{
+			Idle:       func() bool { return t.tracker == nil },
+			KeyChanged: t.keyChanged,
+		},
+	}
+}
+
+func (t *Tracking) endEntry() {
+	if t.tracker != nil {
+		t.tracker.Applied()
+	}
+}
+
+func (t *Tracking) keysRead(spec *command.Spec, args [][]byte) {
+	if t.tracker != nil {
+		t.tracker.Read(t.machine.Entry().Author, spec, args)
+	}
+}
+
+func (t *Tracking) keyChanged(c machine.KeyChange) {
+	if t.tracker == nil {
+		return
+	}
+	switch c.How {
+	case call.Written, call.FieldsExpired:
+		t.tracker.Changed(t.machine.Entry().Author, c.Key)
+	case call.Expired:
+		t.tracker.Changed(nil, c.Key)
+	}
+}
+
+func (t *Tracking) databasesChanged(c machine.DatabaseChange) {
+	switch c.Kind {
+	case machine.FlushEnded:
+		t.flushed(t.machine.Entry().Author)
+	case machine.Swapped:
+		if c.DB != c.Other {
+			t.flushed(t.machine.Entry().Author)
+		}
+	case machine.SlotsLost:
+		t.flushed(nil) // clients also cache that a key does not exist
+	}
+}
+
+func (t *Tracking) flushed(author *logitem.Origin) {
+	if t.tracker != nil {
+		t.tracker.Flushed(author)
+	}
+}

@@ -1,0 +1,73 @@
+package transactions
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// ItemName is the name of the item of a transaction. Its arguments are the watched keys as Vouch has returned them, and an item for
+// each command.
+const ItemName = "redraft-transaction"
+
+func commands() []*command.Spec {
+	items := func(args [][]byte) [][]byte { return args[2:] }
+	return []*command.Spec{
+		{Name: ItemName, Usage: "watched item [item ...]", Group: "transactions",
+			Summary: "Apply commands together if no watched key has changed", Flags: command.Write | command.Internal,
+			Handler: machine.Handler(transactionCommand),
+			Hooks: machine.ItemHooks{Check: checkTransaction, Items: items, Guarded: items, CarriesShortage: true,
+				Footprint: func(f *machine.Footprint, args [][]byte) { AddWatched(f, args[1]) }}},
+	}
+}
+
+// Transaction returns the item of an EXEC. watched are the watched keys as Vouch returned them. If none of them has changed, the
+// item applies items and answers with an array of their answers. Otherwise it answers with NullArray. author is the client, and
+// may be nil; see logitem.Header.
+func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
+	d := DraftTransaction(author, watched, nil)
+	d.Args = append(d.Args, items...)
+	return d.Encode()
+}
+
+// DraftTransaction is Transaction for items that are not encoded yet.
+func DraftTransaction(author *logitem.Origin, watched []byte, items []logitem.Draft) logitem.Draft {
+	return logitem.Draft{Header: logitem.Header{Author: author}, Args: [][]byte{[]byte(ItemName), watched}, Inner: items}
+}
+
+func transactionCommand(ctx *machine.Context) {
+	if !Unchanged(ctx, ctx.Args[1]) {
+		ctx.Out.NullArray()
+		return
+	}
+	items := ctx.Args[2:]
+	ctx.Out.Array(len(items))
+	for i, item := range items {
+		ctx.ApplyInner(item, machine.ItemSeed(uint64(ctx.Random), i), ctx.Out, nil)
+		ctx.Lap()
+	}
+}
+
+// checkTransaction is CheckItem for the arguments of a transaction. It does not call Check for the commands, because the error of
+// a command is a part of the transaction's answer.
+func checkTransaction(m *machine.Machine, args [][]byte) error {
+	if err := CheckWatched(m, args[1]); err != nil {
+		return err
+	}
+	var room [][]byte
+	for _, item := range args[2:] {
+		spec, args, _, err := m.ReadItem(item, room[:0])
+		room = args
+		if err != nil {
+			return err
+		}
+		if hooks := machine.ItemHooksOf(spec); hooks.Script {
+			if err := hooks.Check(m, args); err != nil {
+				return err
+			}
+		} else if spec.Is(command.Internal) {
+			return machine.ErrNested
+		}
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package transactions
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// Watch adds keys of a database to those that w watches. A key that the machine does not own counts as changed.
+func (t *Transactions) Watch(w *watch.Watcher, db int, names [][]byte) {
+	t.machine.Lock()
+	defer t.machine.Unlock()
+	st := t.machine.State()
+	for _, name := range names {
+		key := watch.Key{DB: db, Name: bigcopy.String(name)}
+		t.watchers.Add(w, key, keysOf(st).lookup)
+		if !st.Serves(db, name, false) {
+			t.watchers.KeyChanged(key)
+		}
+	}
+}
+
+// Unwatch resets w: it watches no keys, and Marked returns false.
+func (t *Transactions) Unwatch(w *watch.Watcher) {
+	t.machine.Lock()
+	defer t.machine.Unlock()
+	t.watchers.Remove(w)
+}
+
+// Marked reports whether a key that w watches has changed.
+func (t *Transactions) Marked(w *watch.Watcher) bool {
+	t.machine.RLock()
+	defer t.machine.RUnlock()
+	return w.Marked()
+}
+
+// CountWatched returns how many keys w watches.
+func (t *Transactions) CountWatched(w *watch.Watcher) int {
+	t.machine.RLock()
+	defer t.machine.RUnlock()
+	return w.Len()
+}
+
+// CountAllWatched returns how many different keys the clients of this node watch. The caller holds the lock.
+func (t *Transactions) CountAllWatched() int { return t.watchers.Len() }
+
+// Vouch returns the keys that w watches, encoded for Transaction. same is false if one of them has changed or expired.
+func (t *Transactions) Vouch(w *watch.Watcher) (watched []byte, same bool) {
+	t.machine.RLock()
+	defer t.machine.RUnlock()
+	st := t.machine.State()
+	if !w.Unchanged(keysOf(st).lookup) {
+		return nil, false
+	}
+	return w.AppendKeys(nil, st.Index, keysOf(st).lookup), true
+}
+
+// Consistent runs a transaction that only reads, without an entry. If a key that w watches has changed, it returns false and runs no
+// command. See machine.Machine.ReadTogether for the rest.
+func (t *Transactions) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls []machine.Call) bool {
+	return t.machine.ReadTogether(elapsed, seed, calls, func() bool { return w.Unchanged(keysOf(t.machine.State()).lookup) })
+}
+
+// keys looks up watched keys in a state.
+type keys struct{ state *state.State }
+
+func keysOf(st *state.State) keys { return keys{st} }
+
+// lookup implements watch.Lookup.
+func (k keys) lookup(db int, name []byte) (exists, expired bool) {
+	st := k.state
+	if db >= len(st.Databases) {
+		return false, false
+	}
+	if st.Unloaded != nil { // the safe answer: every deletion then counts as a change
+		return true, false
+	}
+	ref, exists := st.Databases[db].Find(name)
+	return exists, exists && st.HasExpired(ref)
+}
+
+// in returns a watch.Lookup that always looks in one database.
+func (k keys) in(db int) watch.Lookup {
+	return func(_ int, name []byte) (exists, expired bool) { return k.lookup(db, name) }
+}
+
+// The functions below take watched keys as Vouch has returned them.
+
+func readWatched(st *state.State, encoded []byte) (watch.Keys, bool) {
+	return watch.ReadKeys(encoded, len(st.Databases), st.Seed)
+}
+
+// CheckWatched returns an error if watched keys are damaged.
+func CheckWatched(m *machine.Machine, encoded []byte) error {
+	if _, ok := watch.ReadKeys(encoded, m.Settings().Databases, 0); !ok {
+		return fmt.Errorf("the watched keys of a transaction: %w", logitem.ErrFormat)
+	}
+	return nil
+}
+
+// AddWatched adds the slots and databases of watched keys to a footprint.
+func AddWatched(f *machine.Footprint, encoded []byte) {
+	watched, _ := readWatched(f.State, encoded)
+	watched.Each(func(key watch.Key) {
+		if key.DB == 0 {
+			f.AddSlot(int(command.Slot([]byte(key.Name))), false)
+		}
+		if !f.State.HasDatabase(key.DB) {
+			f.Refused = true
+		}
+	})
+}
+
+// workWatched is the work, in units, of finding out whether a watched key has changed.
+const workWatched = 40
+
+// Unchanged reports whether none of the watched keys has changed. It counts its work.
+func Unchanged(ctx *machine.Context, encoded []byte) bool {
+	if ctx.CountsAll() {
+		ctx.Spend(int64(watch.CountKeys(encoded)) * workWatched)
+	}
+	watched, _ := readWatched(ctx.State, encoded)
+	return watched.Unchanged(recentOf(ctx.State), keysOf(ctx.State).lookup)
+}

@@ -1,0 +1,220 @@
+package uploads
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/feed"
+	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/upload"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// An item that is too large for an entry goes through the log in parts, which the state collects as an upload (package upload). No
+// command sees an upload. A last item removes the upload, and runs its bytes as an item.
+const (
+	namePart      = "redraft-part"
+	nameRunParts  = "redraft-run-parts"
+	nameDropParts = "redraft-drop-parts"
+)
+
+// Errors of items that come in parts. Redis does not have them.
+const (
+	// UploadIncomplete answers a part or a last item if earlier parts are missing.
+	UploadIncomplete = "TRYAGAIN the parts of this long command took too long to reach the log; the command was not applied"
+	errPartsInvalid  = "ERR the parts of this long command do not fit together; the command was not applied"
+	errUploadLength  = "TOOLARGE the command is longer than max-upload-bytes; it was not applied"
+	// UploadsFull answers a first part that should be repeated later.
+	UploadsFull = "TRYAGAIN other long commands use all of max-upload-bytes at the moment; the command was not applied"
+)
+
+// The leader sees only parts, so from call.LevelSizes on they name the class of the whole item.
+const (
+	classGrows  = "grows"  // a write that needs memory; also the class of parts without one
+	classWrites = "writes" // any other write, or a script
+	classOther  = "other"  // for example PUBLISH
+)
+
+// optionalArg returns the argument at an index, or nil.
+func optionalArg(args [][]byte, i int) []byte {
+	if i < len(args) {
+		return args[i]
+	}
+	return nil
+}
+
+// classAt returns machine.ItemHooks.StandsFor for an item whose class is the argument at an index.
+func classAt(i int) func(args [][]byte) command.Flags {
+	return func(args [][]byte) command.Flags {
+		switch string(optionalArg(args, i)) {
+		case classWrites:
+			return command.Write
+		case classOther:
+			return 0
+		}
+		return command.Write | command.DenyOOM
+	}
+}
+
+func watchedByUpload(args [][]byte) []byte { return optionalArg(args, 4) }
+
+func partCommands() []*command.Spec {
+	const flags = command.Write | command.Internal
+	last := machine.ItemHooks{StandsFor: classAt(3), NeverInParts: true, CarriesShortage: true,
+		Footprint: func(f *machine.Footprint, args [][]byte) { transactions.AddWatched(f, watchedByUpload(args)) },
+		Check: func(m *machine.Machine, args [][]byte) error {
+			return transactions.CheckWatched(m, watchedByUpload(args))
+		}}
+	return []*command.Spec{
+		{Name: namePart, Usage: "id size offset data [class]", Group: "server", Level: call.LevelMigration,
+			Summary: "Add a part to an upload", Flags: flags, Handler: machine.Handler(partCommand),
+			Hooks: machine.ItemHooks{StandsFor: classAt(5), NeverInParts: true}},
+		{Name: nameRunParts, Usage: "id checksum [class watched]", Group: "server", Level: call.LevelMigration,
+			Summary: "Apply the item that an upload contains", Flags: flags, Handler: machine.Handler(runPartsCommand), Hooks: last},
+		{Name: nameDropParts, Usage: "id", Group: "server", Level: call.LevelMigration,
+			Summary: "Drop an upload", Flags: flags, Handler: machine.Handler(dropPartsCommand),
+			Hooks: machine.ItemHooks{NeverInParts: true}},
+	}
+}
+
+func partCommand(ctx *machine.Context) {
+	size, isSize := number.ParseInt(ctx.Args[2])
+	offset, isOffset := number.ParseInt(ctx.Args[3])
+	err := upload.ErrInvalid
+	if isSize && isOffset && ctx.State.Level >= call.LevelMigration {
+		p := upload.Part{ID: string(ctx.Args[1]), Size: size, Offset: offset, Data: ctx.Args[4]}
+		p.Ballast = offset == 0 && string(optionalArg(ctx.Args, 5)) == classGrows && Of(ctx.Machine).wantsBallast(p)
+		limit := MaxBytes(&ctx.State.Settings)
+		if offset == 0 && ctx.Machine.Group() != 0 && machine.BeginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
+			limit = math.MaxInt64
+		}
+		err = setOf(ctx.State).Add(p, ctx.Now, limit)
+	}
+	switch {
+	case err == nil:
+		ctx.Out.Status("OK")
+	case errors.Is(err, upload.ErrMissing):
+		ctx.Out.Error(UploadIncomplete)
+	case errors.Is(err, upload.ErrTooLarge):
+		ctx.Out.Error(errUploadLength)
+	case errors.Is(err, upload.ErrFull):
+		ctx.Out.Error(UploadsFull)
+	default:
+		ctx.Out.Error(errPartsInvalid)
+	}
+}
+
+func runPartsCommand(ctx *machine.Context) {
+	whole := setOf(ctx.State).Finish(string(ctx.Args[1]))
+	watched := watchedByUpload(ctx.Args)
+	switch {
+	case whole.Data == nil && ctx.State.Level >= call.LevelProduction:
+		ctx.Out.Error(incompleteUpload(string(ctx.Args[1])))
+	case whole.Data == nil:
+		ctx.Out.Error(UploadIncomplete)
+	case formatChecksum(whole.Checksum) != string(ctx.Args[2]):
+		ctx.Out.Error(errPartsInvalid)
+	case len(watched) > 0 && !transactions.Unchanged(ctx, watched):
+		ctx.Out.NullArray()
+	default:
+		runUpload(ctx, whole)
+	}
+}
+
+// incompleteUpload returns the error of a last item whose parts are missing. The ID sets it apart from the errors of an uploaded script.
+func incompleteUpload(id string) string { return UploadIncomplete + " (upload " + id + ")" }
+
+// runUpload runs the item that an upload contains.
+func runUpload(ctx *machine.Context, whole upload.Whole) {
+	m := ctx.Machine
+	size := len(whole.Data)
+	spec, args, h, err := m.ReadItem(whole.Data, nil)
+	if err != nil || !mayRunUpload(m, spec, args) {
+		ctx.Out.Error(errPartsInvalid)
+		return
+	}
+	db, long := longArgument(m, spec, h.DB, args, keptFrom(size))
+
+	growth := &m.Entry().Growth
+	if spec.Is(command.Internal) && !machine.ItemHooksOf(spec).CarriesShortage {
+		*growth = headroom.Growth{} // a move or a migration must not leave out a command
+	}
+	growth.Measure(ctx.State)
+	copies := copiesOfUpload(ctx.State, long != nil && spec.Group == "string")
+	if copies > 0 && m.CommandHasFlag(spec, args, command.DenyOOM) {
+		fits := growth.Add((1 + copies) * int64(size))
+		if !fits {
+			ctx.Out.Error(growth.Refusal())
+			return
+		}
+	}
+	growth.Upload = int64(size)
+	if long != nil && !whole.Shared {
+		db.Offer(long)
+		defer db.Offer(nil)
+	}
+
+	// The item needs a context of its own, because it may contain others, which use the machine's inner context.
+	limit := ctx.State.LongItemWork(size)
+	own := m.NewContext()
+	own.Budget = limit
+	own.Args = args
+	own.Apply(whole.Data, uint64(ctx.Random), ctx.Out)
+	ctx.Overspend(limit - own.Budget)
+}
+
+// copiesOfUpload returns how many copies of an upload a write may make. becomesValue says that the upload itself is stored, as a string.
+func copiesOfUpload(st *state.State, becomesValue bool) (copies int64) {
+	if !becomesValue {
+		copies++
+	}
+	if feed.IsOn(st) && st.Level >= call.LevelProduction {
+		copies += 2 // the feed collects the command's short arguments, and lists its words and keys
+	}
+	return copies
+}
+
+// keptFrom returns the length from which a value stays in an upload of size bytes, instead of being copied. It keeps the whole upload in
+// memory, so it must be nearly all of it.
+func keptFrom(size int) int { return size / 16 * 15 }
+
+// longArgument returns an argument of at least least bytes that a command on data has, and the database of that command. It looks into
+// transactions, but not into scripts, which could use an argument again after they have stored and changed it.
+func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte, least int) (*keyspace.Database, []byte) {
+	if items := machine.ItemHooksOf(spec).Items; items != nil {
+		args = items(args)
+	} else if spec.Is(command.Internal) || spec.Script != 0 {
+		return nil, nil
+	}
+	i := slices.IndexFunc(args, func(a []byte) bool { return len(a) >= least })
+	if i < 0 {
+		return nil, nil
+	}
+	if !spec.Is(command.Internal) {
+		return m.State().Databases[db], args[i]
+	}
+	spec, args, h, err := m.ReadItem(args[i], nil)
+	if err != nil {
+		return nil, nil
+	}
+	return longArgument(m, spec, h.DB, args, least)
+}
+
+// mayRunUpload is CheckItem for the item that an upload contains. No node has checked that item before it got into the log. All nodes get
+// the same result, even if they run different versions. It does not call Check, because handlers check the same.
+func mayRunUpload(m *machine.Machine, spec *command.Spec, args [][]byte) bool {
+	h := machine.ItemHooksOf(spec)
+	return m.State().Introduced(spec) && !h.NeverInParts && (h.Check == nil || h.Check(m, args) == nil)
+}
+
+func dropPartsCommand(ctx *machine.Context) {
+	setOf(ctx.State).Drop(string(ctx.Args[1]))
+	ctx.Out.Status("OK")
+}

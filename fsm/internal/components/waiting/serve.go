@@ -1,0 +1,142 @@
+package waiting
+
+import (
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// signal marks a key as ready if commands wait for it and it may have something for them. serveReady serves these commands.
+func (w *Waiting) signal(key blocked.Key) {
+	st := w.machine.State()
+	if !st.Blocked.Awaited(key) {
+		return
+	}
+	ref, found := st.Databases[key.DB].Find([]byte(key.Name))
+	if found && canUnblock(ref.Type()) || st.Blocked.Needed(key) {
+		st.Blocked.Ready.Add(key)
+	}
+}
+
+// canUnblock reports whether there are blocking commands for values of a type.
+func canUnblock(t keyspace.Type) bool {
+	return t == keyspace.TypeList || t == keyspace.TypeZSet || t == keyspace.TypeStream
+}
+
+// serveReady serves the commands that wait for ready keys, until no key is ready. It takes the keys in the order in which they
+// became ready, and the commands for each key in the order in which they began to wait.
+func (w *Waiting) serveReady() {
+	st, entry := w.machine.State(), w.machine.Entry()
+	keys := &st.Blocked.Ready
+	if keys.Len() > 0 {
+		w.ready.Budget = st.ItemWork() // for all of them together
+		entry.Work += w.ready.Budget
+		for keys.Len() > 0 {
+			for _, key := range keys.Take() {
+				w.serveKey(key)
+			}
+		}
+		entry.Work -= w.ready.Budget
+	}
+	if w.tails.ready.Len() > 0 {
+		w.serveTails()
+	}
+}
+
+func (w *Waiting) serveKey(key blocked.Key) {
+	st := w.machine.State()
+	if !st.Settings.Data.Version.Dialect().Collections.LeavesExpired || st.Blocked.Needed(key) {
+		w.deleteIfExpired(key)
+	}
+	for c := st.Blocked.Next(key, nil); c != nil; c = st.Blocked.Next(key, c) {
+		ref, found := st.Databases[key.DB].Find([]byte(key.Name))
+		found = found && !st.HasExpired(ref)
+		if !found && !st.Blocked.Needed(key) {
+			return
+		}
+		if found || c.NeedsKey {
+			w.serve(c, key)
+		}
+	}
+}
+
+// deleteIfExpired deletes a ready key that has expired, as Redis does. Below call.LevelMigration it leaves that to active expiry.
+func (w *Waiting) deleteIfExpired(key blocked.Key) {
+	st := w.machine.State()
+	if st.Level < call.LevelMigration || st.Settings.Data.ImportMode || st.OnlySourceMayWrite() {
+		return
+	}
+	db := st.Databases[key.DB]
+	name := []byte(key.Name)
+	if ref, found := db.Find(name); found && st.HasExpired(ref) && !db.Paused(ref) {
+		w.machine.DeleteExpired(key.DB, name, ref)
+	}
+}
+
+// serve runs a blocked command again, but lets it look at only one of its keys. If that has nothing for it, the command goes on waiting.
+func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
+	st, entry := w.machine.State(), w.machine.Entry()
+	entry.Author = &c.Origin
+	defer func() { entry.Author = nil }()
+
+	ctx := w.ready
+	ctx.Waiting = call.Waiting{Ready: []byte(key.Name)}
+	ended := ctx.Apply(c.Item, machine.ItemSeed(st.Seed, int(st.Index)), w.waiters.sink(c.Origin))
+	w.machine.EndUnit()
+	if ctx.Waiting.Served || !ended {
+		st.Blocked.Remove(c)
+		w.waiters.answered(c.Origin)
+	} else {
+		st.Blocked.RetryBy(c, ctx.Waiting.Retry)
+	}
+}
+
+// end ends the wait of a command with the reply that answer writes.
+func (w *Waiting) end(c *blocked.Command, answer func(out reply.Sink)) {
+	w.blocked().Remove(c)
+	answer(w.waiters.sink(c.Origin))
+	w.waiters.answered(c.Origin)
+}
+
+// EndAll ends the wait of all blocked commands with an error. The caller holds the write lock.
+func (w *Waiting) EndAll(text string) {
+	for _, c := range w.blocked().Select(anyOrigin) {
+		w.end(c, func(out reply.Sink) { out.Error(text) })
+	}
+}
+
+// refuseFrozen ends the blocked commands that name a key which they must not change.
+func (w *Waiting) refuseFrozen() {
+	var refused []*blocked.Command
+	w.blocked().Each(func(c *blocked.Command) bool {
+		f := machine.Footprint{State: w.machine.State(), Writing: true}
+		if spec, args, h, err := w.machine.ReadItem(c.Item, nil); err == nil {
+			f.AddCommand(spec, h.DB, args) // c.Keys lacks the destination of BLMOVE
+		}
+		if f.Refused {
+			refused = append(refused, c)
+		}
+		return true
+	})
+	for _, c := range refused {
+		w.end(c, machine.RefuseSlot)
+	}
+}
+
+// drop ends the wait of a command without a reply.
+func (w *Waiting) drop(c *blocked.Command) {
+	w.blocked().Remove(c)
+	w.waiters.lost(c.Origin)
+}
+
+// dropSelected drops the commands whose origin a condition selects.
+func (w *Waiting) dropSelected(selects func(*logitem.Origin) bool) {
+	for _, c := range w.blocked().Select(selects) {
+		w.drop(c)
+	}
+}
+
+func anyOrigin(*logitem.Origin) bool { return true }

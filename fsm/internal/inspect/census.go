@@ -1,0 +1,46 @@
+package inspect
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
+	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// The functions in this file count for INFO what the machine does not keep count of, so that writes do not pay for it.
+
+// ScanLengths visits about a thousand keys of a database, from a cursor as for SCAN, and returns the next cursor. visit gets the name of
+// the type and the bytes of a string, or the elements of another value. It runs under the machine's lock. Streams are left out.
+func ScanLengths(m *machine.Machine, number int, cursor uint64, visit func(typ string, length int)) uint64 {
+	m.RLock()
+	defer m.RUnlock()
+	if number >= len(m.State().Databases) {
+		return 0
+	}
+	db := m.State().Databases[number]
+	digits := make([]byte, 0, len("-9223372036854775808"))
+	return db.Scan(cursor, slotPage, func(ref keyspace.Ref) {
+		switch typ := ref.Type(); typ {
+		case keyspace.TypeString:
+			visit(typ.String(), db.TextAt(ref, digits).Len())
+		case keyspace.TypeList:
+			visit(typ.String(), new(db.ListAt(ref, value.ListLimits{})).Len())
+		case keyspace.TypeSet:
+			visit(typ.String(), new(db.SetAt(ref, 0)).Len())
+		case keyspace.TypeZSet:
+			visit(typ.String(), new(db.ZSetAt(ref)).Len())
+		case keyspace.TypeHash:
+			visit(typ.String(), new(db.HashAt(ref)).Len())
+		}
+	})
+}
+
+// AwaitedKeys returns how many different keys are watched in this machine, and for how many the blocking writes of a node's clients wait.
+// needed counts those of the latter whose deletion ends a wait.
+func AwaitedKeys(m *machine.Machine, node string) (watched, awaited, needed int) {
+	m.RLock()
+	defer m.RUnlock()
+	awaited, needed = waiting.AwaitedKeys(m.State(), node)
+	return transactions.Of(m).CountAllWatched(), awaited, needed
+}

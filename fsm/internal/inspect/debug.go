@@ -1,0 +1,105 @@
+package inspect
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// DebugDigest returns the digest of all keys, as DEBUG DIGEST does, in hexadecimal.
+func DebugDigest(m *machine.Machine) string {
+	m.RLock()
+	defer m.RUnlock()
+	s := m.State().Sum()
+	return hex.EncodeToString(s[:])
+}
+
+// DebugDigestPart returns what the keys in the machine's slots of database 0 add to the digest of all keys.
+func DebugDigestPart(m *machine.Machine) []byte {
+	m.RLock()
+	defer m.RUnlock()
+	var part keyspace.Digest
+	m.State().Digester().AddAll(&part, m.State().Databases[0])
+	return part[:]
+}
+
+// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. parts are their results of DebugDigestPart. The
+// digest does not depend on where the slots are.
+func DebugDigestWith(m *machine.Machine, parts [][]byte) string {
+	var keys, all keyspace.Digest
+	for _, part := range parts {
+		keys.Xor(part)
+	}
+	if keys != all {
+		all.Mix(make([]byte, 4)) // the number of the database
+		all.Xor(keys[:])
+	}
+	m.RLock()
+	defer m.RUnlock()
+	all = m.State().SumFrom(1, all)
+	return hex.EncodeToString(all[:])
+}
+
+// DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
+func DebugDigestValue(m *machine.Machine, db int, key []byte) string {
+	var s keyspace.Digest
+	look(m, db, key, func(in *keyspace.Database, ref keyspace.Ref) { s = m.State().Digester().Value(in, ref) })
+	return hex.EncodeToString(s[:])
+}
+
+// DebugObject describes the value at a key, as DEBUG OBJECT does. found is false if the key does not exist. In the text, the
+// address is the position of the record in this node's arena. lru has the format of Redis: seconds since the epoch in 24 bits or,
+// with an LFU policy, minutes in 16 bits and the counter in 8.
+func DebugObject(m *machine.Machine, db int, key []byte, elapsed int64) (text string, found bool) {
+	found = look(m, db, key, func(in *keyspace.Database, ref keyspace.Ref) {
+		const tail = 2 + 8 // bytes at the end of a payload that Redis does not count
+		size := len(in.AppendPayload(nil, ref, snapshot.Version)) - tail - 1
+		now := m.State().Clock + elapsed
+		idle := ref.Access().Idle(now)
+		lru := uint64(now-idle) / 1000 & (1<<24 - 1)
+		if word := ref.Access(); word.IsLFU() {
+			lru = uint64(word & (1<<24 - 1))
+		}
+		text = fmt.Sprintf("Value at:0x%x refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",
+			ref.Address(), m.State().Settings.Data.EncodingName(in, ref), size, lru, idle/1000)
+	})
+	return text, found
+}
+
+// look calls visit with a key, under the read lock, and reports whether the key exists. An expired key exists until it is
+// deleted. INFO does not count the lookup.
+func look(m *machine.Machine, db int, key []byte, visit func(in *keyspace.Database, ref keyspace.Ref)) (found bool) {
+	m.RLock()
+	defer m.RUnlock()
+	in := m.State().Databases[db]
+	ref, found := in.Find(key)
+	found = found && !in.Hidden(ref)
+	if found {
+		visit(in, ref)
+	}
+	return found
+}
+
+// ErrReloadTwice is returned by Reload if the state is not empty and was to be kept.
+var ErrReloadTwice = errors.New("the snapshot has keys or libraries that are there already")
+
+// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. It is for tests: like a restart, it must not
+// change any data.
+//
+// If keep is set, the snapshot is to be added to the present state, as by DEBUG RELOAD NOFLUSH. That fails with ErrReloadTwice unless the
+// state is empty, because everything in the snapshot exists already.
+func Reload(m *machine.Machine, keep bool) error {
+	return m.Reload(func(st *state.State) error {
+		empty := st.Keys() == 0 && len(scripting.Libraries(st).All()) == 0
+		if keep && !empty {
+			return ErrReloadTwice
+		}
+		return nil
+	})
+}

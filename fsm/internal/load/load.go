@@ -1,0 +1,146 @@
+// Package load makes the first state of a new cluster from an RDB file and from the commands of an append-only file.
+package load
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
+	"github.com/redraftdb/redraft/fsm/internal/components/source"
+	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/settings"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/lua"
+)
+
+// Options say how a Loader makes the first state of a cluster.
+type Options struct {
+	// Now is the clock of the new cluster, in ms since the epoch. The clock in a file is not used: it may be ahead.
+	Now int64
+	// Seed is a random number, from which the seed of all hashes is made.
+	Seed uint64
+	// Settings are the values of the replicated parameters. If redraft has written the file, the file's values take precedence, except for
+	// the parameters that Fixed names.
+	Settings []settings.Setting
+	Fixed    []string
+	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
+	Users *acl.Users
+	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key that has no place in
+	// redraft's data types, a library that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails.
+	// If it returns nil, the thing is left out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the
+	// reason.
+	Unsupported func(reason error) error
+	// ModuleData, if set, is called for the data that a module keeps outside of keys, which is then left out. Otherwise it is unsupported.
+	// The definitions of search indexes are not among them.
+	ModuleData func(module string)
+}
+
+// Summary says what a Loader has loaded.
+type Summary struct {
+	Keys, Libraries int
+	// ExpiredKeys and ExpiredFields were left out, because their deadlines had passed.
+	ExpiredKeys, ExpiredFields int
+	// Skipped counts what Options.Unsupported has left out.
+	Skipped int
+	// Attributes counts the properties of keys that redraft does not have, and that were dropped; see snapshot.Skipped.
+	Attributes int
+	// Commands counts the commands that were run.
+	Commands int
+	// Own says that the file was a snapshot of redraft, with users and parameters.
+	Own bool
+}
+
+// A Loader makes the first state of a new cluster from files: one RDB file at most, and then any number of commands. The Machine
+// changes only when Finish is called. After an error the Loader must not be used. Only one goroutine may use it.
+type Loader struct {
+	target  *machine.Machine
+	scratch *machine.Machine // has the state until Finish; it has no hooks, and nobody else knows it
+	options Options
+	summary Summary
+
+	level   uint64 // the feature level of the cluster that has written the file
+	db      int    // the database that the RDB file has selected
+	last    []byte // the key that was read last
+	engine  *lua.Engine
+	indexes *search.IndexCollector
+}
+
+// New returns a Loader for a machine to which nothing has been applied. It returns an error if a setting is invalid.
+func New(m *machine.Machine, o Options) (*Loader, error) {
+	l := &Loader{target: m, scratch: m.NewSibling(0), options: o, engine: lua.NewEngine()}
+	st := l.scratch.State()
+	st.Level = call.NewestLevel
+	st.Term = 1
+	st.Settings = st.Settings.WithRaisedDefaults()
+	st.Begin(1, o.Now, o.Seed)
+	for _, s := range o.Settings {
+		if err := st.LoadParameter(s.Name, s.Value); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.Name, err)
+		}
+	}
+	l.scratch.Publish()
+	return l, nil
+}
+
+// Run runs the next command of an append-only file, as RunForeign does. Nothing expires meanwhile.
+func (l *Loader) Run(f *source.ForeignStream, args [][]byte) error {
+	err := source.RunForeign(l.scratch, f, l.options.Now, args)
+	switch {
+	case err == nil:
+		l.summary.Commands++
+		return l.target.CheckRoom(l.scratch.State().Databases[f.DB])
+	case !source.SelectsDatabase(args): // otherwise the commands after it would change another database
+		return l.skip(err)
+	}
+	return err
+}
+
+// skip returns nil if something that cannot be loaded is to be left out, and counts it.
+func (l *Loader) skip(reason error) error {
+	if l.options.Unsupported == nil {
+		return reason
+	}
+	l.summary.Skipped++
+	return l.options.Unsupported(reason)
+}
+
+// setUsers lets the password and the users of the options replace those of the file.
+func (l *Loader) setUsers() error {
+	st := l.scratch.State()
+	for _, s := range l.options.Settings {
+		if s.Name == settings.RequirePass && s.Value != st.Settings.Text(settings.RequirePass) && slices.Contains(l.options.Fixed, s.Name) {
+			if err := st.LoadParameter(s.Name, s.Value); err != nil {
+				return err
+			}
+		}
+	}
+	if l.options.Users != nil {
+		st.Users = l.options.Users
+	}
+	return nil
+}
+
+// Finish leaves out what has expired, and makes the result the state of the Machine.
+func (l *Loader) Finish() (Summary, error) {
+	if err := l.setUsers(); err != nil {
+		return Summary{}, err
+	}
+	st, s := l.scratch.State(), &l.summary
+	for _, db := range st.Databases {
+		s.ExpiredKeys += db.Expire(st.Clock, math.MaxInt, func([]byte) {})
+		s.ExpiredFields += db.ExpireFields(st.Clock, math.MaxInt, func(_ []byte, _ [][]byte, deleted bool) {
+			if deleted {
+				s.ExpiredKeys++
+			}
+		})
+	}
+	search.Rebuild(st) // without the expired keys; the cluster builds them in steps
+	transactions.ForgetChanges(st)
+	s.Keys, s.Libraries = int(st.Keys()), len(scripting.Libraries(st).All())
+	l.target.Replace(st)
+	return *s, nil
+}

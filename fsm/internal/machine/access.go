@@ -1,0 +1,57 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+)
+
+// Access contains the users at an index of the log. It is immutable.
+type Access struct {
+	Users *acl.Users
+	// Index is that of the entry that has changed the users, or of the snapshot that contained them. It is always an index of group 0.
+	Index uint64
+}
+
+// Access returns the users after the last entry. It takes no lock.
+func (m *Machine) Access() *Access { return m.published.access.Load() }
+
+// ObserveAccess sets the function that is called, under the machine's lock, when users have changed; nil for none.
+func (m *Machine) ObserveAccess(tell func(earlier, now *Access)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.listeners.access = tell
+}
+
+// SetUsers replaces the users of group 0. The next item of the entry sees the new ones.
+func (m *Machine) SetUsers(users *acl.Users) {
+	st := m.state
+	st.Users = users
+	st.SharedChanged()
+	st.Shared.UsersAt = st.Shared.Version
+	m.publishAccess()
+}
+
+// publishAccess makes the users of the state visible to Access.
+func (m *Machine) publishAccess() {
+	now := &Access{Users: m.state.Users, Index: m.state.Index}
+	if m.group != 0 {
+		now.Index = m.state.Shared.UsersAt
+	}
+	earlier := m.published.access.Swap(now)
+	if m.listeners.access != nil {
+		m.listeners.access(earlier, now)
+	}
+}
+
+// SpendUser counts the work of copying the list of all users, and the user that is about to be changed. u is nil for a new user.
+func (ctx *Context) SpendUser(u *acl.User) {
+	if !ctx.CountsAll() {
+		return
+	}
+	const usersPerUnit = 8
+	ctx.Spend(int64(len(ctx.State.Users.All()) / usersPerUnit))
+	if u != nil {
+		rules, bytes := u.Size()
+		ctx.Spend(int64(rules)*call.WorkCopy + int64(bytes/call.BytesPerUnit))
+	}
+}

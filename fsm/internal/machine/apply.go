@@ -1,0 +1,192 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+const (
+	freePerEntry   = 512 // cells of deleted values that each entry frees, at least
+	defragPerEntry = 64  // cells that each entry looks at while memory is fragmented
+)
+
+// Apply runs the items of one committed entry in order. stamp is the leader's clock, in ms since the epoch, and seed is the source
+// of all random numbers. The reply to items[i] goes to local[i], which is a reply.Sink. If local[i] is missing or nil, the reply is
+// discarded.
+//
+// Entries must be applied in the order of their indexes. Apply panics if this version cannot run an item, because the node's data would
+// otherwise differ from that of the others.
+//
+// Apply returns how many items it has run. Once they have reached the limit on the work of an entry, it does not run the others, which
+// must be proposed again. An entry that has refused an item does not end early; see refusals.
+func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
+	m.lockForEntry()
+	defer m.mu.Unlock()
+	if index <= m.state.Index {
+		panic(fmt.Sprintf("fsm: entry %d applied after entry %d", index, m.state.Index))
+	}
+	m.beginEntry(index, term, stamp, seed)
+	applied = m.applyItems(items, local)
+	m.endEntry()
+	return applied
+}
+
+// beginEntry does everything that precedes the items of an entry.
+func (m *Machine) beginEntry(index, term uint64, stamp int64, seed uint64) {
+	m.setTerm(term)
+	m.published.index.Store(index)
+	m.published.applying.Store(true)
+	m.state.Begin(index, stamp, seed)
+	m.entry.Seed = seed
+	m.entry.Work = 0
+	m.tell(func(h *Hooks) func() { return h.BeginEntry })
+	m.followers.update()
+
+	m.expireIfDue()
+	if m.state.Sweeping {
+		m.Sweep()
+	}
+	m.catchUp()
+	m.betweenItems()
+	m.timing.stale = true
+	m.entry.replies = 0
+}
+
+// applyItems runs items until the entry has done enough work, and returns how many it has run.
+func (m *Machine) applyItems(items [][]byte, local []any) (applied int) {
+	e := &m.entry
+	for i, item := range items {
+		overBudget := e.pipeline.next()
+		if i > 0 && e.Work >= m.state.EntryWork() && !overBudget {
+			if !e.refusals.any {
+				return i
+			}
+			e.refusals.all = true
+		}
+		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= prefetchLeast {
+			m.prefetchItems(items[i:min(len(items), i+keyspace.PrefetchBatch)])
+		}
+		e.Item = i
+		e.Out = reply.Discard
+		if i < len(local) && local[i] != nil {
+			e.Out = local[i].(reply.Sink)
+		}
+		m.applyItem(item, overBudget)
+		m.betweenItems()
+	}
+	return len(items)
+}
+
+// applyItem runs the present item of the entry. If refused is set, it answers with a refusal instead.
+func (m *Machine) applyItem(item []byte, refused bool) {
+	e := &m.entry
+	item, e.Growth = headroom.UnwrapGrowth(item)
+	e.Growth.Begin(m.state)
+	e.FirstGrowth = e.Growth
+	item, e.Shortage = headroom.UnwrapShortage(item)
+	m.timing.start(e.Out)
+
+	budget := m.state.ItemWork()
+	e.writer.Budget = budget
+	e.Work += budget
+	if refused {
+		RefuseSlot(e.Out)
+	} else {
+		e.writer.Apply(item, ItemSeed(e.Seed, e.Item), e.Out)
+	}
+	e.Work -= e.writer.Budget
+	e.pipeline.work += budget - e.writer.Budget
+	m.EndUnit()
+	m.timing.lap(e.Out)
+}
+
+// endEntry does everything that follows the items of an entry.
+func (m *Machine) endEntry() {
+	// A restored machine begins the next entry without these, so this one must too.
+	e := &m.entry
+	if e.refusals.any {
+		e.refusals = refusals{}
+	}
+	e.pipeline = pipeline{}
+	e.Out = nil
+	e.Growth = headroom.Growth{}
+	e.FirstGrowth = headroom.Growth{}
+	e.Shortage = headroom.NoShortage
+	e.writer.End()
+	e.inner.End()
+
+	m.tell(func(h *Hooks) func() { return h.EndEntry })
+	m.published.applying.Store(false)
+	for _, db := range m.state.Databases {
+		m.counters.lazyFreed += uint64(db.FreeSome(freePerEntry))
+		db.Defragment(defragPerEntry)
+	}
+	m.publish()
+}
+
+func (m *Machine) betweenItems() {
+	for _, w := range m.followers.active {
+		if w.BetweenItems != nil {
+			w.BetweenItems()
+		}
+	}
+}
+
+// setTerm sets the term of the entry that is about to be applied.
+func (m *Machine) setTerm(term uint64) {
+	if term != m.state.Term {
+		m.tell(func(h *Hooks) func() { return h.NewTerm })
+		m.state.Term = term
+	}
+}
+
+// Advance sets the index and the term of an entry that has no items, such as a change of the cluster's configuration.
+func (m *Machine) Advance(index, term uint64) {
+	m.lockForEntry()
+	defer m.mu.Unlock()
+	m.setTerm(term)
+	m.state.Index = index
+	m.publish()
+}
+
+// Skip records that the entry at index is never applied. Operators decide that when every node fails at the entry because of a
+// defect in this program. name identifies the entry, and becomes part of the state. All nodes must skip the same entries, or
+// their states differ.
+func (m *Machine) Skip(index, term uint64, name string) {
+	m.lockForEntry()
+	defer m.mu.Unlock()
+	m.setTerm(term)
+	m.state.Index = index
+	m.state.Skipped = append(slices.Clip(m.state.Skipped), name)
+	for i := range m.hooks {
+		if skip := m.hooks[i].SkipEntry; skip != nil {
+			skip(name)
+		}
+	}
+	m.publish()
+}
+
+// Prepare calls run, which runs commands outside of any entry, under the write lock and at the newest feature level. It is for the first
+// state of a cluster, so the machine must not have applied any entries. now is the time in ms since the epoch.
+func (m *Machine) Prepare(now int64, run func() error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	st := m.state
+	level := st.Level
+	st.Level = call.NewestLevel
+	st.Clock = max(st.Clock, now)
+	st.UpdateAccessTime()
+	m.followers.update()
+	err := run()
+	st.Level = level
+	for _, db := range st.Databases {
+		db.FreeSome(freePerEntry)
+	}
+	m.publish()
+	return err
+}

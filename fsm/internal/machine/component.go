@@ -1,0 +1,43 @@
+package machine
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// A Component is a feature of the state machine. Every field but Name is optional.
+type Component struct {
+	Name string // that of its folder
+
+	// Commands declares its commands. A handler is a call.Handler or, if it needs the machine, the result of [Handler].
+	Commands func() []*command.Spec
+	// Type declares a data type that Redis has as a module, with the commands of that type.
+	Type *datatype.Type
+	// Parameters declares its replicated parameters. It reads them by name from state.State.Settings.
+	Parameters func() []*parameter.Spec
+	// Section declares its replicated state, and how snapshots store it.
+	Section state.Section
+	// Attach creates the component's instance for a machine. The instance has what belongs to this node and outlives a restored
+	// snapshot, such as waiting clients. [Find] returns it. Attach must not use other instances, which may not exist yet.
+	Attach func(m *Machine) Instance
+}
+
+// An Instance is a component as part of one machine.
+type Instance interface {
+	// Hooks returns the functions that the machine is to call. It is called once.
+	Hooks() Hooks
+}
+
+// Find returns the machine's instance of type T. It panics if the machine has no such component.
+func Find[T Instance](m *Machine) T {
+	for _, instance := range m.instances {
+		if found, ok := instance.(T); ok {
+			return found
+		}
+	}
+	panic(fmt.Sprintf("fsm: the machine has no component of type %T", *new(T)))
+}

@@ -1,0 +1,108 @@
+package machine
+
+import "github.com/redraftdb/redraft/fsm/internal/call"
+
+// Follow runs a command as Read does. If there is nothing to read and the command may wait, as XREAD BLOCK may, Follow returns what it
+// waits for. Before that it passes the same value to wait, under the write lock, so that no change is missed. Otherwise it returns nil.
+//
+// Calls run one at a time. So an entry waits for at most one of them, and for one large command, however many clients there are.
+func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Reader)) call.Reader {
+	f := following{machine: m, call: c, elapsed: elapsed, seed: seed, wait: wait}
+	tooLarge := f.runSmall()
+	if !tooLarge {
+		return f.reader
+	}
+	f.runOnView()
+	if f.reader == nil {
+		return nil
+	}
+	// The command has to wait, which needs the lock.
+	place := m.reads.large.Wait()
+	defer place.Release()
+	if !place.Held() {
+		c.Out.Error(errReadWaited)
+		return nil
+	}
+	f.runLocked(true)
+	return f.reader
+}
+
+// following is one call of Follow.
+type following struct {
+	machine *Machine
+	call    *Call
+	elapsed int64
+	seed    uint64
+	wait    func(call.Reader)
+	reader  call.Reader // what the last run has found that the command waits for; nil if it does not wait
+}
+
+// runSmall runs the command with the budget of a short read, and reports whether that was too little.
+func (f *following) runSmall() (tooLarge bool) {
+	f.machine.reads.following.Lock()
+	defer f.machine.reads.following.Unlock()
+	return f.runLocked(false)
+}
+
+// runOnView runs the command as a large read. The command cannot begin to wait there.
+func (f *following) runOnView() {
+	r := f.machine.newReader(true)
+	defer r.close()
+	f.reader = nil
+	r.ctx.follower = &f.reader
+	calls := []Call{*f.call}
+	r.read(f.elapsed, f.seed, calls)
+	*f.call = calls[0]
+}
+
+// runLocked runs the command under the write lock. If large is set, the caller has the turn of a large read. Otherwise runLocked reports
+// whether the command was left unanswered because it is a large one.
+func (f *following) runLocked(large bool) (tooLarge bool) {
+	m, c := f.machine, f.call
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f.reader = nil
+	c.Refused = m.state.Guarded && refusesCall(m.state, c, false)
+	if c.Refused {
+		return false
+	}
+	ctx := m.reads.contexts.Get().(*Context)
+	defer m.reads.contexts.Put(ctx)
+	ctx.begin(m.state, c, f.seed)
+	ctx.Writing = false
+	ctx.Elapsed = f.elapsed
+	ctx.follower = &f.reader
+	ctx.Retries = !large
+	ctx.Budget = readAtOnce
+	if large {
+		ctx.Budget = m.state.ReadWork()
+	}
+	ctx.handle(handlerOf(m.state, c.Spec), 0)
+	tooLarge = ctx.Again
+	ctx.Again = false
+	if !tooLarge {
+		ctx.then(c)
+	}
+	ctx.End()
+	if f.reader != nil {
+		f.wait(f.reader)
+	}
+	return tooLarge
+}
+
+// Serve runs do for a call that Follow has left waiting, and takes its work from budget. It returns false if do was stopped; then the call
+// has been answered with an error. The caller holds the write lock.
+func (m *Machine) Serve(c *Call, budget *int64, do call.Handler) (ended bool) {
+	ctx := m.reads.contexts.Get().(*Context)
+	defer m.reads.contexts.Put(ctx)
+	ctx.begin(m.state, c, 0)
+	ctx.Args = nil // they were parsed, and their work was counted, before
+	ctx.Writing = false
+	ctx.Budget = *budget
+	ctx.Retries = false
+	defer func() {
+		*budget = ctx.Budget
+		ctx.End()
+	}()
+	return ctx.handle(do, 0)
+}

@@ -1,0 +1,156 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// While the group does not own all slots (call.State.Guarded), a command is checked twice:
+//
+//  1. Before it runs, by the keys that it declares. If one of them is not served, the whole item or call is refused (SlotRefuser).
+//  2. At each lookup in package call. That finds the keys that are not declared, such as those of SORT BY, and those in another
+//     database. The command answers with an error, because sending it to another group would not help.
+//
+// A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose map is
+// out of date sends it to group 0. So once slots have left, group 0 refuses it in an item or a transaction. In a script the command answers
+// with an error, in every group. Neither applies to an item that is meant for one group (logitem.Header.Partial).
+
+// UsesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
+func UsesAllKeys(spec *command.Spec, db int) bool {
+	h := call.SlotHooksOf(spec)
+	return h.AllKeys != nil && h.AllKeys(db)
+}
+
+// A Footprint collects the slots and databases that commands use, and finds out whether the machine serves them all.
+// Its methods do not change the machine.
+type Footprint struct {
+	State    *state.State
+	Writing  bool // the commands may change keys
+	Scripted bool // a script calls them
+	Partial  bool // commands on all keys may cover only the keys of this group
+
+	Refused bool // something is not served
+	Flushes bool // a command deletes all keys of database 0
+
+	earlier *refusals  // of the entry; nil outside of an entry
+	slots   *slots.Set // if not nil, the slots that are used are added to it
+}
+
+// refusals are those of the present entry. A client repeats a refused item later. So the items that the client has sent after it
+// must not run before it, and the machine does not know which these are. Therefore it also refuses
+//
+//   - the later items that use one of the same slots. Otherwise a read of a frozen slot would miss the client's own write.
+//   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
+//     applied after the slot has thawed.
+//
+// Internal items, such as the steps of a move, still run then. They keep no order with the commands of clients, and those who propose them
+// expect no refusal. So only their number and size bound the rest of such an entry.
+type refusals struct {
+	any   bool      // an item was refused
+	all   bool      // all later items of clients are refused: after a refused flush, or at the limit of work
+	slots slots.Set // that the refused items use
+}
+
+// AddSlot adds a slot of database 0.
+func (f *Footprint) AddSlot(slot int, write bool) {
+	if f.slots != nil {
+		f.slots.Add(slot)
+	}
+	refusedEarlier := f.earlier != nil && f.earlier.slots.Has(slot)
+	if refusedEarlier || !f.State.Ownership.Serves(slot, write) {
+		f.Refused = true
+	}
+}
+
+// AddCommand adds a command that is not internal.
+func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
+	st := f.State
+	write := f.Writing && call.MayChange(spec)
+	spec.EachKey(args, func(key []byte, channel bool) {
+		if db == 0 || channel {
+			f.AddSlot(int(command.Slot(key)), write && !channel)
+		}
+	})
+	if !st.HasDatabase(db) && !spec.Is(command.PubSub) {
+		f.Refused = true
+	}
+	if f.earlier != nil && f.earlier.all {
+		f.Refused = true
+	}
+	if slotOf := call.SlotHooksOf(spec).Slot; slotOf != nil && db == 0 && !f.Scripted {
+		if slot := slotOf(args); slot != command.NoSlot {
+			f.AddSlot(slot, false)
+		}
+	}
+	if UsesAllKeys(spec, db) {
+		f.addAllKeys(spec.IsWrite())
+	}
+}
+
+// addAllKeys adds a command on all keys of database 0.
+func (f *Footprint) addAllKeys(write bool) {
+	st := f.State
+	if !f.Partial && st.Ownership.Group == 0 && !st.HasAllKeys() {
+		f.Refused = true
+	}
+	if !write {
+		return
+	}
+	f.Flushes = true
+	refusedEarlier := f.earlier != nil && f.earlier.any
+	if refusedEarlier || st.Ownership.Stage == ownership.Given {
+		f.Refused = true
+	}
+}
+
+// addItem adds a command, or the commands that an internal one runs as a whole.
+func (f *Footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byte) {
+	if !spec.Is(command.Internal) {
+		f.AddCommand(spec, db, args)
+		return
+	}
+	h := ItemHooksOf(spec)
+	if h.Footprint != nil {
+		h.Footprint(f, args)
+	}
+	if h.Guarded == nil {
+		return
+	}
+	for _, item := range h.Guarded(args) {
+		if spec, args, head, err := m.ReadItem(item, nil); err == nil {
+			f.addItem(m, spec, head.DB, args)
+		}
+	}
+}
+
+// refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
+func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byte) bool {
+	e := &m.entry
+	f := &e.footprint
+	*f = Footprint{State: m.state, Writing: true, Partial: h.Partial, earlier: &e.refusals}
+	defer func() { f.State = nil }() // it must not keep a replaced state in memory
+	f.addItem(m, spec, h.DB, args)
+	if !f.Refused {
+		return false
+	}
+	f.slots = &e.refusals.slots
+	f.addItem(m, spec, h.DB, args)
+	e.refusals.any = true
+	e.refusals.all = e.refusals.all || f.Flushes
+	if m.group == 0 && m.state.Level >= call.LevelProduction {
+		// A node that has missed RAFT SPREAD relies on the order of its whole proposal: PUBLISH must not overtake a refused SET.
+		e.pipeline.stopped = true
+	}
+	return true
+}
+
+// refusesCall reports whether a command that only reads must be refused. queued is set if it is part of a transaction.
+func refusesCall(st *state.State, c *Call, queued bool) bool {
+	f := Footprint{State: st, Partial: !queued}
+	f.AddCommand(c.Spec, c.DB, c.Args)
+	return f.Refused || st.Unloaded != nil
+}

@@ -1,0 +1,159 @@
+package machine
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// Hooks are the functions of a component that the machine calls. Each may be nil. Unless its comment says otherwise, a hook runs under the
+// write lock, and the components are called in the order of the catalog.
+//
+// What a hook does to the replicated state must be the same on all nodes. In particular, it must not depend on whether the node has
+// restored a snapshot, or has clients that wait.
+type Hooks struct {
+	// NewTerm is called before the first entry of a term, while the state still has the index and the clock of the previous entry.
+	NewTerm func()
+	// BeginEntry is called when the state has the entry's index and clock, before anything else changes.
+	BeginEntry func()
+	// EndEntry is called after the last item.
+	EndEntry func()
+	// SkipEntry is called instead of these two for an entry that operators have had skipped.
+	SkipEntry func(name string)
+	// Publish is called after each change of the state, before readers without the lock can see the new index. Published is called after
+	// they can.
+	Publish, Published func()
+
+	// Due returns when an entry is needed because something expires, in ms since the epoch, or 0 if nothing does.
+	Due func() int64
+	// Expire is called at the beginning of an entry if anything in the machine is due. The members of a group do not call it at the same
+	// entries, so it must change nothing before the time that Due has reported.
+	Expire func()
+	// CatchUp is called after the machine has deleted keys outside of a command. It returns its work.
+	CatchUp func() (work int64)
+	// SlowsDeletion reports whether deleting a key costs the component so much that an entry should delete fewer of them.
+	SlowsDeletion func() bool
+
+	// Writes has the hooks that run for every write.
+	Writes *WriteHooks
+	// PrefetchKey returns the key that an item will look up, given its first argument. It is for items that wrap a client's command.
+	PrefetchKey func(item, first []byte) []byte
+	// KeysRead is called after a command of an entry has read keys for an author who caches them; see Entry.Author.
+	KeysRead func(spec *command.Spec, args [][]byte)
+
+	// DatabasesChanged is called for changes that concern many keys at once.
+	DatabasesChanged func(c DatabaseChange)
+	// Sweep deletes some of what the component has stored for slots that have left the group. Keeps reports whether anything is left
+	// for a slot.
+	Sweep func(leftover *slots.Set)
+	Keeps func(slot int) bool
+	// ParametersChanged is called when replicated parameters may have changed.
+	ParametersChanged func()
+	// MapChanged is called before the cluster map changes.
+	MapChanged func(old, next *clustermap.Map)
+
+	// Share captures what all groups need from group 0, under the read lock. The machine calls appendTo after it has released the lock.
+	Share func() (appendTo func(dst []byte) []byte)
+	// ReadShared reads what Share has appended at a feature level, and changes nothing. If the whole shared state is valid, the machine
+	// calls adopt.
+	ReadShared func(ctx *Context, r *wire.Reader, level uint64) (adopt func(), err error)
+
+	// Fork fills the component's section in a state for long reads (state.State.Fork) with what these calls may read. It runs under
+	// the read lock, in one goroutine at a time.
+	Fork func(fork *state.State, calls []Call)
+	// Saving is called before a snapshot is written. It runs without the lock, and may wait for the disk.
+	Saving func()
+	// CheckState checks a snapshot before it is restored. It runs without the lock.
+	CheckState func(next *state.State) error
+	// Unloaded is called after the keys have been dropped to make room for a snapshot.
+	Unloaded func()
+	// Replacing is called before another state replaces the machine's, in reverse order of the catalog. Replaced is called afterwards.
+	Replacing func(next *state.State)
+	Replaced  func()
+
+	// Digest adds the data that clients can read to the result of RAFT DIGEST.
+	Digest func(sum *keyspace.Digest)
+	// Stats adds the component's figures. It runs under the read lock.
+	Stats func(s *Stats)
+}
+
+// WriteHooks are the hooks that run for every write. For one command, the order is:
+//
+//  1. BeginCommand
+//  2. Afford, and then the handler, which causes calls of KeyChanged
+//  3. EndHandler
+//  4. the command's call.Replicator, and then EndCommand
+//  5. Finish
+//
+// A transaction or a script is a command that runs others in step 2, so these calls nest. EndUnit and BetweenItems follow each item.
+type WriteHooks struct {
+	// Idle reports whether none of the other hooks in this struct has anything to do. The machine then leaves them out, so that writes do
+	// not pay for features that are not in use. That is only an optimization: calling them must make no difference. The machine asks after
+	// BeginEntry, and after each command of a component that has an instance. If Idle is nil, the hooks are always called.
+	Idle func() bool
+
+	// KeyChanged is called after a key has changed, but before an expired key is deleted. It must not keep c.Key.
+	KeyChanged func(c KeyChange)
+	// HiddenKeyChanged is KeyChanged for the keys of database 0 that clients cannot see, because their slots are arriving or have left.
+	HiddenKeyChanged func(key []byte)
+	// ChangeRepeated says that the last change counts n more times; see call.Context.TouchedNCompat.
+	ChangeRepeated func(n int)
+
+	// BeginCommand, EndHandler and EndCommand are for components that pass writes on. A component that sets one of the latter two must
+	// also set BeginCommand. ended is false if the handler was stopped. replicated says whether the call.Replicator has run.
+	BeginCommand func(ctx *Context)
+	EndHandler   func(ctx *Context, ended bool)
+	EndCommand   func(ctx *Context, replicated bool)
+	// FirstChanged implements call.Host.FirstChanged. The machine asks the last component that has this hook and is not idle.
+	FirstChanged func() []byte
+	// SendKey implements call.Host.SendKey.
+	SendKey func(db int, key []byte)
+
+	// Afford may stop the command, as call.Meter.Spend does, before its handler runs.
+	Afford func(ctx *Context)
+	// Finish updates what follows from the keys that the command has changed, before the next command can see it.
+	Finish func(ctx *Context)
+
+	// EndUnit ends a group of changes that consumers must apply together, and returns the work of that. active is set if active expiry
+	// has made the changes.
+	EndUnit func(active bool) (work int64)
+	// BetweenItems is called before the first item of an entry, and after each item.
+	BetweenItems func()
+}
+
+// followers knows which WriteHooks must be called at present.
+type followers struct {
+	all       []*WriteHooks
+	active    []*WriteHooks // those that are not idle
+	recording bool          // one of the active ones has BeginCommand
+	scratch   []*WriteHooks
+}
+
+// update asks each component whether it is idle. It may be called while a loop ranges over f.active.
+func (f *followers) update() {
+	f.scratch = f.scratch[:0]
+	for _, w := range f.all {
+		if w.Idle == nil || !w.Idle() {
+			f.scratch = append(f.scratch, w)
+		}
+	}
+	if slices.Equal(f.scratch, f.active) {
+		return
+	}
+	f.active = slices.Clone(f.scratch)
+	f.recording = slices.ContainsFunc(f.active, func(w *WriteHooks) bool { return w.BeginCommand != nil })
+}
+
+// tell calls the same hook of each component that has it.
+func (m *Machine) tell(hook func(h *Hooks) func()) {
+	for i := range m.hooks {
+		if do := hook(&m.hooks[i]); do != nil {
+			do()
+		}
+	}
+}

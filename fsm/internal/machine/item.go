@@ -1,0 +1,177 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// ItemHooks describe a command whose item needs special treatment (command.Spec.Hooks). Nearly all such commands are internal: nodes
+// propose them, and clients cannot send them.
+type ItemHooks struct {
+	// Check returns an error if the arguments are invalid. It is called before the item is proposed, in place of command.Spec.Check.
+	// For an item that comes in parts, Apply calls it. So it must not lock the machine, and must return the same on all nodes.
+	Check func(m *Machine, args [][]byte) error
+	// Items returns the items among the arguments.
+	Items func(args [][]byte) [][]byte
+	// Guarded returns the items among the arguments whose slots must all be served before any of them runs.
+	Guarded func(args [][]byte) [][]byte
+	// Footprint adds the slots and databases that the item uses besides those of its Guarded items.
+	Footprint func(f *Footprint, args [][]byte)
+
+	// CountsAs are the flags that HasFlag reports for the item. StandsFor is the same for an item whose arguments decide.
+	CountsAs  command.Flags
+	StandsFor func(args [][]byte) command.Flags
+	// Script is set if the command runs a script. Whether the script writes is known only when it runs.
+	Script bool
+	// CarriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see headroom.Shortage.
+	CarriesShortage bool
+	// BringsKeys is set if the item stores keys of another group or server. The leader's limit then applies only to search indexes.
+	BringsKeys bool
+	// NeverInParts is set if the item is refused when it is the content of an upload.
+	NeverInParts bool
+	// Unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.
+	Unlimited bool
+
+	// Repeated answers a client's command as if it had succeeded, if its effect is there already; see Machine.AnswerRepeated.
+	Repeated func(ctx *Context) bool
+}
+
+// ItemHooksOf returns the hooks of a command. They are zero for most.
+func ItemHooksOf(spec *command.Spec) ItemHooks {
+	h, _ := spec.Hooks.(ItemHooks)
+	return h
+}
+
+// ErrNested is what ItemHooks.Check returns for an item within an item that must not be there.
+var ErrNested = errors.New("an item contains one that it must not contain")
+
+// Item returns the item of a command in database 0. The words are the command's name and its arguments.
+func Item(words ...string) []byte {
+	args := make([][]byte, len(words))
+	for i, w := range words {
+		args[i] = []byte(w)
+	}
+	return logitem.Append(nil, 0, args)
+}
+
+// ReadItem decodes an item and finds its command, which may be one that only reads. It appends the arguments to room. It returns
+// an error if this version cannot run the item. It takes no lock.
+func (m *Machine) ReadItem(item []byte, room [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
+	return m.catalog.ReadItem(m.Settings().Databases, item, room)
+}
+
+// ReadItem is Machine.ReadItem for a state with a number of databases.
+func (c *Catalog) ReadItem(databases int, item []byte, room [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
+	h, args, err = logitem.Read(item, room)
+	if err != nil {
+		return nil, nil, h, err
+	}
+	spec, found := c.commands.Lookup(args)
+	known := found == command.Found && spec.Accepts(len(args))
+	if !known || h.DB >= databases || h.Travels && !MayTravel(spec) {
+		return nil, nil, h, fmt.Errorf("this version cannot run %.64q with %d arguments on database %d", args[0], len(args)-1, h.DB)
+	}
+	return spec, args, h, nil
+}
+
+// CheckItem returns an error unless Apply can run an item and Check accepts it. The leader calls it before it proposes an item
+// that another node has forwarded, because an item that cannot be run would stop every node.
+func (m *Machine) CheckItem(item []byte) error {
+	spec, args, h, err := m.ReadItem(item, nil)
+	if err != nil {
+		return err
+	}
+	if (h.Travels || h.Following > 0) && !m.HasLevel(call.LevelPipelines) {
+		return fmt.Errorf("fsm: the flags of an item need feature level %d", call.LevelPipelines)
+	}
+	if h.User != "" && !m.HasLevel(call.LevelModules) {
+		return fmt.Errorf("fsm: the user of an item needs feature level %d", call.LevelModules)
+	}
+	if check := ItemHooksOf(spec).Check; check != nil {
+		return check(m, args)
+	}
+	if problem := m.Check(spec, args); problem != "" {
+		return fmt.Errorf("fsm: %s is refused: %s", spec.FullName(), problem)
+	}
+	return nil
+}
+
+// Check checks the arguments of a command before it is proposed, with the function in command.Spec.Check. It returns the error to answer
+// with, or an empty string. Handlers must check the same, because Check is not called for the commands of scripts and transactions.
+//
+// Check takes no lock. The state that the function sees has only the feature level and the parameters.
+func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
+	check, ok := spec.Check.(call.Checker)
+	if !ok {
+		return ""
+	}
+	st := &state.State{State: call.State{Level: m.Level()}, Settings: *m.Settings()}
+	ctx := m.reads.contexts.Get().(*Context)
+	defer m.reads.contexts.Put(ctx)
+	ctx.setState(st)
+	ctx.Spec = spec
+	ctx.Args = args
+	ctx.Budget = st.ItemWork()
+	if spec.Is(command.Large) && st.Level >= call.LevelMigration {
+		ctx.Budget = st.LongItemWork(logitem.Size(args))
+	}
+	problem = ctx.runCheck(check)
+	ctx.Args = nil
+	return problem
+}
+
+// HasFlag reports whether the command of an item has a flag, or the command of an item among its arguments. The flags of internal
+// commands are ignored, except for ItemHooks.CountsAs. A script counts as a command with only the flag Write.
+func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
+	spec, args, _, err := m.ReadItem(item, nil)
+	return err == nil && m.CommandHasFlag(spec, args, flag)
+}
+
+// CommandHasFlag is HasFlag for a decoded item.
+func (m *Machine) CommandHasFlag(spec *command.Spec, args [][]byte, flag command.Flags) bool {
+	h := ItemHooksOf(spec)
+	switch {
+	case h.StandsFor != nil:
+		return h.StandsFor(args)&flag == flag
+	case h.Script:
+		return flag == command.Write
+	case h.CountsAs != 0:
+		return h.CountsAs&flag == flag
+	case h.Items != nil:
+		return slices.ContainsFunc(h.Items(args), func(item []byte) bool { return m.HasFlag(item, flag) })
+	}
+	return spec.Is(flag) && !spec.Is(command.Internal)
+}
+
+// ConcernsAllGroups reports whether the command of an item has the flag AllGroups, or the command of an item among its arguments.
+func (m *Machine) ConcernsAllGroups(item []byte) bool {
+	spec, args, _, err := m.ReadItem(item, nil)
+	if err != nil {
+		return false
+	}
+	if items := ItemHooksOf(spec).Items; items != nil {
+		return slices.ContainsFunc(items(args), m.ConcernsAllGroups)
+	}
+	return spec.Is(command.AllGroups)
+}
+
+// AnswerRepeated is for a command that has failed in group 0, after this machine has applied it. If it has failed only because
+// the same command came before it, AnswerRepeated writes that command's reply to out and returns true. It waits for the read lock.
+func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
+	repeated := ItemHooksOf(spec).Repeated
+	if repeated == nil {
+		return false
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	ctx := m.NewContext()
+	ctx.begin(m.state, &Call{Spec: spec, Args: args, Out: out}, 0)
+	return repeated(ctx)
+}

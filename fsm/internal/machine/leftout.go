@@ -1,0 +1,31 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// AppendPayload appends the payload of the value at ref, and reports what the version has no place for.
+func (m *Machine) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {
+	if version < snapshot.VersionFieldDeadlines {
+		m.ReportLeftOut(version, snapshot.LeftOut{FieldDeadlines: int64(db.FieldDeadlines(ref))})
+	}
+	if ref.Type() == keyspace.TypeStream && !snapshot.HasProducers(version) {
+		producers, _ := db.StreamAt(ref).Producers.Len()
+		m.ReportLeftOut(version, snapshot.LeftOut{Producers: int64(producers)})
+	}
+	return db.AppendPayload(dst, ref, version)
+}
+
+// OnLeftOut sets a function that is called when an export, a payload of DUMP or the replication stream lacks something, because its
+// RDB version has no place for it. The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
+func (m *Machine) OnLeftOut(warn func(version int, what snapshot.LeftOut)) {
+	m.listeners.leftOut.Store(&warn)
+}
+
+// ReportLeftOut calls the function of OnLeftOut, unless nothing was left out.
+func (m *Machine) ReportLeftOut(version int, what snapshot.LeftOut) {
+	if warn := m.listeners.leftOut.Load(); warn != nil && what != (snapshot.LeftOut{}) {
+		(*warn)(version, what)
+	}
+}

@@ -1,0 +1,76 @@
+package machine
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// The arena of a database has a fixed capacity, and a node stops if an entry needs more. How full an arena is differs between nodes,
+// because of snapshots and fragmentation. So Apply cannot refuse a command for this reason. The leader does that well before, as it does
+// when memory is short. The rest of the capacity is for the writes that it has admitted already; see headroom.Growth.
+
+// memory has the results of measure.
+type memory struct {
+	use    keyspace.MemoryUse // guarded by the write lock
+	used   atomic.Int64       // bytes
+	room   atomic.Int64       // bytes
+	untidy atomic.Bool        // there is work for Tidy
+}
+
+// roomIn returns how many more bytes of cells an arena with a capacity should take. The cells may fill 7/8 of it, and their slabs 15/16.
+func roomIn(db *keyspace.Database, capacity int64) int64 {
+	s := db.Memory().Arena.Stats()
+	return min(capacity/8*7-s.Live, capacity/16*15-s.Mapped)
+}
+
+// CheckRoom returns an error if a database that is being loaded is full.
+func (m *Machine) CheckRoom(db *keyspace.Database) error {
+	limit := m.capacity / 32 * 31 // more than roomIn allows, so that a backup of a full cluster loads
+	if mapped := db.Memory().Arena.Stats().Mapped; mapped > limit {
+		return fmt.Errorf("a database has %d bytes of keys and small values, and the limit is %d", mapped, limit)
+	}
+	return nil
+}
+
+// SetCapacity lowers the capacity of each database, in bytes, so that tests need not fill a real one.
+func (m *Machine) SetCapacity(bytes int64) { m.capacity = bytes }
+
+// measure updates the values that Used, Room and Tidy read without the lock.
+func (m *Machine) measure() {
+	untidy := false
+	room := m.capacity
+	for _, db := range m.state.Databases {
+		untidy = untidy || db.Unfreed() > 0 || db.Fragmented()
+		room = min(room, roomIn(db, m.capacity))
+	}
+	m.state.MeasureMemory(&m.memory.use)
+	m.memory.room.Store(room)
+	m.memory.used.Store(m.memory.use.Used())
+	m.memory.untidy.Store(untidy)
+}
+
+// Room returns by how many bytes the fullest database may grow. If that is negative, the leader must refuse commands that need memory.
+// It takes no lock.
+func (m *Machine) Room() int64 { return m.memory.room.Load() }
+
+// Used returns how many bytes the data took after the last entry. Deleted data does not count, even if its memory has not been
+// freed yet. It takes no lock.
+func (m *Machine) Used() int64 { return m.memory.used.Load() }
+
+// Tidy frees at least the given number of cells of deleted values, if there are so many, and defragments memory. It reports
+// whether there is more to free. Apply does the same with each entry, so Tidy is for times without entries.
+func (m *Machine) Tidy(cells int) (more bool) {
+	if !m.memory.untidy.Load() {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, db := range m.state.Databases {
+		m.counters.lazyFreed += uint64(db.FreeSome(cells))
+		more = db.Compact(min(cells, defragPerEntry*8)) || more || db.Unfreed() > 0
+	}
+	m.measure()
+	return more
+}

@@ -1,0 +1,63 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// SweepPerEntry is the maximum number of leftover keys that one call of Sweep deletes.
+const SweepPerEntry = 1000
+
+// ChangeOwnership applies a change to a copy of the ownership, and informs everything that depends on the slots.
+func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
+	old := m.state.Ownership
+	next := old.Clone()
+	change(next)
+	if next.Equal(old) {
+		return
+	}
+	m.state.SetOwnership(next)
+	m.publishOwnership() // first, so that a client that is refused finds the reason
+	if next.Stage == ownership.Frozen {
+		m.databasesChanged(DatabaseChange{Kind: SlotsFrozen})
+	}
+	if !old.Owned.Minus(next.Owned).IsEmpty() {
+		m.databasesChanged(DatabaseChange{Kind: SlotsLost})
+	}
+}
+
+// SlotsGained must be called after a change of the ownership has taken the slots of an attempt.
+func (m *Machine) SlotsGained(a ownership.Attempt) {
+	m.databasesChanged(DatabaseChange{Kind: SlotsGained, Attempt: a})
+}
+
+// Sweep deletes some keys of the slots that have left the group, and what the components have stored for them. Every entry calls it
+// while there are such slots.
+func (m *Machine) Sweep() {
+	db := m.state.Databases[0]
+	leftover := &m.state.Ownership.Leftover
+	left := m.DeletionsPerEntry(SweepPerEntry)
+	for i := range m.hooks {
+		if sweep := m.hooks[i].Sweep; sweep != nil {
+			sweep(leftover)
+		}
+	}
+	var empty slots.Set
+	for slot := range leftover.Slots() {
+		left -= db.ClearEach(slot, left, m.HiddenKeyChanged)
+		if db.StoredIn(slot) == 0 && !m.componentKeeps(slot) {
+			empty.Add(slot)
+		}
+	}
+	m.ChangeOwnership(func(o *ownership.State) { o.Swept(empty) })
+}
+
+// componentKeeps reports whether a component still has something for a slot.
+func (m *Machine) componentKeeps(slot int) bool {
+	for i := range m.hooks {
+		if keeps := m.hooks[i].Keeps; keeps != nil && keeps(slot) {
+			return true
+		}
+	}
+	return false
+}

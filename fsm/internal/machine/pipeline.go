@@ -1,0 +1,76 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
+// two writes travels with them (logitem.Header.Travels).
+//
+// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two budgets of
+// work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
+// read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
+
+// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
+// two writes travels with them (logitem.Header.Travels).
+//
+// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two budgets of
+// work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
+// read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
+const (
+	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
+	travelWork = 1 << 15
+	// pipelineWork is the work of all items after which no further one begins: about 7,000 SETs of short strings, or 16 MiB.
+	pipelineWork = 1 << 18
+)
+
+// pipeline is the state of the pipeline whose items are being applied. It is zero between entries.
+type pipeline struct {
+	left     int   // items that follow the present one, as far as that is known
+	work     int64 // of its items so far
+	readWork int64 // of the reads among them
+	stopped  bool  // a read was refused, or any item in group 0; see refusesItem
+}
+
+// next is called before each item of an entry. It reports whether the item must be refused.
+func (p *pipeline) next() (refused bool) {
+	if p.left == 0 {
+		*p = pipeline{}
+		return false
+	}
+	p.left--
+	return p.stopped || p.work >= pipelineWork
+}
+
+// MayTravel reports whether a command may be an item with logitem.Header.Travels.
+func MayTravel(spec *command.Spec) bool {
+	return spec.IsRead() && len(spec.Keys) > 0 && spec.Script == 0 && spec.Check == nil && !spec.Is(command.MayReplicate)
+}
+
+// runTravelling is Run for a read that travels.
+func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
+	m := ctx.Machine
+	p := &m.entry.pipeline
+	whole := ctx.Budget
+	allowed := min(whole, travelWork-p.readWork)
+	ctx.Budget = allowed
+	ctx.Retries = true
+	ctx.Result.Hits = 0
+	ctx.Result.Misses = 0
+	ended = ctx.Run(do, size)
+
+	spent := allowed - ctx.Budget
+	p.readWork += spent
+	p.stopped = ctx.Again
+	ctx.Budget = whole - spent
+	ctx.Retries = false
+	ctx.Again = false
+	if p.stopped {
+		RefuseSlot(ctx.Out)
+	} else if ctx.Out != reply.Discard {
+		m.counters.addLookups(&ctx.Result)
+	}
+	return ended
+}

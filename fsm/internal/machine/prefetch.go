@@ -1,0 +1,38 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// prefetchLeast is the number of commands from which on prefetching their keys saves time (BenchmarkRead, BenchmarkApply).
+const prefetchLeast = 4
+
+// prefetchCalls loads the records of the first key of each call into the CPU cache. It looks for them in db. That is
+// useless for a call on another database, but harmless.
+func prefetchCalls(p *keyspace.Prefetcher, db *keyspace.Database, calls []Call) {
+	for i := range calls {
+		if args := calls[i].Args; len(args) > 1 {
+			p.Add(db, args[1])
+		}
+	}
+	p.Load(db)
+}
+
+// prefetchItems is prefetchCalls for items.
+func (m *Machine) prefetchItems(items [][]byte) {
+	p := &m.entry.writer.prefetcher
+	db := m.state.Databases[0]
+	for _, item := range items {
+		item, _ = headroom.UnwrapGrowth(item)
+		key := logitem.FirstKey(item)
+		for _, find := range m.prefetchKeys {
+			key = find(item, key)
+		}
+		if key != nil {
+			p.Add(db, key)
+		}
+	}
+	p.Load(db)
+}

@@ -1,0 +1,215 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/turns"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
+// reading.go has the rules.
+type reader struct {
+	ctx      *Context    // its state is that of the machine, or that of the view
+	view     *readView   // nil while the read lock is held
+	pending  []Call      // the running command, and those that must see the same state
+	together bool        // all commands must see the same state
+	place    turns.Place // among the large reads
+	failure  string      // the error of all pending commands, if the reader got no place or has lost it
+	unloaded bool        // Unload has stopped the running command
+	reserved int64       // bytes of Machine.reads.memory, until close
+	replies  int64       // bytes; see call.KeepReply
+}
+
+// newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
+// locked and the node can still be closed.
+func (m *Machine) newReader(large bool) *reader {
+	ctx := m.reads.contexts.Get().(*Context)
+	ctx.reader = reader{ctx: ctx}
+	if large {
+		ctx.reader.awaitTurn(m.reads.large)
+	}
+	m.mu.RLock()
+	ctx.setState(m.state)
+	ctx.Budget, ctx.Retries = readAtOnce, true
+	return &ctx.reader
+}
+
+// close releases the locks, the view and the reserved memory.
+func (r *reader) close() {
+	m := r.ctx.Machine
+	place := r.place // r may be reused before the function returns
+	defer place.Release()
+	if r.reserved > 0 {
+		m.reads.memory.Unreserve(r.reserved)
+	}
+	if r.view == nil {
+		m.mu.RUnlock()
+		r.pending = nil
+		m.reads.contexts.Put(r.ctx) // a context that refers to a view is not used again
+		return
+	}
+	defer m.reads.viewing.RUnlock()
+	for _, db := range r.view.databases {
+		m.ReleaseDatabase(db)
+	}
+	r.view.databases, r.view.state.Databases = nil, nil // the garbage collection after Unload may come before this goroutine returns
+}
+
+// reserve implements call.Limiter.ReserveLocally. Contexts that no reader is using, as in Machine.Check, have no limit.
+func (r *reader) reserve(bytes, allocated int64) bool {
+	if r.pending == nil || r.ctx.Machine.reads.memory == nil || bytes <= r.reserved {
+		return true
+	}
+	granted := r.ctx.Machine.reads.memory.Reserve(bytes-r.reserved, allocated)
+	if granted {
+		r.reserved = bytes
+	}
+	return granted
+}
+
+// read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless they
+// must see the same state, it also stops at one that needs more than is left, and after one that has run on a view.
+func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
+	ctx, m := r.ctx, r.ctx.Machine
+	stamp := ctx.Parameters.AccessedAt(ctx.State.Clock + elapsed)
+	for i := 0; i < len(calls) && (r.together || ctx.Budget > 0 && r.view == nil); i++ {
+		c := &calls[i]
+		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
+			prefetchCalls(&ctx.prefetcher, ctx.State.Databases[c.DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
+		}
+		c.Refused = ctx.State.Guarded && refusesCall(ctx.State, c, false)
+		if c.Refused {
+			refused = true
+			break
+		}
+		r.pending = calls[i : i+1]
+		if r.together {
+			r.pending = calls[i:]
+		} else if r.place.Held() {
+			r.becomeLarge()
+		}
+		ended := r.run(c, elapsed, stamp, ItemSeed(seed, i))
+		if !ended && r.together && !r.unloaded {
+			r.becomeLarge()
+			ended = r.run(c, elapsed, stamp, ItemSeed(seed, i))
+		}
+		if !ended {
+			c.Refused, refused = r.unloaded, r.unloaded
+			break
+		}
+		answered++
+		if c.enough() {
+			break
+		}
+	}
+	m.counters.addLookups(&ctx.Result)
+	ctx.End()
+	return answered, refused
+}
+
+// run runs one command. It returns false if the command must start again as a large one, or after Unload.
+func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
+	if r.failure != "" {
+		c.Out.Error(r.failure)
+		return true
+	}
+	ctx, timing := r.ctx, &r.ctx.Machine.timing
+	ctx.begin(ctx.State, c, seed)
+	ctx.Writing = false
+	ctx.Elapsed = elapsed
+	ctx.Access.Nested = r.together
+	ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
+	hits, misses := ctx.Result.Hits, ctx.Result.Misses
+	if !timing.measures(c.Spec) {
+		ctx.handle(handlerOf(ctx.State, c.Spec), 0)
+	} else {
+		from := timing.now()
+		ctx.handle(handlerOf(ctx.State, c.Spec), 0)
+		c.Took = timing.now() - from
+	}
+	if ctx.Again || r.unloaded {
+		ctx.Again = false
+		ctx.Result.Hits = hits
+		ctx.Result.Misses = misses
+		return false
+	}
+	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.Abandoned
+	if r.view == nil {
+		ctx.then(c)
+	}
+	return true
+}
+
+// becomeLarge gives the pending commands a view, their turn, and the limit of large commands.
+func (r *reader) becomeLarge() {
+	ctx := r.ctx
+	ctx.Budget, ctx.Retries = ctx.State.ReadWork(), false
+	r.unlock()
+	if r.view == nil {
+		return
+	}
+	if !r.place.Held() {
+		r.awaitTurn(ctx.Machine.reads.large)
+	}
+	ctx.Budget = r.view.work
+	ctx.Supervise(r)
+}
+
+// awaitTurn gets a place, or sets failure. The caller does not hold the lock. The error is not TRYAGAIN, which would promise that the later
+// writes of a pipeline are not applied.
+func (r *reader) awaitTurn(q *turns.Queue) {
+	r.place = q.Wait()
+	if !r.place.Held() {
+		r.failure = errReadWaited
+	}
+}
+
+// passTurn lets the next large read begin, if package turns allows it. If that sets failure, the caller must stop the running command.
+func (r *reader) passTurn() {
+	displaced := r.place.Yield()
+	if displaced {
+		r.failure = errReadDisplaced
+	}
+}
+
+// Unwanted implements call.Supervisor.
+func (r *reader) Unwanted(spent, next int64) bool {
+	if spent+next > turnWork {
+		r.passTurn()
+	}
+	if r.failure != "" {
+		return true
+	}
+	c := &r.pending[0]
+	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > r.view.state.ReadWork()) || r.endsForUnload()
+}
+
+// Renews implements call.Supervisor. A read that nobody can stop keeps its limit.
+func (r *reader) Renews() bool { return r.pending[0].Gone != nil }
+
+// endsForUnload reports whether Unload waits for the view. If so, the running command is refused, and the caller must stop it.
+func (r *reader) endsForUnload() bool {
+	r.unloaded = r.view != nil && r.ctx.Machine.Unloaded()
+	return r.unloaded
+}
+
+// unlock replaces the read lock by a view, unless that has happened or is not possible. No handler of a command on data may be running.
+func (r *reader) unlock() {
+	if r.view != nil {
+		return
+	}
+	ctx := r.ctx
+	r.view = ctx.Machine.newReadView(r.pending)
+	if r.view == nil {
+		return
+	}
+	defer ctx.Machine.mu.RUnlock()
+	ctx.setState(r.view.state)
+	ctx.DB = ctx.State.Databases[r.pending[0].DB]
+	for i := range r.pending {
+		c := &r.pending[i]
+		c.Reads = c.Spec.IsRead() || c.Spec.Script != 0
+		if c.Then != nil {
+			c.Then(c)
+		}
+	}
+}

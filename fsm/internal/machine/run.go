@@ -1,0 +1,209 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// Apply runs an item as part of the present entry, within ctx.Budget. ended is false if the item is refused, or if its handler was stopped.
+// Apply panics if this version cannot run the item.
+func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool) {
+	m := ctx.Machine
+	e := &m.entry
+	spec, args, h, err := m.ReadItem(item, ctx.Args[:0])
+	if err != nil {
+		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.Index, err))
+	}
+	topLevel := ctx == e.writer
+	if h.Following > 0 && topLevel {
+		e.pipeline.left = h.Following
+	}
+	// A command that has waited is not checked again: freezing its slot would have ended the wait.
+	guarded := (m.state.Guarded || e.refusals.any) && ctx.Waiting.Ready == nil
+	if guarded && m.refusesItem(spec, h, args) {
+		RefuseSlot(out)
+		return false
+	}
+
+	outerAuthor := e.Author
+	if h.Author != nil {
+		e.Author = h.Author
+	}
+	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial, Imports: h.Imports, User: h.User}, seed)
+	ctx.Writing = true
+	ctx.Waiting.Item = item
+	m.reportAdded()
+	switch do := handlerOf(m.state, spec); {
+	case h.Travels && topLevel:
+		ended = ctx.runTravelling(do, len(item))
+	case spec.Is(command.Internal) && ItemHooksOf(spec).Unlimited:
+		ended = ctx.runUnlimited(do, len(item))
+	default:
+		ended = ctx.Run(do, len(item))
+	}
+	ctx.Finish()
+	m.CountChanges(ctx.Result.Changes)
+	if h.Tracked && ctx.Reads {
+		m.KeysRead(spec, args)
+	}
+	e.Author = outerAuthor
+	return ended
+}
+
+// ApplyInner runs an item that is an argument of the one that ctx runs. Its work counts as work of ctx. A blocking command may
+// wait if origin is not nil. Calls must not be nested.
+func (ctx *Context) ApplyInner(item []byte, seed uint64, out reply.Sink, origin *logitem.Origin) {
+	inner := ctx.Machine.entry.inner
+	inner.Waiting.Origin = origin
+	inner.Budget = ctx.Budget
+	inner.Apply(item, seed, out)
+	ctx.Budget = inner.Budget
+}
+
+// handlerOf returns the handler of a command, or one that refuses it because the cluster follows another server.
+func handlerOf(st *state.State, spec *command.Spec) call.Handler {
+	if st.Refuses(spec) != "" {
+		return refuseWhileFollowing
+	}
+	return spec.Handler.(call.Handler)
+}
+
+func refuseWhileFollowing(c *call.Context) { c.Out.Error(ContextOf(c).State.Refuses(c.Spec)) }
+
+// Run runs the handler of the command that the context was prepared for, and lets the components pass on what it has written. size is the
+// size of the arguments in bytes. Run returns false if the handler was stopped. Then the command was answered with an error, or Again is set.
+func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
+	f := &ctx.Machine.followers
+	if !ctx.Writing || !f.recording {
+		return ctx.handle(do, size)
+	}
+	active := f.active
+	ctx.Result.Effects = call.Effects{}
+	for _, w := range active {
+		if w.BeginCommand != nil {
+			w.BeginCommand(ctx)
+		}
+	}
+	ended = ctx.handle(do, size)
+	for _, w := range active {
+		if w.EndHandler != nil {
+			w.EndHandler(ctx, ended)
+		}
+	}
+	// If the command was stopped, or has changed a key without counting a change, the components send the keys' new values instead.
+	send, hasReplicator := ctx.Spec.Replicate.(call.Replicator)
+	replicated := hasReplicator && ended && ctx.Result.Changes > 0 && ctx.State.Sends()
+	if replicated {
+		send(&ctx.Context)
+	}
+	for _, w := range active {
+		if w.EndCommand != nil {
+			w.EndCommand(ctx, replicated)
+		}
+	}
+	ctx.Result.Effects = call.Effects{}
+	return ended
+}
+
+// runUnlimited is Run without a limit. The work still counts for the entry.
+func (ctx *Context) runUnlimited(do call.Handler, size int) (ended bool) {
+	budget := ctx.Budget
+	ctx.Budget = call.UnboundedWork
+	ended = ctx.Run(do, size)
+	ctx.Budget = budget - (call.UnboundedWork - ctx.Budget)
+	return ended
+}
+
+// handle runs a handler within the limits on work and memory. Its arguments and its result are those of Run.
+func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
+	defer ctx.recoverStopped()
+	if ctx.caller != nil && ctx.view() != nil { // each command of a script has its own budget
+		ctx.Supervise(&ctx.caller.reader)
+	}
+	if ctx.Writing && ctx.Spec.Is(command.Amplifies) {
+		ctx.Machine.entry.Growth.Measure(ctx.State)
+	}
+	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
+	if ctx.Writing {
+		for _, w := range ctx.Machine.followers.active {
+			if w.Afford != nil {
+				w.Afford(ctx)
+			}
+		}
+	}
+	do(&ctx.Context)
+	return true
+}
+
+// Finish updates what follows from the keys that a command has changed, such as their sizes. It must be called after Run.
+func (ctx *Context) Finish() {
+	ctx.UpdateSizes()
+	if !ctx.Writing {
+		return
+	}
+	for _, w := range ctx.Machine.followers.active {
+		if w.Finish != nil {
+			w.Finish(ctx)
+		}
+	}
+}
+
+// runCheck runs a checker. If that exceeds the limit of work, the command is refused.
+func (ctx *Context) runCheck(check call.Checker) (problem string) {
+	defer func() {
+		if ctx.Stopped != call.NotStopped {
+			ctx.Stopped = call.NotStopped
+			_ = recover()
+			problem = ctx.overBudget()
+		}
+	}()
+	return check(&ctx.Context)
+}
+
+// recoverStopped recovers from the panic that stops a handler (call.Meter), but from no other. It must be deferred.
+func (ctx *Context) recoverStopped() {
+	why := ctx.Stopped
+	if why == call.NotStopped {
+		return
+	}
+	ctx.Stopped = call.NotStopped
+	_ = recover()
+	r := &ctx.outermost().reader
+	switch {
+	case why == call.NonLocal:
+		ctx.Out.Error(errNonLocal)
+	case why == call.NoRoom && !ctx.Writing:
+		ctx.Out.Error(errReadMemory)
+	case why == call.NoRoom:
+		ctx.Out.Error(ctx.Machine.entry.Growth.Refusal())
+	case why == call.OverBudget && !ctx.Retries:
+		ctx.Out.Error(ctx.overBudget())
+	case why == call.Unwanted && !r.unloaded:
+		ctx.Out.Error(cmp.Or(r.failure, errReadStopped))
+	default:
+		ctx.Again = true
+	}
+}
+
+// overBudget returns the error for a handler that Spend has stopped.
+func (ctx *Context) overBudget() string {
+	if v := ctx.view(); v != nil {
+		return ctx.State.TooMuchWork(v.work, ctx.Lacking)
+	}
+	if ctx.Scripted && ctx.Writing {
+		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, ctx.Lacking)
+	}
+	return ctx.State.TooMuchWork(ctx.State.ReadWork(), ctx.Lacking)
+}
+
+// Bounded reports whether the command's work is limited. At feature level 0 the work of entries is not, because nodes of an
+// earlier version must get the same result. Reads and checks concern only this node, so they always have a limit.
+func (ctx *Context) Bounded() bool {
+	return !ctx.Writing || ctx.State.Level >= call.LevelBoundedWork
+}

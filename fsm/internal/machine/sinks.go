@@ -1,0 +1,35 @@
+package machine
+
+import "github.com/redraftdb/redraft/fsm/reply"
+
+// A SlotRefuser is a reply.Sink that can tell a refusal from every reply. The machine refuses a command if it does not own the slot of
+// one of the keys, or if the command writes and the slot is frozen. A refused command has had no effect, and may be sent to the owner.
+type SlotRefuser interface {
+	// RefuseSlot is called in place of the whole reply to an item, or to a blocking command that has waited.
+	RefuseSlot()
+}
+
+// RefuseSlot answers a command that is refused.
+func RefuseSlot(out reply.Sink) {
+	if r, ok := out.(SlotRefuser); ok {
+		r.RefuseSlot()
+		return
+	}
+	out.Error(ErrSlotRefused)
+}
+
+// A Keeper is a sink that stores a reply in the replicated state, and passes it on to the client. The reply must then be the same on
+// all nodes, and all nodes must write it.
+type Keeper interface {
+	reply.Sink
+	// Client returns the sink to which the reply is passed on.
+	Client() reply.Sink
+}
+
+// ClientOf returns the client's sink for what is written to out. It is reply.Discard on a node where nobody waits for the reply.
+func ClientOf(out reply.Sink) reply.Sink {
+	if k, ok := out.(Keeper); ok {
+		return k.Client()
+	}
+	return out
+}

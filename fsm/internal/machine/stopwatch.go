@@ -1,0 +1,71 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// stopwatch measures how long commands run. It calls a clock that the server has set (Machine.Time). Only this node's statistics
+// use the results, and nothing that is replicated.
+type stopwatch struct {
+	now    func() int64 // ns since any moment; nil if nothing is measured
+	lapped int64        // the time at which the last measured item ended
+	stale  bool         // something that is not measured has run since then
+	event  func(name string, ns int64)
+}
+
+// Timed is implemented by sinks that need to know how long their item ran. Took is called after the answer has been written, with
+// the time in ns. For a transaction it is called after each command, and at the end with the remaining time.
+type Timed interface{ Took(ns int64) }
+
+// Time sets the clock by which commands are measured. now returns ns since any moment. event is called under the machine's
+// lock with the time of other work: "expire-cycle" is the deletion of expired keys by an entry.
+func (m *Machine) Time(now func() int64, event func(name string, ns int64)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.timing = stopwatch{now: now, event: event, stale: true}
+}
+
+// Lap tells the client how long one of several commands in an item has run; see Timed.
+func (ctx *Context) Lap() { ctx.Machine.timing.lap(ClientOf(ctx.Out)) }
+
+// start must be called before an item that answers to out.
+func (w *stopwatch) start(out reply.Sink) {
+	if w.now == nil {
+		return
+	}
+	if _, timed := out.(Timed); !timed {
+		w.stale = true
+	} else if w.stale {
+		w.lapped, w.stale = w.now(), false
+	}
+}
+
+// lap must be called after the item. It passes the time since the previous item ended to out.
+func (w *stopwatch) lap(out reply.Sink) {
+	if w.now == nil {
+		return
+	}
+	if t, timed := out.(Timed); timed {
+		now := w.now()
+		t.Took(now - w.lapped)
+		w.lapped = now
+	}
+}
+
+// timeExpire calls expire, and returns how long that took, in ns.
+func (w *stopwatch) timeExpire(expire func()) int64 {
+	if w.now == nil {
+		expire()
+		return 0
+	}
+	from := w.now()
+	expire()
+	took := w.now() - from
+	w.event("expire-cycle", took)
+	return took
+}
+
+// measures reports whether reads of a command are measured. Fast ones are not, because reading the clock twice costs more than
+// the command.
+func (w *stopwatch) measures(spec *command.Spec) bool { return w.now != nil && !spec.Is(command.Fast) }

@@ -1,0 +1,38 @@
+package settings
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// Renames is the replicated parameter that renames and disables commands. Its value is a text for command.ParseRenames.
+const Renames = "rename-command"
+
+// renamesParameter declares Renames. Clients can neither read nor change it, or they could take the commands back.
+func renamesParameter() *parameter.Spec {
+	return &parameter.Spec{Name: Renames, Level: call.LevelRedis8, Usage: "command name", Line: renameLine, Check: checkRenames,
+		Flags: parameter.Immutable | parameter.Secret | parameter.Sensitive | parameter.Partial,
+		Help:  `gives a command another name for clients and scripts, or disables it with ""; may be repeated; see rename-command-override`}
+}
+
+// renameLine quotes the words of a line. A flag may still have the quotes of an empty name.
+func renameLine(words []string) string {
+	var line []byte
+	for _, w := range words {
+		if w == `""` || w == `''` {
+			w = ""
+		}
+		line = command.AppendQuoted(append(line, ' '), []byte(w))
+	}
+	return strings.TrimSpace(string(line))
+}
+
+// checkRenames uses no table of commands, because that differs between versions.
+func checkRenames(value string) (string, error) {
+	value = strings.Trim(value, " \n")
+	_, err := command.ParseRenames(value, nil)
+	return value, err
+}

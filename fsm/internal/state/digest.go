@@ -1,0 +1,52 @@
+package state
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// A Digest is the result of RAFT DIGEST: a checksum of all data, and the index of the entry at which it was calculated.
+type Digest struct {
+	Index uint64
+	Hex   string
+	// OfState is the result of State.HashSnapshot. It is not replicated, and no reply contains it, so it needs no feature level.
+	OfState string
+}
+
+// HashSnapshot hashes the snapshot of the state, so it covers whatever snapshots contain. It adds the size of the data, which Apply depends
+// on and each node calculates for itself. The hash is cryptographic because the state has passwords. The caller holds the write lock.
+func (st *State) HashSnapshot() string {
+	v := st.Freeze()
+	defer v.ReleaseAll()
+	sum := sha256.New()
+	if err := v.Write(sum); err != nil {
+		return "" // the next snapshot reports the error
+	}
+	if st.Level >= call.LevelSizes {
+		sum.Write(binary.BigEndian.AppendUint64(nil, uint64(st.DataBytes())))
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// Sum returns the digest of the keys of all databases.
+func (st *State) Sum() keyspace.Digest { return st.SumFrom(0, keyspace.Digest{}) }
+
+// SumFrom adds the keys of the databases from first on to a digest.
+func (st *State) SumFrom(first int, all keyspace.Digest) keyspace.Digest {
+	for i, db := range st.Databases {
+		if i >= first && db.Len() > 0 {
+			all.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
+			st.Digester().AddAll(&all, db)
+		}
+	}
+	return all
+}
+
+// Digester returns what makes the digests of the version of Redis that the cluster answers as.
+func (st *State) Digester() keyspace.Digester {
+	return keyspace.Digester{AppendScore: st.Settings.Data.Version.Dialect().SortedSets.AppendDigested}
+}

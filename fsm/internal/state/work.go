@@ -1,0 +1,57 @@
+package state
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+)
+
+// This file has the limits on work. fsm/internal/call/work.go says what work is.
+
+// ErrTooMuchWork begins the error of a command that exceeds its limit. Redis does not have it.
+const ErrTooMuchWork = "ERR the command needs more work than max-command-work allows, and has changed nothing"
+
+// TooMuchWork returns the error for a command that needs lacking units more than a limit. A script can store the text, so it depends on
+// the feature level.
+func (st *State) TooMuchWork(limit, lacking int64) string {
+	if st.Level < call.LevelSizes {
+		return ErrTooMuchWork
+	}
+	return fmt.Sprintf("%s: at least %d units, and the limit is %d", ErrTooMuchWork, uint64(limit)+uint64(lacking), limit)
+}
+
+// ItemWork returns the limit for an item of an entry.
+func (st *State) ItemWork() int64 {
+	if st.Level < call.LevelBoundedWork {
+		return call.UnboundedWork
+	}
+	return st.ReadWork()
+}
+
+// EntryWork returns the limit for an entry. The items that remain when the limit is reached must wait for another entry.
+func (st *State) EntryWork() int64 {
+	if st.Level < call.LevelAllWork {
+		return st.ItemWork()
+	}
+	if st.Level < call.LevelSizes {
+		return st.ItemWork() / 10
+	}
+	const most = 10_000_000 // about 200 ms
+	return min(st.ItemWork()/10, most)
+}
+
+// ReadWork returns the limit for a read that has no view. No other node runs it, so the feature level does not matter. Scripts
+// and other commands have different parameters. The limit is the larger one.
+func (st *State) ReadWork() int64 { return max(st.Settings.CommandWork, st.Settings.LuaSteps) }
+
+// LongItemWork returns the limit for an item of size bytes that comes in parts. The limit grows with each 16 MiB beyond the first: by
+// ItemWork, and from call.LevelSizes on by at most workPerFurtherBytes.
+func (st *State) LongItemWork(size int) int64 {
+	const bytesPerWorkLimit, workPerFurtherBytes = 16 << 20, 100_000_000
+	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
+	each := min(st.ItemWork(), call.UnboundedWork/times)
+	if st.Level < call.LevelSizes {
+		return each * times
+	}
+	return each + (times-1)*min(each, workPerFurtherBytes)
+}

@@ -1,0 +1,71 @@
+package search
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+)
+
+const (
+	nameBuildIndexes = "redraft-build-indexes"
+	nameDropIndexes  = "redraft-drop-indexes"
+)
+
+func indexCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: nameBuildIndexes, Usage: "[skipped-index [skipped-index ...]]", Group: "server", Level: call.LevelModules,
+			Summary: "Index some of the keys that search indexes lack",
+			Flags:   command.Write | command.Internal | command.Amplifies, Handler: machine.Handler(buildIndexesCommand)},
+		{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
+			Flags: command.Write | command.Internal | command.AllGroups, Handler: machine.Handler(dropIndexesCommand)},
+	}
+}
+
+// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (Limited).
+func BuildIndexes() []byte { return machine.Item(nameBuildIndexes) }
+
+// errStalled is followed by the quoted name of an index.
+const errStalled = headroom.ErrOOM + " Reason: the index "
+
+// BuildOtherIndexes is BuildIndexes without the indexes that have stalled. stalls are the errors of earlier steps. The item answers null if
+// only those indexes are incomplete. No index stalls below LevelProduction, so earlier versions can apply the item.
+func BuildOtherIndexes(stalls []string) []byte {
+	words := []string{nameBuildIndexes}
+	for _, text := range stalls {
+		var name string
+		_, err := fmt.Sscanf(strings.TrimPrefix(text, errStalled), "%q", &name)
+		if err == nil {
+			words = append(words, name)
+		}
+	}
+	return machine.Item(words...)
+}
+
+func buildIndexesCommand(ctx *machine.Context) {
+	var skip []string
+	for _, name := range ctx.Args[1:] {
+		skip = append(skip, string(name))
+	}
+	if len(skip) > 0 && len(indexesOf(ctx.State).Incomplete(skip)) == 0 {
+		ctx.Out.Null()
+		return
+	}
+	stall := advance(ctx, roomOfItem(ctx), skip...)
+	if stall != nil {
+		ctx.Out.Error(fmt.Sprintf("%s%q has no room for the key %.1000q", errStalled, stall.Index, stall.Key))
+		return
+	}
+	ctx.Out.Status("OK")
+}
+
+// DropIndexes returns the item that deletes all search indexes. It ends a flush of a sharded cluster, and answers OK.
+func DropIndexes() []byte { return machine.Item(nameDropIndexes) }
+
+func dropIndexesCommand(ctx *machine.Context) {
+	DropAll(ctx.State)
+	ctx.Out.Status("OK")
+}

@@ -1,0 +1,117 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// The auxiliary fields of a snapshot.
+const (
+	FieldIndexes = "redraft-indexes"       // the definitions; see catalog.Catalog.Encode
+	fieldContent = "redraft-index-content" // a piece of catalog.Catalog.SaveContents
+)
+
+// Component declares search. It has no keys of its own.
+//
+// It must be the last component that adds to the shared state, because its definitions reach to the end of that item.
+func Component() machine.Component {
+	return machine.Component{
+		Name: "search",
+		Type: &datatype.Type{
+			Module: command.Module{Name: "search", Version: 80600, Category: "search"},
+			Level:  call.LevelModules,
+			Commands: func() []*command.Spec {
+				return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands(), deleteCommands())
+			},
+		},
+		Commands: indexCommands,
+		Section: state.Section{
+			New:            func(*state.State) any { return new(store) },
+			Fields:         []state.Field{{Name: FieldIndexes, Load: loadDefinitions}, {Name: fieldContent, Load: loadContent}},
+			Freeze:         freeze,
+			Loaded:         fillIndexes,
+			Cleared:        Rebuild,
+			Bytes:          countedBytes,
+			EstimatedBytes: func(st *state.State) int64 { return indexesOf(st).Bytes() },
+			AddMemory:      func(st *state.State, use *keyspace.MemoryUse) { use.Data += allBytes(st) },
+		},
+		Attach: func(m *machine.Machine) machine.Instance { return &Search{machine: m} },
+	}
+}
+
+// store is the replicated state of the component.
+type store struct {
+	indexes  catalog.Catalog // of database 0
+	contents [][]byte        // only while a snapshot is read
+}
+
+func indexesOf(st *state.State) *catalog.Catalog { return &state.Of[store](st).indexes }
+
+// HasIndexes reports whether a state has search indexes.
+func HasIndexes(st *state.State) bool { return len(indexesOf(st).All()) > 0 }
+
+// Definitions returns the value of the field FieldIndexes, or nil if there are no indexes.
+func Definitions(st *state.State) []byte {
+	if !HasIndexes(st) {
+		return nil
+	}
+	return indexesOf(st).Encode()
+}
+
+// Rebuild empties all indexes, and lets them be built again from database 0.
+func Rebuild(st *state.State) { indexesOf(st).Rebuild(st.Databases[0]) }
+
+// DropAll deletes all indexes.
+func DropAll(st *state.State) {
+	if HasIndexes(st) {
+		indexesOf(st).DropAll()
+		st.SharedChanged()
+	}
+}
+
+func freeze(st *state.State) state.Frozen {
+	indexes := indexesOf(st).Freeze()
+	return state.Frozen{Save: func(out *snapshot.Writer) {
+		if definitions := indexes.Encode(); len(definitions) > 0 {
+			out.Aux(FieldIndexes, definitions)
+			indexes.SaveContents(func(piece []byte) { out.Aux(fieldContent, piece) })
+		}
+	}}
+}
+
+func loadDefinitions(st *state.State, value []byte) (err error) {
+	*indexesOf(st), err = catalog.Decode(value)
+	return err
+}
+
+func loadContent(st *state.State, piece []byte) error {
+	s := state.Of[store](st)
+	s.contents = append(s.contents, piece)
+	return nil
+}
+
+// fillIndexes loads the contents of the indexes, which needs the keys of the snapshot.
+func fillIndexes(st *state.State) error {
+	s := state.Of[store](st)
+	contents := s.contents
+	s.contents = nil
+	return s.indexes.LoadContents(st.Databases[0], contents)
+}
+
+func allBytes(st *state.State) int64 { return indexesOf(st).Bytes() + indexesOf(st).DefinitionBytes() }
+
+// countedBytes returns the size that counts toward the leader's limit. The definitions count only from call.LevelProduction on.
+func countedBytes(st *state.State) int64 {
+	if st.Level < call.LevelProduction {
+		return indexesOf(st).Bytes()
+	}
+	return allBytes(st)
+}

@@ -1,0 +1,75 @@
+package search
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+)
+
+// roomWithoutLimit is by how many bytes the indexes may grow where no limit of the leader applies: when keys and fields expire, and when an
+// index is defined. A key that needs more is left to BuildIndexes.
+const roomWithoutLimit = 4 << 20
+
+// limits returns the limits of the feature level, for indexes that may grow by room bytes.
+func limits(st *state.State, room int64) catalog.Limits {
+	if st.Level < call.LevelProduction {
+		return catalog.Limits{Room: headroom.UnlimitedRoom}
+	}
+	return catalog.Limits{Room: room, CountsOverhead: true}
+}
+
+// roomOfItem returns by how many bytes the running item may let the indexes grow. It may be negative. The limit also holds for a move or a
+// migration, whose commands must not be refused: a key that does not fit is stored, and only makes the index incomplete.
+func roomOfItem(ctx *machine.Context) int64 {
+	entry := ctx.Machine.Entry()
+	return entry.FirstGrowth.Room(ctx.State) - entry.Growth.Upload
+}
+
+// update indexes the keys that have changed, and returns its work.
+func update(st *state.State, room int64) int64 {
+	return indexesOf(st).Update(st.Databases[0], limits(st, room))
+}
+
+// updateForCommand indexes the keys that the command has changed so far, and counts the work.
+func updateForCommand(ctx *machine.Context) {
+	const slack = 1 << 20 // bytes; a small error in the estimate of affordIndexing must not make an index incomplete
+	ctx.Overspend(update(ctx.State, roomOfItem(ctx)+slack))
+}
+
+func finishCommand(ctx *machine.Context) {
+	if indexesOf(ctx.State).Outdated() {
+		updateForCommand(ctx)
+	}
+}
+
+// advance indexes the keys that have changed, and then takes a step in building the incomplete indexes that skip does not name. It
+// returns nil unless that step meets a key that needs more than room bytes.
+func advance(ctx *machine.Context, room int64, skip ...string) *catalog.Stall {
+	st := ctx.State
+	if !HasIndexes(st) {
+		return nil
+	}
+	updateForCommand(ctx)
+	work, stall := indexesOf(st).Build(st.Databases[0], limits(st, room), skip...)
+	ctx.Overspend(work)
+	return stall
+}
+
+// BeginBuilding takes the first step of a build, so that an index over a few keys is complete before the next command.
+func BeginBuilding(ctx *machine.Context) { advance(ctx, min(roomWithoutLimit, roomOfItem(ctx))) }
+
+// affordIndexing stops a write if updating the indexes would probably pass the limit on work or memory.
+func affordIndexing(ctx *machine.Context) {
+	if !HasIndexes(ctx.State) || !ctx.Spec.IsWrite() || ctx.Spec.Is(command.Internal) {
+		return
+	}
+	if ctx.DBNumber == 0 {
+		affordWork(&ctx.Context)
+	}
+	if writesDocuments(ctx.Spec) {
+		affordMemory(&ctx.Context, ctx.Machine.Entry().Growth.Room(ctx.State))
+	}
+}

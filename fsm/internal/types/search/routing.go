@@ -1,0 +1,29 @@
+package search
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// This file has what a node needs in order to run commands on indexes in a sharded cluster.
+
+// HooksOf returns the hooks of a command, or nil if it names no search index. The items of such a command need logitem.Header.User.
+func HooksOf(spec *command.Spec) *call.IndexHooks {
+	h, _ := spec.Hooks.(*call.IndexHooks)
+	return h
+}
+
+// IsBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
+func IsBusy(text string) bool { return text == ErrBuilding || text == ErrChanging }
+
+// Merge writes the reply to a command with command.JoinByCommand. parts are the strings with which the groups have answered it as a
+// Partial call: at least one, and together they cover each slot once. Merge takes no lock.
+func Merge(m *machine.Machine, spec *command.Spec, args, parts [][]byte, out reply.Sink) {
+	work := m.Settings().CommandWork
+	for _, part := range parts {
+		work += machine.ViewWorkPerByte * int64(len(part))
+	}
+	HooksOf(spec).Merge(args, parts, out, work)
+}

@@ -1,0 +1,66 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/messages"
+	"github.com/redraftdb/redraft/fsm/internal/components/tracking"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+)
+
+// Publication is a message of PUBLISH or SPUBLISH.
+type Publication = messages.Publication
+
+// Deliver sets the function that passes publications to this node's subscribers; nil for none.
+func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
+	messages.Of(m.core()).Deliver(deliver)
+}
+
+// TellAfter suppresses the publications and keyspace events of the entries up to an index.
+func (m *Machine) TellAfter(index uint64) { messages.Of(m.core()).TellAfter(index) }
+
+// Restored sets the function that is called, under the machine's lock, when a snapshot has replaced the state.
+func (m *Machine) Restored(tell func()) { m.core().OnRestored(tell) }
+
+// PassOn returns the item for group 0 that carries a message of a data group to all nodes.
+func PassOn(p Publication) []byte { return messages.PassOn(p) }
+
+// EventClass is a class of keyspace events. The letters are those of notify-keyspace-events.
+type EventClass = call.EventClass
+
+// The classes of events.
+const (
+	EventGeneric = call.EventGeneric // of any type: del, expire, rename_from, …
+	EventString  = call.EventString
+	EventList    = call.EventList
+	EventSet     = call.EventSet
+	EventHash    = call.EventHash
+	EventZSet    = call.EventZSet
+	EventStream  = call.EventStream
+	EventExpired = call.EventExpired // a key has expired
+	EventEvicted = call.EventEvicted // a key was evicted
+	EventNew     = call.EventNew     // a key was added
+	EventMiss    = call.EventMiss    // a read did not find a key
+
+	EventOverwritten = call.EventOverwritten // the whole value of a key was replaced
+	EventTypeChanged = call.EventTypeChanged // it was replaced by a value of another type
+)
+
+// Observer is called for each keyspace event when it happens, under the machine's lock.
+type Observer = machine.Observer
+
+// Observe sets the function that chooses the observer.
+func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
+	messages.Of(m.core()).Observe(choose)
+}
+
+// EventFilter is the value of notify-keyspace-events: which events are published, and where.
+type EventFilter = messages.EventFilter
+
+// ParseEvents reads notify-keyspace-events.
+func ParseEvents(value string) (f EventFilter, err error) { return messages.ParseEvents(value) }
+
+// A Tracker learns which keys change, for clients of this node that cache what they have read.
+type Tracker = tracking.Tracker
+
+// Track sets the tracker; nil for none.
+func (m *Machine) Track(t Tracker) { tracking.Of(m.core()).Track(t) }

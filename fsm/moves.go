@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/components/moves"
+	"github.com/redraftdb/redraft/fsm/ownership"
+)
+
+// The types of package ownership that the machine's methods use.
+type (
+	// Ownership is the state of a machine's slots.
+	Ownership = ownership.State
+	// An Attempt is one try to move slots from one group to another.
+	Attempt = ownership.Attempt
+	// A Receipt says what the target must have before it takes the slots.
+	Receipt = ownership.Receipt
+)
+
+// Ownership returns the state of the machine's slots, which the caller must not change.
+func (m *Machine) Ownership() *Ownership { return m.core().Ownership() }
+
+// OnOwnership sets the function that is called after each change of the ownership, under the machine's lock.
+func (m *Machine) OnOwnership(f func(*Ownership)) { m.core().OnOwnership(f) }
+
+// AutoBalance returns the value of cluster-auto-balance.
+func (m *Machine) AutoBalance() bool { return moves.AutoBalance(m.core().Settings()) }
+
+// MoveRate returns the value of cluster-move-rate, in bytes per second; 0 for no limit.
+func (m *Machine) MoveRate() int64 { return moves.Rate(m.core().Settings()) }
+
+// Leave returns the item for ownership.State.Leave.
+func Leave(a Attempt) []byte { return moves.Leave(a) }
+
+// Freeze returns the item for ownership.State.Freeze.
+func Freeze(a Attempt) []byte { return moves.Freeze(a) }
+
+// Abort returns the item for ownership.State.Abort.
+func Abort(a Attempt) []byte { return moves.Abort(a) }
+
+// Give returns the item for ownership.State.Give.
+func Give(a Attempt, r Receipt) []byte { return moves.Give(a, r) }
+
+// Drop returns the item for ownership.State.Drop.
+func Drop(a Attempt) []byte { return moves.Drop(a) }
+
+// Retake returns the item for ownership.State.Retake.
+func Retake(a Attempt) []byte { return moves.Retake(a) }
+
+// Arrive returns the item for ownership.State.Arrive.
+func Arrive(a Attempt) []byte { return moves.Arrive(a) }
+
+// Take returns the item for ownership.State.Take.
+func Take(a Attempt, r Receipt) []byte { return moves.Take(a, r) }
+
+// CancelArrival returns the item for ownership.State.CancelArrival.
+func CancelArrival(a Attempt) []byte { return moves.CancelArrival(a) }
+
+// Seal returns the item for ownership.State.Seal.
+func Seal() []byte { return moves.Seal() }
+
+// Fence returns the item for ownership.State.Fence, to be applied by the group with the number to.
+func Fence(source, to int, known uint64) []byte { return moves.Fence(source, to, known) }
+
+// ParseFenced reads the status of the item of Fence.
+func ParseFenced(status string) (last ownership.Arrival) { return moves.ParseFenced(status) }
+
+// A Sender makes the items that copy the keys and tokens of an attempt to the target.
+type Sender = moves.Sender
+
+// ErrAttemptEnded is returned by Send and Sender.Next if the attempt has ended on this node, or if the Sender was closed.
+var ErrAttemptEnded = moves.ErrAttemptEnded
+
+// Send returns a Sender for an attempt whose Leave this machine has applied.
+func (m *Machine) Send(a Attempt) (*Sender, error) { return moves.Send(m.core(), a) }
+
+// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied.
+func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
+	return moves.SendSalvaged(m.core(), a)
+}

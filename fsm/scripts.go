@@ -1,0 +1,108 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	scripts "github.com/redraftdb/redraft/fsm/internal/components/scripting"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// ScriptHooks are functions that the machine calls for scripts, under its lock.
+type ScriptHooks = scripts.ScriptHooks
+
+// ServeScripts sets the hooks of scripts. It must be called before anything is applied.
+func (m *Machine) ServeScripts(h ScriptHooks) { scripts.Of(m.core()).Serve(h) }
+
+// ForScript returns an item that executes item, a command that runs a script, with the rights of a user.
+func ForScript(user string, item []byte) []byte { return scripts.ForScript(user, item) }
+
+// DraftScript is ForScript for an item that is not encoded yet.
+func DraftScript(user string, item logitem.Draft) logitem.Draft {
+	return scripts.DraftScript(user, item)
+}
+
+// KeepScript returns an item that adds a script to the cache.
+func KeepScript(source []byte) []byte { return scripts.KeepScript(source) }
+
+// FlushFunctions returns the item that deletes all function libraries.
+func FlushFunctions() []byte { return scripts.FlushFunctions() }
+
+// ScriptDigest returns the digest under which the script cache has a source.
+func ScriptDigest(source []byte) []byte { return scripts.ScriptDigest(source) }
+
+// WithSource returns the command that does the same as one that names a script by its digest, but contains the source.
+func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
+	return scripts.WithSource(spec, args, source)
+}
+
+// A CachedScript says what the script cache has for a digest.
+type CachedScript = scripts.CachedScript
+
+// FindScript looks for a digest in the script cache.
+func (m *Machine) FindScript(digest []byte) CachedScript {
+	return scripts.FindScript(m.core(), digest)
+}
+
+// ScriptFlushes returns CachedScript.Flushes after the last entry.
+func (m *Machine) ScriptFlushes() uint64 { return m.core().ScriptFlushes() }
+
+// ScriptHint contains what is known about a script before it runs.
+type ScriptHint = scripts.ScriptHint
+
+// HintScript returns the hint for a command that runs a script (command.Spec.Script).
+func (m *Machine) HintScript(spec *command.Spec, args [][]byte) (h ScriptHint) {
+	return scripts.HintScript(m.core(), spec, args)
+}
+
+// AnswerRepeated is for a command that has failed in group 0, after this machine has applied it.
+func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
+	return m.core().AnswerRepeated(spec, args, out)
+}
+
+// DumpFunctions returns what FUNCTION DUMP replies.
+func (m *Machine) DumpFunctions() []byte {
+	return snapshot.AppendFunctions(nil, scripts.Of(m.core()).Libraries().Sources())
+}
+
+// FunctionCounts returns the numbers of libraries and of functions.
+func (m *Machine) FunctionCounts() (libraries, functions int) {
+	return scripts.Of(m.core()).Libraries().Counts()
+}
+
+// DebugProtocol answers with a value of a type, as DEBUG PROTOCOL does.
+func DebugProtocol(kind string, out reply.Sink) { scripts.DebugProtocol(kind, out) }
+
+// The functions below are commands of the server as scripts run them. Other packages only store them in command.Spec.InScript.
+type (
+	scripting      = scripts.Host
+	commandContext = machine.Context
+)
+
+// PingInScript is PING in a script.
+func PingInScript(h *scripting, ctx *commandContext) { scripts.PingInScript(h, ctx) }
+
+// EchoInScript is ECHO in a script.
+func EchoInScript(h *scripting, ctx *commandContext) { scripts.EchoInScript(h, ctx) }
+
+// TimeInScript is TIME in a script.
+func TimeInScript(h *scripting, ctx *commandContext) { scripts.TimeInScript(h, ctx) }
+
+// LastsaveInScript is LASTSAVE in a script.
+func LastsaveInScript(h *scripting, ctx *commandContext) { scripts.LastsaveInScript(h, ctx) }
+
+// SelectInScript is SELECT in a script.
+func SelectInScript(h *scripting, ctx *commandContext) { scripts.SelectInScript(h, ctx) }
+
+// WaitInScript is WAIT in a script.
+func WaitInScript(h *scripting, ctx *commandContext) { scripts.WaitInScript(h, ctx) }
+
+// WaitAOFInScript is WAITAOF in a script.
+func WaitAOFInScript(h *scripting, ctx *commandContext) { scripts.WaitAOFInScript(h, ctx) }
+
+// InfoInScript is INFO in a script.
+func InfoInScript(h *scripting, ctx *commandContext) { scripts.InfoInScript(h, ctx) }
+
+// DebugInScript is DEBUG in a script.
+func DebugInScript(h *scripting, ctx *commandContext) { scripts.DebugInScript(h, ctx) }

@@ -1,0 +1,53 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// BuildIndexes returns the item that indexes existing keys for about 2 ms.
+func BuildIndexes() []byte { return search.BuildIndexes() }
+
+// BuildOtherIndexes is BuildIndexes without the indexes that have stalled.
+func BuildOtherIndexes(stalls []string) []byte { return search.BuildOtherIndexes(stalls) }
+
+// DropIndexes returns the item that deletes all search indexes.
+func DropIndexes() []byte { return search.DropIndexes() }
+
+// BuildsIndexes reports whether a search index is incomplete.
+func (m *Machine) BuildsIndexes() bool { return search.Of(m.core()).Building() }
+
+// HasIndexes reports whether there are search indexes.
+func (m *Machine) HasIndexes() bool { return search.Of(m.core()).Exist() }
+
+// IndexHooks are what the server needs to know about a command on a search index.
+type IndexHooks = call.IndexHooks
+
+// IndexHooksOf returns the hooks of a command, or nil if it names no search index.
+func IndexHooksOf(spec *command.Spec) *IndexHooks { return search.HooksOf(spec) }
+
+// IsIndexBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
+func IsIndexBusy(text string) bool { return search.IsBusy(text) }
+
+// Merge writes the reply to a command with command.JoinByCommand.
+func (m *Machine) Merge(spec *command.Spec, args, parts [][]byte, out reply.Sink) {
+	search.Merge(m.core(), spec, args, parts, out)
+}
+
+// A ForeignIndex is the definition of a search index of another server or cluster.
+type ForeignIndex = foreign.Index
+
+// NewForeignIndex returns the index that FT.CREATE makes of a name and further arguments. If it would refuse them, Problem says why.
+func NewForeignIndex(name string, args, aliases []string) ForeignIndex {
+	return foreign.New(name, args, aliases)
+}
+
+// An IndexCollector finds the search indexes in an RDB file of Redis or redraft.
+type IndexCollector = search.IndexCollector
+
+// CollectIndexes makes rd read the indexes of Redis.
+func CollectIndexes(rd *snapshot.Reader) *IndexCollector { return search.CollectIndexes(rd) }

@@ -1,0 +1,32 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
+type Token = tokens.Token
+
+// NewTokenFor returns the Token for a client's token, and the name and the acl.User.Identity of its user.
+func NewTokenFor(name []byte, user string, identity uint64) Token {
+	return tokens.NewToken(name, user, identity)
+}
+
+// NewToken is NewTokenFor for a user with the identity 0, such as the default user.
+func NewToken(name []byte, user string) Token { return tokens.NewToken(name, user, 0) }
+
+// ParseToken returns the Token whose bytes are b.
+func ParseToken(b []byte) (_ Token, ok bool) { return tokens.ParseToken(b) }
+
+// RepliesDiffer reports whether each node has its own reply to a command on data.
+func RepliesDiffer(spec *command.Spec) bool { return tokens.RepliesDiffer(spec) }
+
+// Recall answers for a token that was used: with the first reply, or with an error if the commands or the user differ.
+func (m *Machine) Recall(t *Token, out reply.Sink) (answered bool) {
+	return tokens.Recall(m.core(), t, out)
+}
+
+// TokenBytes returns how many bytes of Machine.Used are tokens and their replies.
+func TokenBytes(m *Machine) int64 { return tokens.Of(m.core()).Bytes() }

@@ -1,0 +1,47 @@
+package fsm
+
+import (
+	"iter"
+
+	"github.com/redraftdb/redraft/fsm/internal/components/uploads"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// Errors of items that come in parts.
+const (
+	UploadIncomplete = uploads.UploadIncomplete // earlier parts are missing
+	UploadsFull      = uploads.UploadsFull      // the first part should be proposed again later
+)
+
+// An Upload makes the items to propose instead of a long one: first Parts, in order, and then Last.
+type Upload = uploads.Upload
+
+// NewUpload returns the Upload for an item, whose arguments must not change until the last part is made.
+func (m *Machine) NewUpload(id string, whole logitem.Draft) *Upload {
+	return uploads.NewUpload(m.core(), id, whole)
+}
+
+// HasPart reports whether an item from Upload.Parts has been applied, and its upload still exists.
+func (m *Machine) HasPart(part []byte) bool { return uploads.HasPart(m.core(), part) }
+
+// ProposeInParts calls propose for each item of Split, in order.
+func (m *Machine) ProposeInParts(id string, whole []byte, limit int, propose func(item []byte) error) (err error) {
+	return uploads.ProposeInParts(m.core(), id, whole, limit, propose)
+}
+
+// Split returns the items of an Upload for an encoded item that may be longer than limit bytes, which is at least 1024.
+func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
+	return uploads.Split(id, whole, limit)
+}
+
+// DropParts returns the item that drops the parts of an upload that will not be completed.
+func DropParts(id string) []byte { return uploads.DropParts(id) }
+
+// MaxUpload returns the value of max-upload-bytes: no item can be longer.
+func (m *Machine) MaxUpload() int64 { return uploads.MaxBytes(m.core().Settings()) }
+
+// UploadedBytes returns how many bytes of Used are parts of items that have not run yet.
+func (m *Machine) UploadedBytes() int64 { return uploads.Of(m.core()).Bytes() }
+
+// SetSpareMemory tells the machine how many more bytes the process may use.
+func (m *Machine) SetSpareMemory(bytes int64) { uploads.Of(m.core()).SetSpareMemory(bytes) }
