@@ -82,8 +82,8 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 	if ctx.State.Level >= call.LevelProduction {
 		ctx.State.Sent.Early = r
 	}
-	ctx.Result.Effects.Wanted = !c.single
 	if !c.single {
+		ctx.Result.Effects.Wanted = true
 		return
 	}
 	c.key = ctx.Args[ctx.Spec.FirstKey()]
