@@ -16,12 +16,17 @@ import (
 func StartWatched(t *T) []*Node {
 	t.Helper()
 	nodes := t.MonitoredCluster()
+	StartLightLoad(t, nodes[2])
+	return nodes
+}
+
+// StartLightLoad reads and writes at a node until the test ends.
+func StartLightLoad(t *T, p *Node) {
 	var load sync.WaitGroup
 	t.Cleanup(load.Wait)
 	for range 4 {
-		load.Go(func() { nodes[2].lightLoad(t.Context()) })
+		load.Go(func() { p.lightLoad(t.Context()) })
 	}
-	return nodes
 }
 
 // LeaderBesidesLast makes sure that the last node is not the leader, and returns the index of the leader.

@@ -111,7 +111,7 @@ func TestConsole(t *testing.T) { harness.Loopback(t, testConsole) }
 
 func testConsole(t *harness.T) {
 	b := startBrowser(t)
-	nodes := harness.StartWatched(t)
+	nodes := startWatched(t)
 	watched := nodes[2]
 	overview := func() string { return b.evaluate("document.querySelector('main').innerText") }
 	b.do(chromedp.Navigate("http://" + watched.MonitoredAt()))

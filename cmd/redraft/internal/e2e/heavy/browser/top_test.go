@@ -21,7 +21,7 @@ func testTopPicture(t *harness.T) {
 	if *imageDir == "" {
 		t.Skip("skipped without -console.images")
 	}
-	nodes := harness.StartWatched(t)
+	nodes := startWatched(t)
 	old := harness.LeaderBesidesLast(t, nodes)
 	term := harness.StartTerminal(t, t.Program()+" top --port "+nodes[2].Port())
 	term.See("● Healthy")
