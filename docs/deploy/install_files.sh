@@ -21,7 +21,7 @@ generate() {
 
 # manual_files lists the pages and all that they link to, which includes a package of the source. TestOperationsDist follows the links.
 manual_files() {
-	find README.md CONTRIBUTING.md LICENSE docs fsm/internal/dialect -type f ! -name '*_test.go' ! -name '*.sh' ! -path '*/debian/*'
+	find README.md CONTRIBUTING.md SECURITY.md LICENSE docs fsm/internal/dialect -type f ! -name '*_test.go' ! -name '*.sh' ! -path '*/debian/*'
 }
 
 install -D -m 755 "$BIN" "$PREFIX/bin/redraft"

@@ -613,7 +613,7 @@ func exportedReceiver(d *ast.FuncDecl) bool {
 // is in .gitignore.
 func TestTopLevel(t *testing.T) {
 	want := []string{"cmd", "fsm", "server", "snapshot", "cluster", "docs", "go.mod", "go.sum", "Makefile",
-		"README.md", "CONTRIBUTING.md", "LICENSE", "Dockerfile", "docker-compose.yml"}
+		"README.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "Dockerfile", "docker-compose.yml"}
 	made := map[string]bool{}
 	ignore, err := os.Open(filepath.Join(repository, ".gitignore"))
 	if err != nil {

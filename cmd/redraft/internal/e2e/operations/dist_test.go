@@ -69,7 +69,7 @@ func checkArchive(h *host, dist, name, arch string) {
 	h.t.Helper()
 	archive := filepath.Join(dist, name+".tar.gz")
 	h.must("rm -rf /usr/local/redraft; mkdir /usr/local/redraft; tar -xf " + archive + " -C /usr/local/redraft --strip-components 1")
-	want := "CONTRIBUTING.md LICENSE README.md bin/redraft library-licenses.txt share/bash-completion/completions/redraft " +
+	want := "CONTRIBUTING.md LICENSE README.md SECURITY.md bin/redraft library-licenses.txt share/bash-completion/completions/redraft " +
 		"share/fish/vendor_completions.d/redraft.fish share/man/man1/redraft.1 share/redraft/install_server.sh " +
 		"share/redraft/redraft.conf share/redraft/redraft@.service share/zsh/site-functions/_redraft"
 	files := h.must("tar -tf " + archive + " | sed 's|^" + name + "/||' | grep -vE '/$|^(docs|fsm)/'")
