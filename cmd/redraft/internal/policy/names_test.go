@@ -24,7 +24,7 @@ func TestCommandNames(t *testing.T) {
 			}
 		}
 	}
-	if !names["get"] || !names["nameTransaction"] {
+	if !names["get"] || !names["nameOnce"] {
 		t.Fatal("the test did not find the declarations of commands")
 	}
 	for _, f := range files {

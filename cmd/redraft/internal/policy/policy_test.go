@@ -125,7 +125,7 @@ func allowedImports() map[string][]string {
 		"fsm/random":          nil,
 		"fsm":                 {"fsm/*", "snapshot"},
 	}
-	for _, more := range []map[string][]string{testImports(), typeImports(), scriptImports(), serverImports(), serverLayerImports(),
+	for _, more := range []map[string][]string{testImports(), typeImports(), machineImports(), scriptImports(), serverImports(), serverLayerImports(),
 		clusterImports(), nodeImports(), programImports()} {
 		maps.Copy(all, more)
 	}
@@ -461,6 +461,9 @@ func TestImports(t *testing.T) {
 		"fsm/transcript", "fsm/redistest", "server/identity/authority"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
+		if !known {
+			may, known = importsOfComponent(p.name())
+		}
 		if !known {
 			t.Errorf("package %s is missing in allowedImports; add it there and to docs/internals/architecture.md", p.name())
 		}

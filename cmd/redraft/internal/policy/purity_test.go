@@ -42,14 +42,33 @@ func TestDeterministic(t *testing.T) {
 						t.Errorf("%s imports %s, which is not deterministic", f.name, path)
 					}
 				}
-				locks := path == "sync" || strings.HasPrefix(path, "sync/")
-				if locks && name != "snapshot" && f.name != filepath.Join("fsm", "machine.go") {
-					t.Errorf("%s imports %s, but only machine.go may use locks", f.name, path)
-				}
+			}
+			if name != "snapshot" && name != "fsm/internal/machine" && f.name != words {
+				f.inspectSynchronization(t, strings.HasPrefix(name, componentsDir) || name == "fsm/internal/types/search")
 			}
 			f.inspectDeterminism(t, maps)
 		}
 	}
+}
+
+// inspectSynchronization reports uses of the packages sync and sync/atomic. Only the core of the machine has locks. A component may keep
+// pools, and atomic copies of its state for readers that take no lock.
+func (f *goFile) inspectSynchronization(t *testing.T, isComponent bool) {
+	ast.Inspect(f.syntax, func(n ast.Node) bool {
+		selector, ok := n.(*ast.SelectorExpr)
+		if !ok {
+			return true
+		}
+		pkg, ok := selector.X.(*ast.Ident)
+		if !ok || pkg.Name != "sync" && pkg.Name != "atomic" {
+			return true
+		}
+		lockFree := pkg.Name == "atomic" || selector.Sel.Name == "Pool" || selector.Sel.Name == "OnceValue"
+		if !isComponent || !lockFree {
+			t.Errorf("%s: uses %s.%s, but synchronization belongs in package machine", f.at(n), pkg.Name, selector.Sel.Name)
+		}
+		return true
+	})
 }
 
 func (f *goFile) inspectDeterminism(t *testing.T, maps map[string]bool) {

@@ -1,4 +1,4 @@
-// Package policy checks the rules of the repository: imports, sizes, comments, determinism and compatibility. Its tests read the
+// Package policy checks the rules of the repository: imports, statements, comments, determinism and compatibility. Its tests read the
 // source and start no node. Tests that need a running program to describe it use [StableList] from their own packages.
 package policy
 

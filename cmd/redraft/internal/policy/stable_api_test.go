@@ -75,6 +75,10 @@ func (a *api) add(name, description string) { a.lines = append(a.lines, name+": 
 
 func (a *api) addPackage(pkg *types.Package) {
 	for _, name := range pkg.Scope().Names() {
+		// An exported function may use an unexported type, so that type may also move and leave an alias.
+		if o, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && o.IsAlias() {
+			a.aliases[qualify(o)] = typeText(o.Type())
+		}
 		if !token.IsExported(name) {
 			continue
 		}
@@ -87,9 +91,6 @@ func (a *api) addPackage(pkg *types.Package) {
 		case *types.Func:
 			a.add(qualify(o), typeText(o.Type()))
 		case *types.TypeName:
-			if o.IsAlias() {
-				a.aliases[qualify(o)] = typeText(o.Type())
-			}
 			a.addType(qualify(o), types.Unalias(o.Type()))
 		}
 	}

@@ -1,6 +1,6 @@
 package policy
 
-// typeImports is allowedImports for the types in fsm/types.go, and for their seam.
+// typeImports is allowedImports for the data types that Redis has as modules, and for their seam.
 func typeImports() map[string][]string {
 	const json, search = "fsm/internal/types/json", "fsm/internal/types/search"
 	values := func(more ...string) []string { // these know neither keys nor commands
@@ -38,6 +38,6 @@ func typeImports() map[string][]string {
 		search + "/request":   commands(search+"/*", json+"/*"),
 
 		search + "/catalog": commands(search + "/*"),
-		search:              commands(search+"/*", "fsm/logitem", "fsm/ownership", "fsm/slots"),
+		search:              componentImports(commands(search + "/*")...),
 	}
 }
