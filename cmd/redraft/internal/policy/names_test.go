@@ -17,6 +17,9 @@ func TestCommandNames(t *testing.T) {
 	var files []*goFile
 	names := commandNames{}
 	for _, p := range listPackages(t) {
+		if p.name() == "fsm/internal/machinetest" {
+			continue // it makes suitable arguments for particular commands
+		}
 		if slices.Contains(p.Imports, module+"fsm/command") || p.name() == "fsm/command" {
 			for _, f := range parsePackage(t, p) {
 				files = append(files, f)

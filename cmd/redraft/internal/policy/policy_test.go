@@ -77,6 +77,7 @@ func allowedImports() map[string][]string {
 		"fsm/internal/dialect":       {"fsm/value/number"},
 		"fsm/internal/idempotence":   {"snapshot"},
 		"fsm/internal/move":          family("fsm/blocked", "fsm/internal/module", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
+		"fsm/internal/machinetest":   {"fsm", "fsm/*", "fsm/redistest", "fsm/transcript", "snapshot"},
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
 		"fsm/internal/types/keys":    family("snapshot"),
@@ -457,7 +458,7 @@ func libraryUsers() map[string][]string {
 // TestImports: a package may import only what allowedImports and libraryUsers permit.
 func TestImports(t *testing.T) {
 	allowed := allowedImports()
-	forTests := []string{"fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
+	forTests := []string{"fsm/internal/machinetest", "fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
 		"fsm/transcript", "fsm/redistest", "server/identity/authority"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]

@@ -1,0 +1,88 @@
+package machinetest
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+// A FeedLog is a Log that keeps its change feed. It is the changefeed.Sink.
+type FeedLog struct {
+	*Log
+	Frames []byte // since the last call of Take
+	Head   changefeed.Head
+	Syncs  int
+}
+
+// Append implements changefeed.Sink.
+func (l *FeedLog) Append(_, offset uint64, frames []byte) {
+	if len(changefeed.Intact(offset, frames)) != len(frames) {
+		l.T.Errorf("the frames at offset %d are damaged", offset)
+	}
+	l.Frames = append(l.Frames, frames...)
+}
+
+// Publish implements changefeed.Sink.
+func (l *FeedLog) Publish(h changefeed.Head) { l.Head = h }
+
+// Sync implements changefeed.Sink.
+func (l *FeedLog) Sync() { l.Syncs++ }
+
+// Take returns the records since the last call.
+func (l *FeedLog) Take() []changefeed.Record {
+	defer func() { l.Frames = nil }()
+	return RecordsIn(l.T, l.Frames)
+}
+
+// RecordsIn decodes the records in frames.
+func RecordsIn(t testing.TB, frames []byte) (all []changefeed.Record) {
+	for joined := []byte(nil); len(frames) > 0; {
+		f, size := changefeed.NextFrame(frames)
+		joined, frames = append(joined, f.Piece...), frames[size:]
+		if f.Last || size == 0 {
+			var r changefeed.Record
+			if !r.Decode(joined) {
+				t.Fatalf("invalid record %.200q", joined)
+			}
+			all, joined = append(all, r), nil
+		}
+	}
+	return all
+}
+
+// CommandsOf returns the commands of a record.
+func CommandsOf(r *changefeed.Record) (all [][][]byte) {
+	for words, rest := r.Commands.Next(nil); words != nil; words, rest = rest.Next(nil) {
+		all = append(all, words)
+	}
+	return all
+}
+
+// Text takes the changes. "," separates the commands of a change, "&" the changes of a unit, and ";" units.
+func (l *FeedLog) Text() (text string) {
+	for i, r := range l.Take() {
+		if r.Back > 0 {
+			text += " & "
+		} else if i > 0 {
+			text += "; "
+		}
+		if r.Kind != changefeed.Write {
+			text += r.Kind.String() + " "
+		}
+		if r.DB != 0 {
+			text += fmt.Sprint("db", r.DB, " ")
+		}
+		var commands []string
+		for _, words := range CommandsOf(&r) {
+			if string(words[0]) == "RESTORE" {
+				words = words[:3]
+			}
+			commands = append(commands, string(bytes.Join(words, []byte(" "))))
+		}
+		text += strings.Join(commands, ", ")
+	}
+	return text
+}

@@ -1,0 +1,64 @@
+package machinetest
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
+)
+
+// NewCopyLog returns the log of a data group without slots. Its first entry has given it another seed than group 0 has.
+func NewCopyLog(t *testing.T) *Log {
+	l := NewLog(t)
+	l.M, l.Index = fsm.NewDataMachine(1), 1000
+	l.Apply(nil)
+	return l
+}
+
+// CopySharedFrom applies the shared state of group 0.
+func (l *Log) CopySharedFrom(root *Log) {
+	l.T.Helper()
+	it, version := root.M.SharedItem()
+	if err := l.M.CheckItem(it); err != nil {
+		l.T.Fatal(err)
+	}
+	l.Expect(fmt.Sprintf(":%d\n", version), it)
+	l.RequireSharedOf(root)
+}
+
+// RequireSharedOf fails the test unless the machine has the same shared state as root.
+func (l *Log) RequireSharedOf(root *Log) {
+	l.T.Helper()
+	if got, want := DescribeShared(l.M), DescribeShared(root.M); got != want {
+		l.T.Fatalf("got\n%.3000s\nwant\n%.3000s", got, want)
+	}
+}
+
+// DescribeShared returns the shared state of a machine as text.
+func DescribeShared(m *fsm.Machine) string {
+	text := fmt.Sprintln(m.SharedVersion(), Core(m).State().Seed, Core(m).Level(), len(Core(m).State().Databases), m.AutoBalance(),
+		m.MoveRate(), m.Settings())
+	for _, u := range m.Access().Users.All() {
+		text += fmt.Sprintln(u.Name(), u.Generation(), u.Words())
+	}
+	for _, l := range scripting.Of(Core(m)).Libraries().All() {
+		text += fmt.Sprintln(l.SHA, l.Steps, l.Functions)
+	}
+	return text
+}
+
+// NewDataLog returns the log of a data group that has the shared state of root.
+func NewDataLog(root *Log, group int) *Log {
+	l := NewLog(root.T)
+	l.M = root.M.NewSibling(group)
+	l.Apply(nil)
+	l.CopySharedFrom(root)
+	return l
+}
+
+// TwoGroups returns group 0 with all slots, and a data group with none.
+func TwoGroups(t *testing.T) (a, b *Log) {
+	a = NewLatestLog(t)
+	return a, NewDataLog(a, 1)
+}

@@ -1,0 +1,70 @@
+package machinetest
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// SourceID is the replication ID of the source in NewStreaming.
+const SourceID = "0123456789012345678901234567890123456789"
+
+// A SourceLog is a Log that follows a source. A second machine applies the same entries, and is restored from its snapshot after each
+// of them. Both must stay the same.
+type SourceLog struct {
+	*Log
+	Restored *Log
+	Stream   fsm.ForeignStream
+}
+
+// NewSourceLog returns a SourceLog at the newest feature level, which follows no source yet.
+func NewSourceLog(t *testing.T) *SourceLog {
+	l := &SourceLog{Log: NewLog(t), Restored: NewLog(t)}
+	l.Answer(fsm.SetLevel(fsm.NewestLevel), "+OK")
+	return l
+}
+
+// NewStreaming returns a SourceLog whose source has sent an empty snapshot, at offset 100.
+func NewStreaming(t *testing.T) *SourceLog {
+	l := NewSourceLog(t)
+	l.Answer(fsm.FollowSource("old:1"), "+OK")
+	l.Answer(l.Position().Load(1001, 0), ":1")
+	l.Answer(l.Position().Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: SourceID}), ":1")
+	return l
+}
+
+// Position returns the progress of the migration.
+func (l *SourceLog) Position() fsm.SourcePosition { return l.M.Source().SourcePosition }
+
+// Answer applies an item, whose reply must begin with want.
+func (l *SourceLog) Answer(item []byte, want string) {
+	l.T.Helper()
+	if err := l.M.CheckItem(item); err != nil {
+		l.T.Fatal(err)
+	}
+	l.Restored.Index, l.Restored.Stamp = l.Index, l.Stamp
+	got, other := Replies(l.Log, [][]byte{item}), Replies(l.Restored, [][]byte{item})
+	if !strings.HasPrefix(got, want) {
+		l.T.Fatalf("%.100q: got %q, want %q", item, got, want)
+	}
+	l.Restored.Restart()
+	if got != other || !bytes.Equal(l.Image(), l.Restored.Image()) || *l.M.Source() != *l.Restored.M.Source() {
+		l.T.Fatalf("%.100q: the machines differ", item)
+	}
+}
+
+// Step returns the step that applies commands of the source. Each of them counts as one byte.
+func (l *SourceLog) Step(lines ...string) []byte {
+	l.T.Helper()
+	var items [][]byte
+	for _, line := range lines {
+		more, err := l.M.Translate(&l.Stream, Args(strings.Fields(line)))
+		if err != nil {
+			l.T.Fatal(err)
+		}
+		items = append(items, more...)
+	}
+	return l.Position().Apply(l.Position().Offset+int64(len(lines)), l.Stream.DB, items)
+}

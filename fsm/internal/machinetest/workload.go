@@ -1,0 +1,271 @@
+package machinetest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A Workload is a machine with large values, on which the time of commands is measured. Database 1 has a copy of
+// each value. It replaces the value in database 0 after a command has changed that.
+type Workload struct {
+	*Log
+	Keys map[string][]string // by the group of their commands
+	size int                 // number of elements of each large value
+
+	payload []byte // a payload of RESTORE
+	Begun   []byte // a snapshot of the original data
+}
+
+// NewWorkload returns a Workload whose large values have size elements.
+func NewWorkload(t testing.TB, size int) *Workload {
+	w := &Workload{Log: NewLog(t), size: size, Keys: map[string][]string{}}
+	w.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+	w.DB = 1
+	w.strings()
+	w.modules()
+	w.each("list", "list", func(i int) []string { return []string{"RPUSH", fmt.Sprint("element:", i)} })
+	w.each("list", "list of long", func(i int) []string { return []string{"RPUSH", strings.Repeat("y", 200) + fmt.Sprint(i)} })
+	w.each("set", "set", func(i int) []string { return []string{"SADD", fmt.Sprint("member:", i)} })
+	w.each("set", "other set", func(i int) []string { return []string{"SADD", fmt.Sprint("member:", 2*i)} })
+	w.each("hash", "hash", func(i int) []string { return []string{"HSET", fmt.Sprint("field:", i), "value"} })
+	w.each("hash", "hash of long", func(i int) []string { return []string{"HSET", fmt.Sprint("field:", i), strings.Repeat("z", 200)} })
+	w.each("sorted-set", "zset", func(i int) []string { return []string{"ZADD", fmt.Sprint(i), fmt.Sprint("member:", i)} })
+	w.each("sorted-set", "lex", func(i int) []string { return []string{"ZADD", "0", fmt.Sprint("member:", i)} })
+	w.each("geo", "geo", func(i int) []string {
+		return []string{"GEOADD", fmt.Sprint(float64(i%1000) / 100), fmt.Sprint(float64(i/1000) / 100), fmt.Sprint("member:", i)}
+	})
+	w.each("stream", "stream", func(i int) []string { return []string{"XADD", fmt.Sprint("1-", i+1), "f", fmt.Sprint(i)} })
+	w.Do(reply.Discard, "XGROUP", "CREATE", "stream", "g0", "0")
+	w.Do(reply.Discard, "XREADGROUP", "GROUP", "g0", "c0", "COUNT", fmt.Sprint(size/2), "STREAMS", "stream", ">")
+	w.Do(reply.Discard, "XADD", "groups", "1-1", "f", "v")
+	w.Keys["stream"] = append(w.Keys["stream"], "groups")
+	for i := range size / 4 {
+		w.Do(reply.Discard, "XGROUP", "CREATE", "groups", fmt.Sprint("g", i), "0")
+		w.Do(reply.Discard, "XGROUP", "CREATECONSUMER", "groups", "g0", fmt.Sprint("c", i))
+	}
+	w.Do(reply.Discard, "HSET", "hash", "number", "1")
+	w.payload = w.Dump("set")
+	w.DB = 0
+	w.RestoreAll()
+	w.Begun = w.Image()
+	return w
+}
+
+// Dump returns the payload of DUMP.
+func (w *Workload) Dump(key string) []byte {
+	var out reply.Recorder
+	w.Do(&out, "DUMP", key)
+	payload, err := strconv.Unquote(strings.TrimSpace(out.String()))
+	if err != nil {
+		w.T.Fatal(err)
+	}
+	return []byte(payload)
+}
+
+// strings creates strings. They have 640 bytes for each element of the other values.
+func (w *Workload) strings() {
+	w.Do(reply.Discard, "SET", "string", strings.Repeat("x", 640*w.size))
+	w.Do(reply.Discard, "SET", "zeros", strings.Repeat("\x00", 640*w.size))
+	w.Do(reply.Discard, "SET", "short", strings.Repeat("abcdefgh", 500))
+	w.Do(reply.Discard, "SET", "number", "1")
+	w.Keys["string"] = []string{"string", "short", "number"}
+	w.Keys["bitmap"] = []string{"string", "zeros"}
+	for i := range 20 {
+		w.Do(reply.Discard, "PFADD", "hyperloglog", fmt.Sprint(i))
+	}
+	w.Do(reply.Discard, "PFDEBUG", "TODENSE", "hyperloglog")
+	w.Keys["hyperloglog"] = []string{"hyperloglog"}
+}
+
+// each creates a value with size elements. add returns a command without its key that adds the element i. Up to
+// 1000 elements are added at once.
+func (w *Workload) each(group, key string, add func(i int) []string) {
+	w.Keys[group] = append(w.Keys[group], key)
+	var words []string
+	for i := range w.size {
+		one := add(i)
+		if len(words) == 0 {
+			words = []string{one[0], key}
+		}
+		words = append(words, one[1:]...)
+		if group == "stream" || i%1000 == 999 || i == w.size-1 {
+			w.Do(reply.Discard, words...)
+			words = nil
+		}
+	}
+}
+
+// RestoreAll sets all keys to their original values.
+func (w *Workload) RestoreAll() {
+	for _, keys := range w.Keys {
+		w.Restore(keys...)
+	}
+}
+
+// Restore sets keys to their original values.
+func (w *Workload) Restore(keys ...string) {
+	for _, key := range keys {
+		w.Apply(nil, logitem.Append(nil, 1, [][]byte{[]byte("COPY"), []byte(key), []byte(key), []byte("DB"), []byte("0"), []byte("REPLACE")}))
+	}
+	for w.M.Tidy(1 << 20) {
+		continue // until the memory of the previous values is free
+	}
+}
+
+// argument returns a random argument with which a command has much work.
+func (w *Workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
+	one := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
+	numbers := []string{"0", "1", "-1", "1000000000", fmt.Sprint(w.size / 2), fmt.Sprint(-w.size / 2)}
+	group := spec.Group
+	if strings.HasPrefix(spec.Name, "geo") {
+		group = "geo"
+	}
+	keys, known := w.Keys[group]
+	if !known {
+		groups := slices.Sorted(maps.Keys(w.Keys))
+		keys = w.Keys[groups[rnd.IntN(len(groups))]]
+	}
+	if a.Type == usage.Key {
+		if strings.HasPrefix(a.Name, "dest") || a.Name == "dst" || a.Name == "newkey" {
+			return []byte("destination")
+		}
+		return one(keys...)
+	}
+	if b := ModuleArgument(rnd.IntN, spec, a); b != nil {
+		return b
+	}
+	if group == "stream" {
+		if b := w.streamArgument(spec, a, one); b != nil {
+			return b
+		}
+	}
+	switch a.Name {
+	case "pattern":
+		return one("*", "*1*2*3*4*5*6", "string*")
+	case "cursor", "min-idle-time", "ms":
+		return one("0")
+	case "timeout":
+		return one("0.01")
+	case "serialized-value":
+		return w.payload
+	case "ttl":
+		return one("0")
+	case "subcommand":
+		return one("GETREG", "TODENSE", "ENCODING")
+	case "radius", "width", "height":
+		return one("10000")
+	case "longitude", "latitude":
+		return one("1")
+	case "min", "start":
+		return one("0", "-inf", "-")
+	case "max", "stop", "end":
+		return one("-1", "+inf", "+")
+	case "pivot":
+		return fmt.Appendf(nil, "element:%d", rnd.IntN(w.size))
+	case "field":
+		if strings.HasPrefix(spec.Name, "hincr") {
+			return one("number")
+		}
+		return fmt.Appendf(nil, "field:%d", rnd.IntN(w.size))
+	case "element":
+		return fmt.Appendf(nil, "element:%d", rnd.IntN(w.size))
+	}
+	switch {
+	case strings.HasPrefix(a.Name, "member"):
+		return fmt.Appendf(nil, "member:%d", rnd.IntN(w.size))
+	case a.Type == usage.Integer:
+		return one(numbers...)
+	case a.Type == usage.Double:
+		return one("-inf", "+inf", "1")
+	}
+	return nil
+}
+
+// streamArgument is argument for commands on streams.
+func (w *Workload) streamArgument(spec *command.Spec, a *usage.Argument, one func(...string) []byte) []byte {
+	switch a.Name {
+	case "group", "groupname":
+		return one("g0")
+	case "consumer", "consumername":
+		return one("c0")
+	case "start", "end", "id", "threshold", "last-id", "stream-id":
+		switch {
+		case spec.Name == "xadd":
+			return one("2-*")
+		case spec.Name == "xsetid":
+			return one("3-1")
+		case strings.HasPrefix(spec.Name, "xread"):
+			return one("0", ">", "1-1")
+		}
+		return one("0", "1", "+", "-", fmt.Sprint("1-", w.size/2))
+	}
+	return nil
+}
+
+// Invoke returns a random command. Sometimes its last argument is repeated many times.
+func (w *Workload) Invoke(rnd *rand.Rand, spec *command.Spec) [][]byte {
+	if args := w.moduleCall(rnd.IntN, spec); args != nil {
+		return args
+	}
+	const more = 20
+	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte { return w.argument(rnd, spec, a) })
+	if rnd.IntN(3) == 0 && spec.Accepts(len(args)+more) {
+		args = append(args, slices.Repeat(args[len(args)-1:], more)...)
+	}
+	return args
+}
+
+// MeasuredCommands returns all commands on data, except scripts and internal commands.
+func MeasuredCommands(table *command.Table) (list []*command.Spec) {
+	for _, spec := range table.Public() {
+		_, ours := spec.Handler.(call.Handler)
+		if ours && !spec.Container() && spec.Group != "scripting" && !spec.Is(command.Internal) {
+			list = append(list, spec)
+		}
+	}
+	return list
+}
+
+// modules creates a large document, a filter, and an index in database 0.
+func (w *Workload) modules() {
+	w.Do(reply.Discard, "JSON.SET", "json", "$", DocumentOf(w.size/4))
+	w.Keys["json"] = []string{"json"}
+	w.each("bloom", "bloom", func(i int) []string { return []string{"BF.MADD", fmt.Sprint(i)} })
+	l, db := w.Log, w.DB
+	w.DB = 0
+	l.Says("OK", "FT.CREATE i PREFIX 1 doc: SCHEMA n NUMERIC text TEXT n AS tag TAG v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2")
+	l.Says("OK", "FT.ALIASADD alias i")
+	l.FillHashes(w.size / 10)
+	w.DB = db
+}
+
+// moduleCall returns a call of a command whose arguments must fit together, or nil for another command.
+func (w *Workload) moduleCall(pick func(n int) int, spec *command.Spec) [][]byte {
+	queries := []string{"i *", "i many SORTBY n LIMIT 0 1000", "i word1*|%wurd12%", "i -word5", "i @tag:{*12*}"}
+	lines := map[string][]string{
+		"ft.search": queries, "ft.explain": queries, "ft.explaincli": queries, "ft.info": {"i"}, "ft.tagvals": {"i tag"},
+		"ft.aggregate": {"i * LOAD *", "i * GROUPBY 1 @text REDUCE AVG 1 @n AS a SORTBY 1 @a"},
+		"ft.hybrid":    {"i SEARCH many VSIM @v $v PARAMS 2 v x"},
+		"ft.create":    {"new SCHEMA text TEXT"}, "ft.alter": {"i SCHEMA ADD text AS more TEXT"}, "ft.dropindex": {"i DD"},
+		"ft.aliasadd": {"other i"}, "ft.aliasupdate": {"alias i"}, "ft.aliasdel": {"alias"}, "ft.aliaslist": {"i"},
+		"ft.spellcheck": {"i wurd12 DISTANCE 2"}, "ft.profile": {"i SEARCH QUERY many"}, "ft.mget": {"i doc:1 doc:2"},
+		"ft.del": {"i doc:3"}, "bf.reserve": {"destination 0.01 10000000"},
+	}[spec.Name]
+	if lines == nil {
+		return nil
+	}
+	_, args := w.Log.Parse(strings.Fields(spec.Name + " " + lines[pick(len(lines))]))
+	return args
+}

@@ -1,6 +1,0 @@
-//go:build !race
-
-package fsm
-
-// raceDetector reports whether the tests run with the race detector.
-const raceDetector = false
