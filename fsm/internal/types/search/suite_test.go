@@ -1,0 +1,45 @@
+package search_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/internal/componenttest"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
+)
+
+func TestSuite(t *testing.T) {
+	t.Parallel()
+	componenttest.Run(t, search.Component(), func(l *componenttest.Log) {
+		l.Do("HSET p:1 name 'red hat' tags a,b price 10 v ab")
+		l.Do("FT.CREATE i PREFIX 1 p: SCHEMA name TEXT SORTABLE tags TAG v VECTOR HNSW 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2")
+		l.Do("HSET p:2 name 'blue hat' tags b price 20 v cd")
+		l.Do("HSET p:3 name 'red shoe' tags c price 30 v ef")
+		l.Do("FT.ALTER i SCHEMA ADD price NUMERIC")
+		l.Apply(search.BuildIndexes())
+		l.Do("FT.ALIASADD first i")
+		l.Do("FT.ALIASUPDATE second i")
+		l.Do("FT.ALIASDEL first")
+
+		l.Do("FT._LIST")
+		l.Do("FT.ALIASLIST i")
+		l.Do("FT.INFO i")
+		l.Do("FT.SEARCH second 'hat @price:[0 15]'")
+		l.Do("FT.AGGREGATE i * GROUPBY 1 @name REDUCE COUNT 0")
+		l.Do("FT.HYBRID i SEARCH red VSIM @v $p PARAMS 2 p ad")
+		l.Do("FT.PROFILE i SEARCH QUERY red")
+		l.Do("FT.SPELLCHECK i rad")
+		l.Do("FT.MGET i p:1")
+		l.Do("FT.TAGVALS i tags")
+		l.Do("FT.EXPLAIN i red")
+		l.Do("FT.EXPLAINCLI i red")
+
+		l.Do("EXPIRE p:2 1")
+		l.Wait(time.Second)
+		l.Do("FT.DEL i p:3")
+		l.Do("FT.DROPINDEX i")
+		l.Do("FT.CREATE j SCHEMA name TEXT")
+		l.Apply(search.DropIndexes())
+		l.Do("FT.CREATE k SCHEMA name TEXT")
+	})
+}
