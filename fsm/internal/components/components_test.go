@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 )
 
-// TestEveryComponentRunsTheSuite checks that the folder of each component has a suite_test.go that calls componenttest.Run.
+// TestEveryComponentRunsTheSuite checks that the folder of each component has a test that calls componenttest.Run.
 //
 // A data type that declares only Commands or a Type is exempt. All its state is in the keys, so it has no declaration to forget. The
 // transcripts and TestTypes cover it.
@@ -26,11 +26,12 @@ func TestEveryComponentRunsTheSuite(t *testing.T) {
 			}
 			folder = types[0]
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(folder, "suite_test.go"), nil, parser.SkipObjectResolution)
+		path := filepath.Join(folder, "suite_test.go")
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Errorf("the component %s needs a test that calls componenttest.Run: %v", c.Name, err)
 		} else if !callsSuite(file) {
-			t.Errorf("the suite_test.go of the component %s does not call componenttest.Run", c.Name)
+			t.Errorf("%s does not call componenttest.Run", path)
 		}
 	}
 }

@@ -22,6 +22,9 @@ func machineImports() map[string][]string {
 			"fsm/internal/datatype", "fsm/internal/headroom", "fsm/internal/module", "fsm/internal/settings", "fsm/internal/state",
 			"fsm/internal/turns", "snapshot"},
 		componentsDir: {componentsDir + "/*", "fsm/internal/types/*", "fsm/internal/machine", "fsm/internal/settings", "fsm/parameter"},
+
+		"fsm/internal/componenttest":          componentImports("fsm", componentsDir, componentsDir+"/scripting", "fsm/internal/machinetest"),
+		"fsm/internal/componenttest/counters": componentImports(),
 	}
 	for _, name := range []string{"admission", "export", "inspect", "load"} {
 		all["fsm/internal/"+name] = componentImports(componentsDir+"/*", "fsm/internal/types/search")

@@ -459,7 +459,7 @@ func libraryUsers() map[string][]string {
 func TestImports(t *testing.T) {
 	allowed := allowedImports()
 	forTests := []string{"fsm/internal/machinetest", "fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
-		"fsm/transcript", "fsm/redistest", "server/identity/authority"}
+		"fsm/internal/componenttest", "fsm/internal/componenttest/counters", "fsm/transcript", "fsm/redistest", "server/identity/authority"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
 		if !known {

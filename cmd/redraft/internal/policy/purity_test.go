@@ -23,7 +23,7 @@ func TestDeterministic(t *testing.T) {
 		if name != "snapshot" && name != "fsm" && !strings.HasPrefix(name, "fsm/") {
 			continue
 		}
-		if name == "fsm/redistest" || name == "fsm/internal/testsize" || name == "fsm/internal/machinetest" {
+		if slices.Contains([]string{"fsm/redistest", "fsm/internal/testsize", "fsm/internal/machinetest", "fsm/internal/componenttest"}, name) {
 			continue // these start processes or read the environment, and only tests may import them
 		}
 		maps := map[string]bool{}
