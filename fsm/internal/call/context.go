@@ -33,7 +33,7 @@ type Context struct {
 	// Memory that one command leaves to the next, so that handlers need not allocate.
 	Digits    [24]byte // room for the digits of an integer
 	Scratch   []byte
-	Parts     []Part             // see AnswerParts
+	Elements  []Element          // see AnswerElements
 	ScratchDB *keyspace.Database // for the payloads of RESTORE; nil before the first one
 
 	inPlace [][]byte // see ChangesInPlace
@@ -70,12 +70,12 @@ func (ctx *Context) Release() {
 	} else {
 		ctx.Args = nil
 	}
-	const keep, keepParts = 64 << 10, 1 << 10
+	const keep, keepElements = 64 << 10, 1 << 10
 	if cap(ctx.Scratch) > keep {
 		ctx.Scratch = nil
 	}
-	clear(ctx.Parts)
-	if cap(ctx.Parts) > keepParts {
-		ctx.Parts = nil
+	clear(ctx.Elements)
+	if cap(ctx.Elements) > keepElements {
+		ctx.Elements = nil
 	}
 }

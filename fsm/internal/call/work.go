@@ -236,10 +236,10 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 	affordable := min(max(ctx.Budget, 0), math.MaxInt/triesPerUnit-1)
 	if ctx.watch.supervisor != nil {
 		// A match cannot be stopped. So it starts again with twice the limit, and the supervisor is asked in between.
-		for part := int64(askEvery); part < affordable/4; part *= 2 {
-			ok, tries := match(triesPerUnit * int(part))
+		for units := int64(askEvery); units < affordable/4; units *= 2 {
+			ok, tries := match(triesPerUnit * int(units))
 			ctx.Spend(int64(tries / triesPerUnit))
-			if tries <= triesPerUnit*int(part) {
+			if tries <= triesPerUnit*int(units) {
 				return ok
 			}
 		}

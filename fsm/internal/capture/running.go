@@ -117,16 +117,16 @@ func (r *Recorder) RecordEarly(ctx *call.Context) {
 }
 
 // writeCommands records one change of a key. It streams long words into the frames.
-func (r *Recorder) writeCommands(db int, key []byte, parts ...call.Commands) {
+func (r *Recorder) writeCommands(db int, key []byte, series ...call.Commands) {
 	change := changefeed.Record{Kind: changefeed.Write, DB: db, Key: key}
-	if flat, ok := parts[0].Flat(); ok && len(parts) == 1 {
+	if flat, ok := series[0].Flat(); ok && len(series) == 1 {
 		change.Commands = flat
 		r.write(&change)
 		return
 	}
 	r.writeStreamed(&change, func(emit func([]byte)) {
-		for _, part := range parts {
-			part.Stream(emit)
+		for _, commands := range series {
+			commands.Stream(emit)
 		}
 	})
 }
@@ -220,19 +220,19 @@ type effects struct {
 // divide divides commands among their keys. It leaves out those that do not name exactly one key, and ok is false then.
 func divide(table *command.Table, commands call.Commands) (e effects, ok bool) {
 	var series call.Commands  // from the first command of the present series on
-	var parts []call.Commands // of its key; nil between two series
+	var ofKey []call.Commands // all series of its key; nil between two series
 	var seriesKey []byte
 	ok = true
 	for args, rest := commands.Next(nil); args != nil; args, rest = rest.Next(args[:0]) {
 		key, spec, found := call.KeyOfEffect(table, args)
 		switch {
 		case !found || spec.Spread.NamesDatabases:
-			ok, parts = false, nil
-		case parts != nil && bytes.Equal(key, seriesKey):
-			parts[len(parts)-1] = series.Before(rest)
+			ok, ofKey = false, nil
+		case ofKey != nil && bytes.Equal(key, seriesKey):
+			ofKey[len(ofKey)-1] = series.Before(rest)
 		default:
 			series, seriesKey = commands, key
-			parts = e.add(key, series.Before(rest))
+			ofKey = e.add(key, series.Before(rest))
 		}
 		commands = rest
 	}
@@ -244,12 +244,12 @@ func (e *effects) add(key []byte, series call.Commands) []call.Commands {
 	if e.byKey == nil {
 		e.byKey = map[string][]call.Commands{}
 	}
-	parts := append(e.byKey[string(key)], series)
-	if len(parts) == 1 {
+	ofKey := append(e.byKey[string(key)], series)
+	if len(ofKey) == 1 {
 		e.keys = append(e.keys, key)
 	}
-	e.byKey[bigcopy.String(key)] = parts
-	return parts
+	e.byKey[bigcopy.String(key)] = ofKey
+	return ofKey
 }
 
 // effectsOf returns the commands that were sent if each names one key, and otherwise the effects that the handler has stated.

@@ -24,17 +24,17 @@ func DebugDigest(m *machine.Machine) string {
 func DebugDigestPart(m *machine.Machine) []byte {
 	m.RLock()
 	defer m.RUnlock()
-	var part keyspace.Digest
-	m.State().Digester().AddAll(&part, m.State().Databases[0])
-	return part[:]
+	var share keyspace.Digest
+	m.State().Digester().AddAll(&share, m.State().Databases[0])
+	return share[:]
 }
 
-// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. parts are their results of DebugDigestPart. The
+// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. shares are their results of DebugDigestPart. The
 // digest does not depend on where the slots are.
-func DebugDigestWith(m *machine.Machine, parts [][]byte) string {
+func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 	var keys, all keyspace.Digest
-	for _, part := range parts {
-		keys.Xor(part)
+	for _, share := range shares {
+		keys.Xor(share)
 	}
 	if keys != all {
 		all.Mix(make([]byte, 4)) // the number of the database

@@ -13,22 +13,22 @@ import (
 const MaxReply = 1 << 20
 
 // An encoded reply is the sequence of the calls of reply.Sink, so it can be written in either protocol. Each call is one of these
-// bytes, and its arguments.
+// tags, followed by its arguments.
 const (
-	partStatus    = '+' // a byte string
-	partError     = '-'
-	partBulk      = '$'
-	partDecimal   = '.'
-	partBigNumber = '('
-	partVerbatim  = '=' // a byte string: the format. A partBulk with the text follows
-	partInt       = ':' // a number
-	partDouble    = ','
-	partBool      = '#'
-	partNull      = '_' // the number 0, or 1 for a null array
-	partArray     = '*' // the number of elements or pairs
-	partMap       = '%'
-	partSet       = '~'
-	partPush      = '>'
+	tagStatus    = '+' // a byte string
+	tagError     = '-'
+	tagBulk      = '$'
+	tagDecimal   = '.'
+	tagBigNumber = '('
+	tagVerbatim  = '=' // a byte string: the format. A tagBulk with the text follows
+	tagInt       = ':' // a number
+	tagDouble    = ','
+	tagBool      = '#'
+	tagNull      = '_' // the number 0, or 1 for a null array
+	tagArray     = '*' // the number of elements or pairs
+	tagMap       = '%'
+	tagSet       = '~'
+	tagPush      = '>'
 )
 
 // A Recorder is a reply.Sink that encodes a reply, and passes it on. What it encodes does not depend on the sink behind it.
@@ -55,70 +55,70 @@ func (r *Recorder) Encoded() []byte {
 
 // ErrorText returns the text of the reply if that is an error, and otherwise nil.
 func (r *Recorder) ErrorText() []byte {
-	if in := wire.NewReader(r.encoded); in.Byte() == partError {
+	if in := wire.NewReader(r.encoded); in.Byte() == tagError {
 		return in.Bytes()
 	}
 	return nil
 }
 
 // IsNull reports whether the reply is a null or a null array.
-func (r *Recorder) IsNull() bool { return len(r.encoded) > 0 && r.encoded[0] == partNull }
+func (r *Recorder) IsNull() bool { return len(r.encoded) > 0 && r.encoded[0] == tagNull }
 
 func (r *Recorder) fits(size int) bool {
 	r.tooLarge = r.tooLarge || len(r.encoded)+size > MaxReply
 	return !r.tooLarge
 }
 
-func (r *Recorder) number(part byte, n uint64) {
+func (r *Recorder) number(tag byte, n uint64) {
 	if r.fits(0) {
-		r.encoded = binary.AppendUvarint(append(r.encoded, part), n)
+		r.encoded = binary.AppendUvarint(append(r.encoded, tag), n)
 	}
 }
 
-func addString[T string | []byte](r *Recorder, part byte, s T) {
+func addString[T string | []byte](r *Recorder, tag byte, s T) {
 	if r.fits(len(s)) {
-		r.encoded = wire.AppendBytes(append(r.encoded, part), s)
+		r.encoded = wire.AppendBytes(append(r.encoded, tag), s)
 	}
 }
 
 // Status implements reply.Sink.
-func (r *Recorder) Status(s string) { addString(r, partStatus, s); r.Out.Status(s) }
+func (r *Recorder) Status(s string) { addString(r, tagStatus, s); r.Out.Status(s) }
 
 // Error implements reply.Sink.
-func (r *Recorder) Error(s string) { addString(r, partError, s); r.Out.Error(s) }
+func (r *Recorder) Error(s string) { addString(r, tagError, s); r.Out.Error(s) }
 
 // Bulk implements reply.Sink.
-func (r *Recorder) Bulk(b []byte) { addString(r, partBulk, b); r.Out.Bulk(b) }
+func (r *Recorder) Bulk(b []byte) { addString(r, tagBulk, b); r.Out.Bulk(b) }
 
 // Text implements reply.Sink.
-func (r *Recorder) Text(s string) { addString(r, partBulk, s); r.Out.Text(s) }
+func (r *Recorder) Text(s string) { addString(r, tagBulk, s); r.Out.Text(s) }
 
 // Decimal implements reply.Sink.
-func (r *Recorder) Decimal(b []byte) { addString(r, partDecimal, b); r.Out.Decimal(b) }
+func (r *Recorder) Decimal(b []byte) { addString(r, tagDecimal, b); r.Out.Decimal(b) }
 
 // BigNumber implements reply.Sink.
-func (r *Recorder) BigNumber(s string) { addString(r, partBigNumber, s); r.Out.BigNumber(s) }
+func (r *Recorder) BigNumber(s string) { addString(r, tagBigNumber, s); r.Out.BigNumber(s) }
 
 // Int implements reply.Sink.
-func (r *Recorder) Int(n int64) { r.number(partInt, uint64(n)); r.Out.Int(n) }
+func (r *Recorder) Int(n int64) { r.number(tagInt, uint64(n)); r.Out.Int(n) }
 
 // Null implements reply.Sink.
-func (r *Recorder) Null() { r.number(partNull, 0); r.Out.Null() }
+func (r *Recorder) Null() { r.number(tagNull, 0); r.Out.Null() }
 
 // NullArray implements reply.Sink.
-func (r *Recorder) NullArray() { r.number(partNull, 1); r.Out.NullArray() }
+func (r *Recorder) NullArray() { r.number(tagNull, 1); r.Out.NullArray() }
 
 // Array implements reply.Sink.
-func (r *Recorder) Array(n int) { r.number(partArray, uint64(n)); r.Out.Array(n) }
+func (r *Recorder) Array(n int) { r.number(tagArray, uint64(n)); r.Out.Array(n) }
 
 // Map implements reply.Sink.
-func (r *Recorder) Map(n int) { r.number(partMap, uint64(n)); r.Out.Map(n) }
+func (r *Recorder) Map(n int) { r.number(tagMap, uint64(n)); r.Out.Map(n) }
 
 // Set implements reply.Sink.
-func (r *Recorder) Set(n int) { r.number(partSet, uint64(n)); r.Out.Set(n) }
+func (r *Recorder) Set(n int) { r.number(tagSet, uint64(n)); r.Out.Set(n) }
 
 // Push implements reply.Sink.
-func (r *Recorder) Push(n int) { r.number(partPush, uint64(n)); r.Out.Push(n) }
+func (r *Recorder) Push(n int) { r.number(tagPush, uint64(n)); r.Out.Push(n) }
 
 // RESP3 implements reply.Sink.
 func (r *Recorder) RESP3() bool { return r.resp3 }
@@ -128,7 +128,7 @@ func (r *Recorder) Double(f float64) {
 	if math.IsNaN(f) {
 		f = math.NaN()
 	}
-	r.number(partDouble, math.Float64bits(f))
+	r.number(tagDouble, math.Float64bits(f))
 	r.Out.Double(f)
 }
 
@@ -136,16 +136,16 @@ func (r *Recorder) Double(f float64) {
 func (r *Recorder) Bool(b bool) {
 	r.Out.Bool(b)
 	if b {
-		r.number(partBool, 1)
+		r.number(tagBool, 1)
 	} else {
-		r.number(partBool, 0)
+		r.number(tagBool, 0)
 	}
 }
 
 // Verbatim implements reply.Sink.
 func (r *Recorder) Verbatim(format, text string) {
-	addString(r, partVerbatim, format)
-	addString(r, partBulk, text)
+	addString(r, tagVerbatim, format)
+	addString(r, tagBulk, text)
 	r.Out.Verbatim(format, text)
 }
 
@@ -168,7 +168,7 @@ func (r *Recorder) BulkPieces(size int, pieces iter.Seq[[]byte]) {
 func Replay(encoded []byte, out reply.Sink) bool {
 	in := wire.NewReader(encoded)
 	for missing := 1; missing > 0; missing-- {
-		elements, ok := replayPart(&in, out)
+		elements, ok := replayCall(&in, out)
 		missing += elements
 		if !ok {
 			return false
@@ -177,52 +177,52 @@ func Replay(encoded []byte, out reply.Sink) bool {
 	return in.Done()
 }
 
-// replayPart writes one part, and returns the number of elements that it announces.
-func replayPart(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
-	switch part := in.Byte(); part {
-	case partStatus:
+// replayCall makes one call of the sink, and returns the number of elements that it announces.
+func replayCall(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
+	switch tag := in.Byte(); tag {
+	case tagStatus:
 		out.Status(string(in.Bytes()))
-	case partError:
+	case tagError:
 		out.Error(string(in.Bytes()))
-	case partBulk:
+	case tagBulk:
 		out.Bulk(in.Bytes())
-	case partDecimal:
+	case tagDecimal:
 		out.Decimal(in.Bytes())
-	case partBigNumber:
+	case tagBigNumber:
 		out.BigNumber(string(in.Bytes()))
-	case partVerbatim:
+	case tagVerbatim:
 		format := in.Bytes()
 		next := in.Byte()
 		text := in.Bytes()
 		out.Verbatim(string(format), string(text))
-		return 0, next == partBulk
-	case partInt:
+		return 0, next == tagBulk
+	case tagInt:
 		out.Int(int64(in.Uvarint()))
-	case partDouble:
+	case tagDouble:
 		out.Double(math.Float64frombits(in.Uvarint()))
-	case partBool:
+	case tagBool:
 		out.Bool(in.Uvarint() != 0)
-	case partNull:
+	case tagNull:
 		if in.Uvarint() == 0 {
 			out.Null()
 		} else {
 			out.NullArray()
 		}
 	default:
-		return replayAggregate(part, int(min(in.Uvarint(), MaxReply)), out)
+		return replayAggregate(tag, int(min(in.Uvarint(), MaxReply)), out)
 	}
 	return 0, true
 }
 
-func replayAggregate(part byte, n int, out reply.Sink) (elements int, ok bool) {
-	switch part {
-	case partArray:
+func replayAggregate(tag byte, n int, out reply.Sink) (elements int, ok bool) {
+	switch tag {
+	case tagArray:
 		out.Array(n)
-	case partSet:
+	case tagSet:
 		out.Set(n)
-	case partPush:
+	case tagPush:
 		out.Push(n)
-	case partMap:
+	case tagMap:
 		out.Map(n)
 		n *= 2
 	default:

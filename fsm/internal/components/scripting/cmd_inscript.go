@@ -114,9 +114,9 @@ func InfoInScript(_ *Host, ctx *machine.Context) {
 		}
 		return all
 	}
-	var parts []string
+	var sections []string
 	if wanted("server") {
-		parts = append(parts, "# Server\r\nredis_version:"+ctx.Dialect().Release+"\r\nredis_mode:standalone\r\narch_bits:64\r\n")
+		sections = append(sections, "# Server\r\nredis_version:"+ctx.Dialect().Release+"\r\nredis_mode:standalone\r\narch_bits:64\r\n")
 	}
 	if wanted("keyspace") {
 		text := "# Keyspace\r\n"
@@ -126,9 +126,9 @@ func InfoInScript(_ *Host, ctx *machine.Context) {
 					",avg_ttl=" + strconv.FormatInt(db.AverageTTL(ctx.Now), 10) + "\r\n"
 			}
 		}
-		parts = append(parts, text)
+		sections = append(sections, text)
 	}
-	ctx.Out.Verbatim("txt", strings.Join(parts, "\r\n"))
+	ctx.Out.Verbatim("txt", strings.Join(sections, "\r\n"))
 }
 
 // DebugInScript is DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG after DEBUG SET-DISABLE-DENY-SCRIPTS only. SLEEP counts

@@ -155,15 +155,15 @@ func hmgetCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	ctx.Parts = slices.Grow(ctx.Parts[:0], len(ctx.Args)-2)
+	ctx.Elements = slices.Grow(ctx.Elements[:0], len(ctx.Args)-2)
 	for _, field := range ctx.Args[2:] {
-		var p call.Part
+		var e call.Element
 		if ref.Found() {
-			p.Value, p.There = h.Get(field)
+			e.Value, e.There = h.Get(field)
 		}
-		ctx.Parts = append(ctx.Parts, p)
+		ctx.Elements = append(ctx.Elements, e)
 	}
-	ctx.AnswerParts()
+	ctx.AnswerElements()
 }
 
 func hgetallCommand(ctx *call.Context) {

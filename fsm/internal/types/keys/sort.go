@@ -136,7 +136,7 @@ func runSort(ctx *call.Context, stores bool) {
 		storeSorted(ctx, o.store)
 		return
 	}
-	ctx.AnswerParts()
+	ctx.AnswerElements()
 }
 
 // sortable looks up a value whose elements can be sorted. For a key that does not exist it returns an empty source. If the
@@ -248,24 +248,24 @@ const maxSortElements = 1 << 25
 func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
 	n := len(items) * max(1, len(o.get))
 	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
-	ctx.Parts = slices.Grow(ctx.Parts[:0], n)
+	ctx.Elements = slices.Grow(ctx.Elements[:0], n)
 	for i := range items {
 		if len(o.get) == 0 {
-			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(items[i].element), There: true})
+			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(items[i].element), There: true})
 		}
 		for g := range o.get {
 			text, found := o.resolvePattern(ctx, &o.get[g], items[i].element)
-			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(text), There: found})
+			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(text), There: found})
 		}
 	}
 }
 
 // storeSorted stores the items of the reply as a list. An item that does not exist becomes an empty string.
 func storeSorted(ctx *call.Context, key []byte) {
-	n := len(ctx.Parts)
+	n := len(ctx.Elements)
 	size := 0
-	for i := range ctx.Parts {
-		size += ctx.Parts[i].Len()
+	for i := range ctx.Elements {
+		size += ctx.Elements[i].Len()
 	}
 	ctx.Spend(int64(n)*call.WorkFind + int64(size/call.BytesPerUnit))
 	if ctx.CountsAll() {
@@ -281,8 +281,8 @@ func storeSorted(ctx *call.Context, key []byte) {
 		return
 	}
 	l := value.NewList(ctx.DB.Memory(), ctx.Parameters.Limits.List)
-	for i := range ctx.Parts {
-		l.Push(ctx.Parts[i].Bytes(ctx.Digits[:]), false)
+	for i := range ctx.Elements {
+		l.Push(ctx.Elements[i].Bytes(ctx.Digits[:]), false)
 	}
 	l.Compact()
 	old := ctx.OldValueOf(key)

@@ -12,14 +12,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// partWork is the work after which deletePart begins no other slot, in units: about 20 ms.
-const partWork = 1_000_000
+// deleteWork is the work after which deleteInSlots begins no other slot, in units: about 20 ms.
+const deleteWork = 1_000_000
 
 func deletesKeys(args [][]byte) bool { return len(args) == 3 && command.IsWord(args[2], "DD") }
 
 func dropCommand(ctx *call.Context) {
 	if isPartial(ctx) {
-		deletePart(ctx)
+		deleteInSlots(ctx)
 	} else {
 		redefining(drop)(ctx)
 	}
@@ -81,9 +81,9 @@ func mayDeleteKeys(ctx *call.Context, x *catalog.Index) bool {
 	return permitted(ctx, x.Definition(), command.Delete)
 }
 
-// deletePart is one group's part of FT.DROPINDEX DD. As for FLUSHDB, a last argument names slots. It deletes the keys of the index in some of
+// deleteInSlots is one group's share of FT.DROPINDEX DD. As for FLUSHDB, a last argument names slots. It deletes the keys of the index in some of
 // them, and answers with those. The server drops the index when all slots are done.
-func deletePart(ctx *call.Context) {
+func deleteInSlots(ctx *call.Context) {
 	wanted, err := slots.Parse(string(ctx.Args[len(ctx.Args)-1]))
 	if err != nil {
 		ctx.Out.Error(call.ErrSyntax)
@@ -94,7 +94,7 @@ func deletePart(ctx *call.Context) {
 		return
 	}
 	var done slots.Set
-	end := ctx.Budget - min(partWork, ctx.Budget/2)
+	end := ctx.Budget - min(deleteWork, ctx.Budget/2)
 	for slot := range wanted.Intersect(machine.ContextOf(ctx).State.Ownership.Writable()).Slots() {
 		deleteKeys(ctx, keysInSlot(ctx, x, slot))
 		updateForCommand(machine.ContextOf(ctx))

@@ -85,8 +85,8 @@ func (r reader) handle(ctx *call.Context) {
 	case isPartial(ctx):
 		out := ctx.Out
 		defer func() { ctx.Out = out }()
-		ctx.Out = partSink{out, x.Revision()}
-		r.Part(ctx, target)
+		ctx.Out = revisionSink{out, x.Revision()}
+		r.Partial(ctx, target)
 	case !ctx.State.Guarded || machine.ContextOf(ctx).State.Ownership.Owned == slots.All():
 		r.Answer(ctx, target)
 	case ctx.Scripted:
@@ -103,28 +103,28 @@ func (r reader) wantsCursor(args [][]byte) (ok bool) {
 	return ok
 }
 
-// A partSink puts the revision of an index in front of a part. Groups learn of a new definition or alias at different moments, and parts
-// of different indexes must not be merged.
-type partSink struct {
+// A revisionSink puts the revision of an index in front of a partial result. Groups learn of a new definition or alias at different
+// moments, and the results of different indexes must not be merged.
+type revisionSink struct {
 	reply.Sink
 	revision uint64
 }
 
-// Bulk writes the part.
-func (s partSink) Bulk(part []byte) {
-	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), part...))
+// Bulk writes the partial result.
+func (s revisionSink) Bulk(result []byte) {
+	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), result...))
 }
 
 // merge is call.IndexHooks.Merge.
-func (r reader) merge(args, parts [][]byte, out reply.Sink, work int64) {
-	first, _ := binary.Uvarint(parts[0])
-	for i, part := range parts {
-		revision, n := binary.Uvarint(part)
+func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
+	first, _ := binary.Uvarint(results[0])
+	for i, result := range results {
+		revision, n := binary.Uvarint(result)
 		if n <= 0 || revision != first {
 			out.Error(ErrChanging)
 			return
 		}
-		parts[i] = part[n:]
+		results[i] = result[n:]
 	}
 	m := call.Meter{Budget: work}
 	defer func() {
@@ -133,5 +133,5 @@ func (r reader) merge(args, parts [][]byte, out reply.Sink, work int64) {
 			out.Error(errMergeWork)
 		}
 	}()
-	r.Merge(args, parts, out, &m)
+	r.Merge(args, results, out, &m)
 }

@@ -18,12 +18,12 @@ func HooksOf(spec *command.Spec) *call.IndexHooks {
 // IsBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
 func IsBusy(text string) bool { return text == ErrBuilding || text == ErrChanging }
 
-// Merge writes the reply to a command with command.JoinByCommand. parts are the strings with which the groups have answered it as a
-// Partial call: at least one, and together they cover each slot once. Merge takes no lock.
-func Merge(m *machine.Machine, spec *command.Spec, args, parts [][]byte, out reply.Sink) {
+// Merge writes the reply to a command with command.JoinByCommand. results are the groups' replies to it as a Partial call. There is
+// at least one, and together they cover each slot once. Merge takes no lock.
+func Merge(m *machine.Machine, spec *command.Spec, args, results [][]byte, out reply.Sink) {
 	work := m.Settings().CommandWork
-	for _, part := range parts {
-		work += machine.ViewWorkPerByte * int64(len(part))
+	for _, result := range results {
+		work += machine.ViewWorkPerByte * int64(len(result))
 	}
-	HooksOf(spec).Merge(args, parts, out, work)
+	HooksOf(spec).Merge(args, results, out, work)
 }

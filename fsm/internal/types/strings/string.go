@@ -153,25 +153,25 @@ func getexCommand(ctx *call.Context) {
 	ctx.Event(call.EventGeneric, event, ctx.Args[1])
 }
 
-// partAt returns the string at ref as an element of a reply. It copies nothing.
-func partAt(ctx *call.Context, ref keyspace.Ref) call.Part {
+// elementAt returns the string at ref as an element of a reply. It copies nothing.
+func elementAt(ctx *call.Context, ref keyspace.Ref) call.Element {
 	if !ref.IsRaw() {
-		return call.Part{Value: ctx.DB.ValueAt(ref), There: true}
+		return call.Element{Value: ctx.DB.ValueAt(ref), There: true}
 	}
 	s := ctx.Text(ref)
-	return call.Part{Value: value.Text(s.Flat), Paged: s.Paged, There: true}
+	return call.Element{Value: value.Text(s.Flat), Paged: s.Paged, There: true}
 }
 
 func mgetCommand(ctx *call.Context) {
-	ctx.Parts = ctx.Parts[:0]
+	ctx.Elements = ctx.Elements[:0]
 	for _, key := range ctx.Args[1:] {
-		var p call.Part
+		var e call.Element
 		if ref, found := ctx.Lookup(key); found && ref.Type() == keyspace.TypeString {
-			p = partAt(ctx, ref)
+			e = elementAt(ctx, ref)
 		}
-		ctx.Parts = append(ctx.Parts, p)
+		ctx.Elements = append(ctx.Elements, e)
 	}
-	ctx.AnswerParts()
+	ctx.AnswerElements()
 }
 
 func strlenCommand(ctx *call.Context) {

@@ -143,7 +143,7 @@ func (c *partCatcher) Bulk(b []byte) { c.part = bytes.Clone(b) }
 // part returns nil after an error.
 func (g group) part(e example) []byte {
 	out := &partCatcher{Sink: reply.Discard}
-	e.Part(g.context(e, out), g.Target)
+	e.Partial(g.context(e, out), g.Target)
 	return out.part
 }
 

@@ -1,7 +1,7 @@
 // Package request implements the commands that read an index, such as FT.SEARCH, FT.AGGREGATE and FT.INFO.
 //
 // A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer
-// takes both steps at once. In a sharded cluster each group gathers from its own keys and encodes the result (Part), and the
+// takes both steps at once. In a sharded cluster each group gathers from its own keys and encodes the result (Partial), and the
 // client's node combines these partial results and makes the reply (Merge). docs/internals/formats/search-parts.md describes the
 // encoding.
 //
@@ -120,8 +120,8 @@ func (c Command) Answer(ctx *call.Context, t Target) {
 	})
 }
 
-// Part replies with this group's partial result for ctx.Args, encoded as one string, or with an error.
-func (c Command) Part(ctx *call.Context, t Target) {
+// Partial replies with this group's partial result for ctx.Args, encoded as one string, or with an error.
+func (c Command) Partial(ctx *call.Context, t Target) {
 	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
 		err := j.gather(ctx, t, false)
 		if err == nil {

@@ -7,28 +7,28 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// Part is one element of an answer, or null.
-type Part struct {
+// An Element is one element of an array reply, or null.
+type Element struct {
 	value.Value
 	Paged *value.PagedString // if not nil, it is the element
 	There bool
 }
 
-// AnswerParts answers with an array of ctx.Parts. The answer begins when all of them are known, so their size can be
+// AnswerElements answers with an array of ctx.Elements. The answer begins when all of them are known, so their size can be
 // counted first.
-func (ctx *Context) AnswerParts() {
+func (ctx *Context) AnswerElements() {
 	size := 0
-	for i := range ctx.Parts {
-		size += ctx.Parts[i].Len() + value.String{Paged: ctx.Parts[i].Paged}.Len()
+	for i := range ctx.Elements {
+		size += ctx.Elements[i].Len() + value.String{Paged: ctx.Elements[i].Paged}.Len()
 	}
 	ctx.SpendBytes(size)
-	ctx.Out.Array(len(ctx.Parts))
-	for i := range ctx.Parts {
-		if p := &ctx.Parts[i]; p.Paged != nil {
-			s := value.String{Paged: p.Paged}
+	ctx.Out.Array(len(ctx.Elements))
+	for i := range ctx.Elements {
+		if e := &ctx.Elements[i]; e.Paged != nil {
+			s := value.String{Paged: e.Paged}
 			ctx.AnswerRange(s, 0, s.Len())
-		} else if p.There {
-			ctx.Out.Bulk(p.Bytes(ctx.Digits[:]))
+		} else if e.There {
+			ctx.Out.Bulk(e.Bytes(ctx.Digits[:]))
 		} else {
 			ctx.Out.Null()
 		}
