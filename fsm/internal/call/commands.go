@@ -113,7 +113,8 @@ func (c Commands) Stream(emit func([]byte)) {
 			}
 			emit(pending[:len(pending)-len(c.encoded)])
 			emit(c.long[0])
-			pending, c.long = c.encoded, c.long[1:]
+			pending = c.encoded
+			c.long = c.long[1:]
 		}
 	}
 	emit(pending)

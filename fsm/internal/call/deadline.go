@@ -80,5 +80,12 @@ func (o *ExpireOptions) Parse(args [][]byte) (problem string) {
 // Allow reports whether the conditions allow to change a deadline from old to at. old is 0 for a key without a deadline,
 // which counts as later than any.
 func (o *ExpireOptions) Allow(old, at int64) bool {
-	return !(o.nx && old != 0 || o.xx && old == 0 || o.gt && (old == 0 || at <= old) || o.lt && old != 0 && at >= old)
+	if old == 0 {
+		return !o.xx && !o.gt
+	}
+	switch {
+	case o.nx, o.gt && at <= old, o.lt && at >= old:
+		return false
+	}
+	return true
 }

@@ -34,6 +34,10 @@ func KeyOfEffect(table *command.Table, args [][]byte) (key []byte, spec *command
 		return nil, nil, false
 	}
 	names := 0
-	spec.EachKey(args, func(name []byte, channel bool) { key, names, ok = name, names+1, !channel })
+	spec.EachKey(args, func(name []byte, channel bool) {
+		key = name
+		ok = !channel
+		names++
+	})
 	return key, spec, ok && names == 1
 }

@@ -63,7 +63,8 @@ func (ctx *Context) Peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool)
 // unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
 // stays, too. In import mode only a write deletes it.
 func (ctx *Context) DeleteExpired(ref keyspace.Ref) {
-	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) || ctx.Parameters.ImportMode && !MayChange(ctx.Spec) {
+	keptForImport := ctx.Parameters.ImportMode && !MayChange(ctx.Spec)
+	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) || keptForImport {
 		return
 	}
 	if ctx.Writing {

@@ -82,7 +82,7 @@ func (m *Meter) Within(limit int64, task func()) (ended bool) {
 	w.task = taskLimit{active: true, floor: m.Budget - limit}
 	w.askBelow = max(w.askBelow, w.task.floor)
 	defer func() {
-		w.task = (taskLimit{})
+		w.task = taskLimit{}
 		if w.supervisor == nil {
 			w.askBelow = 0
 		}
@@ -141,7 +141,8 @@ func (m *Meter) check(n int64) {
 	}
 	if w.supervisor.Renews() {
 		w.task.floor += w.began - m.Budget
-		m.Budget, w.renewed = w.began, spent
+		m.Budget = w.began
+		w.renewed = spent
 	}
 	w.askBelow = max(0, m.Budget-n-askEvery)
 	if w.task.active {

@@ -155,7 +155,8 @@ func (w *valueWriter) element(name string, words ...value.Value) bool {
 	for _, v := range words {
 		word := v.Bytes(digits[:0])
 		if len(word) >= max(batchBytes, len(w.change.Key)) { // it ends the command, so it needs no copy
-			w.words, hasLongWord = append(w.words, v.Bytes(nil)), true
+			w.words = append(w.words, v.Bytes(nil))
+			hasLongWord = true
 			continue
 		}
 		start := len(w.text)
@@ -163,7 +164,9 @@ func (w *valueWriter) element(name string, words ...value.Value) bool {
 		w.words = append(w.words, w.text[start:])
 	}
 	// Each command repeats the key. A long one must not multiply the size of the value.
-	if hasLongWord || len(w.text) >= len(w.change.Key) && (len(w.words) > batchWords || len(w.text) >= batchBytes) {
+	outweighsKey := len(w.text) >= len(w.change.Key)
+	full := len(w.words) > batchWords || len(w.text) >= batchBytes
+	if hasLongWord || full && outweighsKey {
 		w.endElements(name)
 	}
 	return true
@@ -173,7 +176,8 @@ func (w *valueWriter) endElements(name string) {
 	if len(w.words) > 1 {
 		w.command(name, w.words...)
 		clear(w.words[1:])
-		w.words, w.text = w.words[:1], emptied(w.text)
+		w.words = w.words[:1]
+		w.text = emptied(w.text)
 	}
 }
 
@@ -235,5 +239,6 @@ func (w *valueWriter) end() {
 	if len(w.change.Commands) > 0 {
 		w.flush(nil)
 	}
-	w.change, w.words[0] = changefeed.Record{Commands: emptied(w.change.Commands)}, nil
+	w.change = changefeed.Record{Commands: emptied(w.change.Commands)}
+	w.words[0] = nil
 }

@@ -51,14 +51,17 @@ func (x *Extent) Due(keep Retention) int64 {
 // that a node may have given out for an entry that the others have skipped.
 func (x *Extent) Interrupt() {
 	const jump = 1 << 40
-	x.End, x.segments = x.End+jump, nil
+	x.End += jump
+	x.segments = nil
 }
 
 // Switch switches the feed on or off. unused says that the group has never had a key; its consumers begin at offset 0.
 func (x *Extent) Switch(on, unused bool) {
 	x.On = on
 	if !unused {
-		x.End, x.History, x.segments = x.End+1, 0, nil
+		x.End++
+		x.History = 0
+		x.segments = nil
 	}
 }
 
@@ -86,12 +89,18 @@ func (x *Extent) grow(start, end uint64, now int64) {
 	if start == x.End {
 		x.segments = append(x.segments, segment{start: start, first: now})
 	}
-	x.End, x.segments[len(x.segments)-1].last = end, now
+	x.End = end
+	x.segments[len(x.segments)-1].last = now
 }
 
 // trim drops the segments that are too old, and those without which enough bytes are left.
 func (x *Extent) trim(now int64, keep Retention) {
-	for len(x.segments) > 0 && x.Due(keep) <= now || len(x.segments) > 1 && int64(x.End-x.segments[1].start) >= keep.Bytes {
+	for len(x.segments) > 0 {
+		tooOld := x.Due(keep) <= now
+		enoughWithout := len(x.segments) > 1 && int64(x.End-x.segments[1].start) >= keep.Bytes
+		if !tooOld && !enoughWithout {
+			return
+		}
 		x.segments = x.segments[1:]
 	}
 }
@@ -136,7 +145,8 @@ func (x *Extent) Decode(b []byte) error {
 		if s.start < least || s.start >= x.End {
 			return errors.New("the segments of the change feed are out of order")
 		}
-		x.segments, least = append(x.segments, s), s.start+1
+		x.segments = append(x.segments, s)
+		least = s.start + 1
 	}
 	if !r.Done() {
 		return errors.New("it is incomplete")

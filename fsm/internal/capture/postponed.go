@@ -42,7 +42,8 @@ func (p *postponed) database(number int) *postponedDB {
 
 func (p *postponed) swap(a, b int) {
 	first, second := p.database(a), p.database(b)
-	first.number, second.number, p.byDB[a], p.byDB[b] = b, a, second, first
+	first.number, second.number = b, a
+	p.byDB[a], p.byDB[b] = second, first
 }
 
 // writeWhole records the whole value of a key or that it does not exist, now or at the end of the unit.
@@ -57,7 +58,8 @@ func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
 		r.values.whole(kind, number, db, ref)
 	default:
 		k := postponedKey{p.database(number), bigcopy.String(key)}
-		p.keys, k.db.names[k.name] = append(p.keys, k), true
+		p.keys = append(p.keys, k)
+		k.db.names[k.name] = true
 	}
 }
 

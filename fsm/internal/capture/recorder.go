@@ -35,7 +35,8 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 		return
 	}
 	if r.writer.Spill == nil {
-		r.writer.Spill, r.values.write = r.spill, r.writeStreamed
+		r.writer.Spill = r.spill
+		r.values.write = r.writeStreamed
 	}
 	r.state = st
 	r.segment = x.segmentAt(st.Clock, keep)
@@ -59,7 +60,8 @@ func (r *Recorder) EndEntry(x *Extent, keep Retention) {
 		x.Interrupt()
 		x.History = 0 // see BeginHistory
 	}
-	r.state, r.interrupted = nil, false
+	r.state = nil
+	r.interrupted = false
 }
 
 // Publish tells the sink if the head has changed.
@@ -87,7 +89,8 @@ func (r *Recorder) EndUnit() (work int64) {
 	}
 	r.WriteChanged(changefeed.Write)
 	r.writePostponed()
-	work, r.unit = int64(r.writer.End()-r.unit)/bytesPerWork, r.writer.End()
+	work = int64(r.writer.End()-r.unit) / bytesPerWork
+	r.unit = r.writer.End()
 	return work
 }
 
@@ -103,7 +106,8 @@ func (r *Recorder) write(change *changefeed.Record) { r.writeStreamed(change, ni
 // writeStreamed is write for a change whose commands continue in rest.
 func (r *Recorder) writeStreamed(change *changefeed.Record, rest stream) {
 	if !change.Kind.HasKey() || !r.postponed.has(change.DB, change.Key) {
-		change.Back, change.Time = r.writer.End()-r.unit, r.state.Clock
+		change.Back = r.writer.End() - r.unit
+		change.Time = r.state.Clock
 		r.writer.WriteStreamed(change, rest)
 	}
 }

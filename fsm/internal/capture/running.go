@@ -40,7 +40,9 @@ func emptied[S ~[]E, E any](buffer S) S {
 
 func (c *running) forget() {
 	clear(c.changed)
-	c.changed, c.names, c.key = emptied(c.changed), emptied(c.names), nil
+	c.changed = emptied(c.changed)
+	c.names = emptied(c.names)
+	c.key = nil
 }
 
 // Changed notes that a key has changed, or is about to be deleted. The feed must be on.
@@ -78,7 +80,10 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 		return
 	}
 	c := &r.running
-	ctx.State.Sent.Wanted, c.single, c.deadline, c.expiringFields = true, hasOneKey(ctx.Spec), 0, false
+	c.single = hasOneKey(ctx.Spec)
+	c.deadline = 0
+	c.expiringFields = false
+	ctx.State.Sent.Wanted = true
 	if ctx.State.Level >= call.LevelProduction {
 		ctx.State.Sent.Early = r
 	}

@@ -23,7 +23,7 @@ type Type struct {
 func (t Type) Specs() []*command.Spec {
 	specs := t.Commands()
 	for _, s := range specs {
-		s.Categories = s.Categories | command.CatModule
+		s.Categories |= command.CatModule
 		s.Group = t.Module.Category
 		s.Level = max(s.Level, t.Level)
 	}

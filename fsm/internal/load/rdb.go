@@ -69,7 +69,8 @@ func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
 			return l.skip(fmt.Errorf("the library of functions that ends at byte %d: %w", rd.Offset(), err))
 		}
 	case snapshot.OpCommand:
-		if _, err = l.database(); err == nil {
+		_, err = l.database()
+		if err == nil {
 			err = l.Run(&source.ForeignStream{DB: l.db}, e.Args)
 		}
 		if err != nil {
@@ -106,7 +107,8 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	if e.ExpireMS != snapshot.NoExpiry {
 		e.ExpireMS = max(e.ExpireMS, 1) // for a database, 0 means no deadline
 	}
-	if err = db.ReadKey(rd, e, l.scratch.State().ReadOptions()); errors.Is(err, value.ErrEmpty) {
+	err = db.ReadKey(rd, e, l.scratch.State().ReadOptions())
+	if errors.Is(err, value.ErrEmpty) {
 		return nil // some releases of Redis have left such keys behind, and Redis passes over them, too
 	}
 	return err

@@ -81,7 +81,8 @@ func (ctx *Context) begin(st *state.State, c *Call, seed uint64) {
 	ctx.Interrupted = c.Interrupted
 	ctx.Tracked = false
 	ctx.Abandoned = false
-	ctx.Reads, ctx.Partial = c.Spec.IsRead(), c.Partial
+	ctx.Reads = c.Spec.IsRead()
+	ctx.Partial = c.Partial
 }
 
 // BeginNested prepares the context for a command that the script in caller calls. It draws a random number from caller.

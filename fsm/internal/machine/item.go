@@ -75,7 +75,8 @@ func (c *Catalog) ReadItem(databases int, item []byte, room [][]byte) (spec *com
 	}
 	spec, found := c.commands.Lookup(args)
 	known := found == command.Found && spec.Accepts(len(args))
-	if !known || h.DB >= databases || h.Travels && !MayTravel(spec) {
+	mustNotTravel := known && h.Travels && !MayTravel(spec)
+	if !known || h.DB >= databases || mustNotTravel {
 		return nil, nil, h, fmt.Errorf("this version cannot run %.64q with %d arguments on database %d", args[0], len(args)-1, h.DB)
 	}
 	return spec, args, h, nil

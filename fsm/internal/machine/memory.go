@@ -69,7 +69,8 @@ func (m *Machine) Tidy(cells int) (more bool) {
 	defer m.mu.Unlock()
 	for _, db := range m.state.Databases {
 		m.counters.lazyFreed += uint64(db.FreeSome(cells))
-		more = db.Compact(min(cells, defragPerEntry*8)) || more || db.Unfreed() > 0
+		fragmented := db.Compact(min(cells, defragPerEntry*8))
+		more = more || fragmented || db.Unfreed() > 0
 	}
 	m.measure()
 	return more

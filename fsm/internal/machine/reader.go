@@ -29,7 +29,8 @@ func (m *Machine) newReader(large bool) *reader {
 	}
 	m.mu.RLock()
 	ctx.setState(m.state)
-	ctx.Budget, ctx.Retries = readAtOnce, true
+	ctx.Budget = readAtOnce
+	ctx.Retries = true
 	return &ctx.reader
 }
 
@@ -71,7 +72,7 @@ func (r *reader) reserve(bytes, allocated int64) bool {
 func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
 	ctx, m := r.ctx, r.ctx.Machine
 	stamp := ctx.Parameters.AccessedAt(ctx.State.Clock + elapsed)
-	for i := 0; i < len(calls) && (r.together || ctx.Budget > 0 && r.view == nil); i++ {
+	for i := 0; i < len(calls) && r.mayContinue(); i++ {
 		c := &calls[i]
 		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
 			prefetchCalls(&ctx.prefetcher, ctx.State.Databases[c.DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
@@ -93,7 +94,8 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 			ended = r.run(c, elapsed, stamp, ItemSeed(seed, i))
 		}
 		if !ended {
-			c.Refused, refused = r.unloaded, r.unloaded
+			refused = r.unloaded
+			c.Refused = refused
 			break
 		}
 		answered++
@@ -105,6 +107,9 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 	ctx.End()
 	return answered, refused
 }
+
+// mayContinue reports whether read may begin another command.
+func (r *reader) mayContinue() bool { return r.together || r.ctx.Budget > 0 && r.view == nil }
 
 // run runs one command. It returns false if the command must start again as a large one, or after Unload.
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
@@ -142,7 +147,8 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 // becomeLarge gives the pending commands a view, their turn, and the limit of large commands.
 func (r *reader) becomeLarge() {
 	ctx := r.ctx
-	ctx.Budget, ctx.Retries = ctx.State.ReadWork(), false
+	ctx.Budget = ctx.State.ReadWork()
+	ctx.Retries = false
 	r.unlock()
 	if r.view == nil {
 		return
@@ -180,7 +186,13 @@ func (r *reader) Unwanted(spent, next int64) bool {
 		return true
 	}
 	c := &r.pending[0]
-	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > r.view.state.ReadWork()) || r.endsForUnload()
+	if c.Interrupted != nil && c.Interrupted() {
+		return true
+	}
+	if c.Gone != nil && c.Gone(spent > r.view.state.ReadWork()) {
+		return true
+	}
+	return r.endsForUnload()
 }
 
 // Renews implements call.Supervisor. A read that nobody can stop keeps its limit.

@@ -180,5 +180,6 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 	}
 	n, refused := r.read(max(0, b.now-m.state.Clock), b.seed+uint64(b.done), calls)
 	b.done += n
-	b.tooLarge, b.refused = n == 0 && !refused, refused
+	b.tooLarge = n == 0 && !refused
+	b.refused = refused
 }

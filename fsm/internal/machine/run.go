@@ -26,9 +26,12 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 	}
 	// A command that has waited is not checked again: freezing its slot would have ended the wait.
 	guarded := (m.state.Guarded || e.refusals.any) && ctx.Waiting.Ready == nil
-	if guarded && m.refusesItem(spec, h, args) {
-		RefuseSlot(out)
-		return false
+	if guarded {
+		refused := m.refusesItem(spec, h, args)
+		if refused {
+			RefuseSlot(out)
+			return false
+		}
 	}
 
 	outerAuthor := e.Author

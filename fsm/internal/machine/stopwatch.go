@@ -37,7 +37,8 @@ func (w *stopwatch) start(out reply.Sink) {
 	if _, timed := out.(Timed); !timed {
 		w.stale = true
 	} else if w.stale {
-		w.lapped, w.stale = w.now(), false
+		w.lapped = w.now()
+		w.stale = false
 	}
 }
 

@@ -37,7 +37,8 @@ func (p *Page) addEffects(key string, all []effect) (n int) {
 	if n > 0 {
 		p.writeEffects(key, all[:n]...)
 	} else if large := all[0]; p.Empty() {
-		n, p.rest = 1, func() { p.writeEffects(key, large) }
+		n = 1
+		p.rest = func() { p.writeEffects(key, large) }
 	}
 	return n
 }
@@ -97,9 +98,14 @@ func (r *Recorder) End(c *Cause) {
 		return
 	}
 	slices.SortFunc(r.keys, bytes.Compare)
-	keys, effects := slices.CompactFunc(r.keys, bytes.Equal), r.effectsOf(c)
+	keys := slices.CompactFunc(r.keys, bytes.Equal)
+	effects := r.effectsOf(c)
 	for _, key := range keys {
-		if commands := effects[string(key)]; commands == nil || !r.add(c, key, commands, c.Work/int64(len(keys))) {
+		added := false
+		if commands := effects[string(key)]; commands != nil {
+			added = r.add(c, key, commands, c.Work/int64(len(keys)))
+		}
+		if !added {
 			r.queue.Resend(key)
 		}
 	}
@@ -149,7 +155,8 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 	for _, args := range commands {
 		e.items = append(e.items, logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args))
 	}
-	t.effects, t.cost = append(t.effects, e), t.cost+e.cost()
+	t.effects = append(t.effects, e)
+	t.cost += e.cost()
 	q.backlog += e.memory()
 	return true
 }

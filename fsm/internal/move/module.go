@@ -14,7 +14,8 @@ func cutModule(v module.Value) *cutter {
 	return &cutter{kind: kindModule, add: func(p *Page) bool {
 		p.text(v.Codec().Name)
 		records, work, more := pieces.Next(p.records, p.room())
-		p.records, p.used = records, p.used+work
+		p.records = records
+		p.used += work
 		return more
 	}}
 }

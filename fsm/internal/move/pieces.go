@@ -41,7 +41,8 @@ func (r *reading) addPieces(p *Page, key string) {
 		c := r.next
 		p.record(c.kind, key, func() {
 			p.numbers(uint64(r.summary.deadline))
-			if !c.add(p) {
+			more := c.add(p)
+			if !more {
 				r.next = c.following()
 			}
 		})
@@ -105,13 +106,14 @@ func loadString(r *record) bool {
 func cutList(l value.List) *cutter {
 	q, k := l.Large().(*value.Quicklist), 0
 	return &cutter{kind: kindList, add: func(p *Page) bool {
-		for room := true; room && k < q.Nodes(); room, k = p.stored(), k+1 {
+		for room := true; room && k < q.Nodes(); k++ {
 			n := q.Node(k)
 			if n.Plain {
 				n.Elements = 0
 			}
 			p.numbers(uint64(n.Elements))
 			p.bytes(n.Bytes)
+			room = p.stored()
 		}
 		return k < q.Nodes()
 	}}
@@ -123,7 +125,8 @@ func loadList(r *record) bool {
 		l = r.db.ListAt(r.ref, value.ListLimits{})
 	}
 	ok := r.each(func() bool {
-		elements, b := int(r.Uvarint()), r.Bytes()
+		elements := int(r.Uvarint())
+		b := r.Bytes()
 		if elements != 0 {
 			if n, err := snapshot.ValidateListpack(b); err != nil || n != elements {
 				return false
@@ -140,10 +143,13 @@ func loadList(r *record) bool {
 func cutTable(k kind, scan func(p *Page, cursor uint32) uint32) *cutter {
 	cursor := uint32(0)
 	return &cutter{kind: k, add: func(p *Page) bool {
-		for cursor = scan(p, cursor); p.stored() && cursor != 0; {
+		for {
 			cursor = scan(p, cursor)
+			room := p.stored()
+			if !room || cursor == 0 {
+				return cursor != 0
+			}
 		}
-		return cursor != 0
 	}}
 }
 
@@ -190,7 +196,8 @@ func loadHash(r *record) bool {
 	}
 	ok := r.each(func() bool {
 		field := r.Bytes()
-		if added := h.Update(field, r.Bytes(), value.HashLimits{}); !added || r.kind == kindHash {
+		added := h.Update(field, r.Bytes(), value.HashLimits{})
+		if !added || r.kind == kindHash {
 			return added
 		}
 		at := r.Uvarint()
@@ -222,7 +229,8 @@ func loadZSet(r *record) bool {
 		z = r.db.ZSetAt(r.ref)
 	}
 	ok := r.each(func() bool {
-		member, score := r.Bytes(), math.Float64frombits(r.Uint64())
+		member := r.Bytes()
+		score := math.Float64frombits(r.Uint64())
 		return !math.IsNaN(score) && z.Set(member, score, value.ZSetLimits{})
 	})
 	r.db.PutZSet(r.key, z, r.deadline)

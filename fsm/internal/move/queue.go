@@ -49,7 +49,8 @@ func (q *Queue) taskOf(key []byte) *task {
 	t := q.byKey[string(key)]
 	if t == nil {
 		t = &task{key: string(key)}
-		q.byKey[t.key], q.order = t, append(q.order, t)
+		q.byKey[t.key] = t
+		q.order = append(q.order, t)
 	}
 	return t
 }
@@ -59,14 +60,16 @@ func (q *Queue) pop() *task {
 	t := q.order[0]
 	delete(q.byKey, t.key)
 	q.order[0] = nil
-	q.order, q.left = q.order[1:], max(0, q.left-1)
+	q.order = q.order[1:]
+	q.left = max(0, q.left-1)
 	return t
 }
 
 // dropEffects removes the first n effects of a task.
 func (q *Queue) dropEffects(t *task, n int) {
 	for _, e := range t.effects[:n] {
-		t.cost, q.backlog = t.cost-e.cost(), q.backlog-e.memory()
+		t.cost -= e.cost()
+		q.backlog -= e.memory()
 	}
 	clear(t.effects[:n])
 	t.effects = t.effects[n:]
@@ -122,7 +125,8 @@ func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 		q.left = len(q.order)
 	}
 	q.inRound = true
-	for p.rest == nil && q.step(db, p) {
+	for more := true; more && p.rest == nil; {
+		more = q.step(db, p)
 	}
 	q.endRound()
 }
@@ -130,7 +134,8 @@ func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 // endRound counts the present round if it is complete.
 func (q *Queue) endRound() {
 	if q.inRound && q.left == 0 && q.current == nil {
-		q.inRound, q.rounds = false, q.rounds+1
+		q.inRound = false
+		q.rounds++
 	}
 }
 
@@ -155,7 +160,8 @@ func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	case q.needsPieces(db, ref, p):
 		more = due && p.fits(1)
 		if more {
-			t.pieces, q.current = beginReading(db, ref), q.pop()
+			t.pieces = beginReading(db, ref)
+			q.current = q.pop()
 			p.record(kindBegin, t.key, func() {})
 		}
 	default:
@@ -205,7 +211,8 @@ func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKe
 			ref, _ := db.Find(key)
 			n = wholeCost(db, ref, key)
 		}
-		tasks, cost = tasks+1, cost+n
+		tasks++
+		cost += n
 		if n > largest {
 			largest, largestKey = n, t.key
 		}

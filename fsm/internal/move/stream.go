@@ -68,9 +68,10 @@ func cutGroup(s *stream.Stream, g *stream.Group) *cutter {
 	return &cutter{kind: kindGroup, then: func() *cutter { return cutPending(s, g) }, add: func(p *Page) bool {
 		p.text(g.Name())
 		p.numbers(g.LastID.MS, g.LastID.Seq, uint64(g.EntriesRead))
-		for room := true; room && c != nil; room, c = p.stored(), g.NextConsumer(successor(c.Name())) {
+		for room := true; room && c != nil; c = g.NextConsumer(successor(c.Name())) {
 			p.text(c.Name())
 			p.numbers(uint64(c.SeenTime))
+			room = p.stored()
 		}
 		p.used += int64(s.Groups()) // see changeStream
 		return c != nil
@@ -101,7 +102,8 @@ func cutPending(s *stream.Stream, g *stream.Group) *cutter {
 		p.text(g.Name())
 		room := true
 		g.EachPending(nil, from, func(e stream.Pending) bool {
-			from, more = e.ID, !room
+			from = e.ID
+			more = !room
 			if room {
 				p.text(e.Consumer())
 				p.numbers(e.ID.MS, e.ID.Seq, uint64(e.DeliveryTime), e.DeliveryCount)

@@ -36,11 +36,13 @@ func (t *Target) Load(records []byte) (work int64, ok bool) {
 	for len(records) > 0 {
 		head := wire.NewReader(records)
 		r := record{db: t.DB, kind: kind(head.Byte()), key: head.Bytes()}
-		size, rest := head.Uint64(), head.Rest()
+		size := head.Uint64()
+		rest := head.Rest()
 		if head.Failed() || size > uint64(len(rest)) || !t.Slots.Has(int(command.Slot(r.key))) {
 			return work, false
 		}
-		r.Reader, records = wire.NewReader(rest[:size]), rest[size:]
+		r.Reader = wire.NewReader(rest[:size])
+		records = rest[size:]
 		r.ref, _ = t.DB.Find(r.key)
 		if t.Changed != nil {
 			t.Changed(r.key)
@@ -73,7 +75,11 @@ func (t *Target) load(r *record) bool {
 	}
 	typ, load := t.loaderOf(r.kind)
 	r.deadline = int64(r.Uvarint())
-	return load != nil && r.deadline >= 0 && (!r.ref.Found() || r.ref.Type() == typ) && load(r)
+	wrongType := r.ref.Found() && r.ref.Type() != typ
+	if load == nil || r.deadline < 0 || wrongType {
+		return false
+	}
+	return load(r)
 }
 
 // loaderOf returns the function that loads a kind of piece, and the type of its key. The function is nil for an unknown kind. It leaves

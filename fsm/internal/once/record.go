@@ -32,7 +32,10 @@ func beginsWithRecord(b []byte) bool {
 	_, ok := ParseToken(b[:tokenSize])
 	r := wire.NewReader(b[headSize:])
 	encoded := r.Bytes()
-	return ok && !r.Failed() && record(b).made() >= 0 && (len(encoded) == 0 || Replay(encoded, reply.Discard))
+	if !ok || r.Failed() || record(b).made() < 0 {
+		return false
+	}
+	return len(encoded) == 0 || Replay(encoded, reply.Discard)
 }
 
 func (r record) token() *Token { return (*Token)(r) }

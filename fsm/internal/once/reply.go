@@ -82,43 +82,82 @@ func addString[T string | []byte](r *Recorder, tag byte, s T) {
 }
 
 // Status implements reply.Sink.
-func (r *Recorder) Status(s string) { addString(r, tagStatus, s); r.Out.Status(s) }
+func (r *Recorder) Status(s string) {
+	addString(r, tagStatus, s)
+	r.Out.Status(s)
+}
 
 // Error implements reply.Sink.
-func (r *Recorder) Error(s string) { addString(r, tagError, s); r.Out.Error(s) }
+func (r *Recorder) Error(s string) {
+	addString(r, tagError, s)
+	r.Out.Error(s)
+}
 
 // Bulk implements reply.Sink.
-func (r *Recorder) Bulk(b []byte) { addString(r, tagBulk, b); r.Out.Bulk(b) }
+func (r *Recorder) Bulk(b []byte) {
+	addString(r, tagBulk, b)
+	r.Out.Bulk(b)
+}
 
 // Text implements reply.Sink.
-func (r *Recorder) Text(s string) { addString(r, tagBulk, s); r.Out.Text(s) }
+func (r *Recorder) Text(s string) {
+	addString(r, tagBulk, s)
+	r.Out.Text(s)
+}
 
 // Decimal implements reply.Sink.
-func (r *Recorder) Decimal(b []byte) { addString(r, tagDecimal, b); r.Out.Decimal(b) }
+func (r *Recorder) Decimal(b []byte) {
+	addString(r, tagDecimal, b)
+	r.Out.Decimal(b)
+}
 
 // BigNumber implements reply.Sink.
-func (r *Recorder) BigNumber(s string) { addString(r, tagBigNumber, s); r.Out.BigNumber(s) }
+func (r *Recorder) BigNumber(s string) {
+	addString(r, tagBigNumber, s)
+	r.Out.BigNumber(s)
+}
 
 // Int implements reply.Sink.
-func (r *Recorder) Int(n int64) { r.number(tagInt, uint64(n)); r.Out.Int(n) }
+func (r *Recorder) Int(n int64) {
+	r.number(tagInt, uint64(n))
+	r.Out.Int(n)
+}
 
 // Null implements reply.Sink.
-func (r *Recorder) Null() { r.number(tagNull, 0); r.Out.Null() }
+func (r *Recorder) Null() {
+	r.number(tagNull, 0)
+	r.Out.Null()
+}
 
 // NullArray implements reply.Sink.
-func (r *Recorder) NullArray() { r.number(tagNull, 1); r.Out.NullArray() }
+func (r *Recorder) NullArray() {
+	r.number(tagNull, 1)
+	r.Out.NullArray()
+}
 
 // Array implements reply.Sink.
-func (r *Recorder) Array(n int) { r.number(tagArray, uint64(n)); r.Out.Array(n) }
+func (r *Recorder) Array(n int) {
+	r.number(tagArray, uint64(n))
+	r.Out.Array(n)
+}
 
 // Map implements reply.Sink.
-func (r *Recorder) Map(n int) { r.number(tagMap, uint64(n)); r.Out.Map(n) }
+func (r *Recorder) Map(n int) {
+	r.number(tagMap, uint64(n))
+	r.Out.Map(n)
+}
 
 // Set implements reply.Sink.
-func (r *Recorder) Set(n int) { r.number(tagSet, uint64(n)); r.Out.Set(n) }
+func (r *Recorder) Set(n int) {
+	r.number(tagSet, uint64(n))
+	r.Out.Set(n)
+}
 
 // Push implements reply.Sink.
-func (r *Recorder) Push(n int) { r.number(tagPush, uint64(n)); r.Out.Push(n) }
+func (r *Recorder) Push(n int) {
+	r.number(tagPush, uint64(n))
+	r.Out.Push(n)
+}
 
 // RESP3 implements reply.Sink.
 func (r *Recorder) RESP3() bool { return r.resp3 }

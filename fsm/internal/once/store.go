@@ -133,7 +133,9 @@ func (s *Store) uncount(i int, r record) {
 // trim removes empty blocks from the front.
 func (s *Store) trim() {
 	for len(s.blocks) > 0 && len(s.blocks[0]) == 0 {
-		s.blocks[0], s.blocks, s.first = nil, s.blocks[1:], s.first+1
+		s.blocks[0] = nil
+		s.blocks = s.blocks[1:]
+		s.first++
 	}
 }
 
@@ -182,7 +184,7 @@ func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 			s.uncount(i, r)
 			kept = append(kept, block[copied:at]...)
 			copied = at + len(r)
-			removed = removed + 1
+			removed++
 		}
 		at += len(r)
 	}

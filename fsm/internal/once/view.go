@@ -35,7 +35,8 @@ func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 		}
 		v.blocks[0] = rest
 		if len(rest) == 0 {
-			v.blocks[0], v.blocks = nil, v.blocks[1:]
+			v.blocks[0] = nil
+			v.blocks = v.blocks[1:]
 		}
 	}
 	return dst
@@ -56,7 +57,8 @@ type Outbox struct {
 func (s *Store) Outbox(set slots.Set, expired int64) *Outbox {
 	o := &Outbox{slots: set, expired: expired}
 	if n := s.count(&set); n > 0 {
-		o.backlog, o.unsent = s.Freeze(), s.bytes/int64(s.Len())*int64(n)
+		o.backlog = s.Freeze()
+		o.unsent = s.bytes / int64(s.Len()) * int64(n)
 	}
 	return o
 }
@@ -97,7 +99,7 @@ func (o *Outbox) TakeFresh(size int) []byte {
 // EndRound adds the fresh records to the backlog.
 func (o *Outbox) EndRound() {
 	o.backlog.blocks = append(o.backlog.blocks, o.fresh.blocks...)
-	o.unsent = o.unsent + o.freshBytes
+	o.unsent += o.freshBytes
 	o.fresh, o.freshBytes = View{}, 0
 }
 

@@ -54,7 +54,8 @@ func swapdbCommand(ctx *machine.Context) {
 		ctx.Out.Error(call.ErrDBIndex)
 		return
 	}
-	if ctx.State.Guarded && (a == 0 || b == 0 || !ctx.State.HasDatabase(int(a))) {
+	staysInGroup := a != 0 && b != 0 && ctx.State.HasDatabase(int(a))
+	if ctx.State.Guarded && !staysInGroup {
 		ctx.Out.Error(call.ErrOtherGroup)
 		return
 	}
@@ -69,7 +70,10 @@ func swapdbCommand(ctx *machine.Context) {
 }
 
 func swapsDatabase0(_ int, args [][]byte) bool {
-	return slices.ContainsFunc(args[1:], func(arg []byte) bool { n, ok := number.ParseInt(arg); return ok && n == 0 })
+	return slices.ContainsFunc(args[1:], func(arg []byte) bool {
+		n, ok := number.ParseInt(arg)
+		return ok && n == 0
+	})
 }
 
 // spendAwaited counts the work of looking at each key that blocking commands wait for, when databases are emptied or swapped.

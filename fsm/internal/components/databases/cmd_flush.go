@@ -88,7 +88,10 @@ func mustKeepDatabase0(st *state.State, wanted slots.Set, namesSlots bool) bool 
 }
 
 func areFlushOptions(args [][]byte) bool {
-	return len(args) == 0 || len(args) == 1 && (command.IsWord(args[0], "ASYNC") || command.IsWord(args[0], "SYNC"))
+	if len(args) != 1 {
+		return len(args) == 0
+	}
+	return command.IsWord(args[0], "ASYNC") || command.IsWord(args[0], "SYNC")
 }
 
 // flushSlotsKeys is the number of deleted keys after which flushSlots begins no other slot.

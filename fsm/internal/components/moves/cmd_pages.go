@@ -57,7 +57,12 @@ func moveKeysCommand(ctx *machine.Context) {
 		ctx.Machine.ChangeOwnership(func(o *ownership.State) {
 			var fresh bool
 			answer, fresh = o.Receive(int(source), number, sequence, before, after)
-			if a := o.ArrivalFrom(int(source)); fresh && !loadPage(ctx, page, &a.Slots) {
+			if !fresh {
+				return
+			}
+			a := o.ArrivalFrom(int(source))
+			loaded := loadPage(ctx, page, &a.Slots)
+			if !loaded {
 				answer = o.CancelArrival(a.Attempt)
 			}
 		})

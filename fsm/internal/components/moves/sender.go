@@ -141,12 +141,16 @@ func (s *Sender) addUnsent(db *keyspace.Database, p *move.Page) (done bool) {
 		s.cursor = max(s.cursor, uint64(slot)<<32)
 		refs = refs[:0]
 		next, more := db.ScanSlot(uint16(slot), uint32(s.cursor), 1, func(ref keyspace.Ref) { refs = append(refs, ref) })
-		if !s.queue.AddScanned(db, refs, p) {
+		added := s.queue.AddScanned(db, refs, p)
+		if !added {
 			return false
 		}
-		s.cursor, s.scanned = uint64(slot)<<32|uint64(next), s.scanned+len(refs)
-		if !more {
-			s.cursor, s.scanned = uint64(slot+1)<<32, 0
+		if more {
+			s.cursor = uint64(slot)<<32 | uint64(next)
+			s.scanned += len(refs)
+		} else {
+			s.cursor = uint64(slot+1) << 32
+			s.scanned = 0
 		}
 	}
 }
@@ -166,9 +170,11 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 		n, size := s.state.EstimateSlot(slot)
 		if slot == first && n > 0 {
 			left := max(1, n-s.scanned)
-			n, size = left, size/int64(n)*int64(left)
+			size = size / int64(n) * int64(left)
+			n = left
 		}
-		keys, bytes = keys+n, bytes+size
+		keys += n
+		bytes += size
 	}
 	return keys, bytes + s.tokens.Pending(), largestKey
 }

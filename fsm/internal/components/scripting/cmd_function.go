@@ -176,8 +176,9 @@ func copyWork(ls *scripts.Libraries) int64 {
 
 // onEngine calls do with an engine. If do fails, problem is the error to answer with.
 func onEngine(ctx *machine.Context, do func(e *lua.Engine) error) (problem string) {
-	e := Of(ctx.Machine).engines.Get().(*lua.Engine)
-	defer Of(ctx.Machine).engines.Put(e)
+	engines := &Of(ctx.Machine).engines
+	e := engines.Get().(*lua.Engine)
+	defer engines.Put(e)
 	e.SetLoadLimits(scriptRules(ctx))
 	if err := do(e); err != nil {
 		return "ERR " + err.Error()
@@ -202,12 +203,13 @@ func replaceFunctions(ctx *machine.Context, f *scripts.Libraries) {
 
 func functionDeleteCommand(ctx *machine.Context) {
 	name := string(ctx.Args[2])
-	if !storeOf(ctx.State).libraries.Has(name) {
+	libraries := storeOf(ctx.State).libraries
+	if !libraries.Has(name) {
 		ctx.Out.Error(errNoLibrary)
 		return
 	}
-	ctx.Spend(changeWork(ctx, storeOf(ctx.State).libraries, storeOf(ctx.State).libraries.Named(name)))
-	setFunctions(ctx, storeOf(ctx.State).libraries.Without(name))
+	ctx.Spend(changeWork(ctx, libraries, libraries.Named(name)))
+	setFunctions(ctx, libraries.Without(name))
 	Of(ctx.Machine).deleted.add(name)
 	ctx.Out.Status("OK")
 }
@@ -216,7 +218,7 @@ func functionFlushCommand(ctx *machine.Context) {
 	switch {
 	case len(ctx.Args) > 3:
 		ctx.Out.Error(call.ErrSubcommand(&ctx.Context))
-	case len(ctx.Args) == 3 && !command.IsWord(ctx.Args[2], "ASYNC") && !command.IsWord(ctx.Args[2], "SYNC"):
+	case len(ctx.Args) == 3 && !isFlushMode(ctx.Args[2]):
 		ctx.Out.Error(errFunctionFlush)
 	default:
 		setFunctions(ctx, new(scripts.Libraries))
@@ -228,8 +230,9 @@ func functionFlushCommand(ctx *machine.Context) {
 func FlushFunctions() []byte { return machine.Item("function", "flush") }
 
 func functionDumpCommand(ctx *machine.Context) {
-	ctx.SpendBytes(4 * storeOf(ctx.State).libraries.Bytes())
-	ctx.Out.Bulk(snapshot.AppendFunctions(nil, storeOf(ctx.State).libraries.Sources()))
+	libraries := storeOf(ctx.State).libraries
+	ctx.SpendBytes(4 * libraries.Bytes())
+	ctx.Out.Bulk(snapshot.AppendFunctions(nil, libraries.Sources()))
 }
 
 // checkFunctionRestore keeps a payload that is damaged, or whose libraries cannot be loaded, out of the log.

@@ -42,13 +42,14 @@ func functionListCommand(ctx *machine.Context) {
 		ctx.Out.Error(problem)
 		return
 	}
+	libraries := storeOf(ctx.State).libraries
 	var listed []*lua.Library
-	for _, l := range storeOf(ctx.State).libraries.All() {
+	for _, l := range libraries.All() {
 		if !o.named || matchesFold(ctx, o.pattern, []byte(l.Name)) {
 			listed = append(listed, l)
 		}
 	}
-	ctx.Spend(2*copyWork(storeOf(ctx.State).libraries) + int64(storeOf(ctx.State).libraries.Bytes()/call.BytesPerUnit))
+	ctx.Spend(2*copyWork(libraries) + int64(libraries.Bytes()/call.BytesPerUnit))
 	ctx.Out.Array(len(listed))
 	for _, l := range listed {
 		describeLibrary(ctx.Out, l, o.withCode)

@@ -261,8 +261,13 @@ func scriptShowCommand(ctx *machine.Context) {
 	ctx.Out.Text(s.Source)
 }
 
+// isFlushMode reports whether a word is an option of SCRIPT FLUSH and FUNCTION FLUSH.
+func isFlushMode(word []byte) bool {
+	return command.IsWord(word, "ASYNC") || command.IsWord(word, "SYNC")
+}
+
 func scriptFlushCommand(ctx *machine.Context) {
-	if len(ctx.Args) > 3 || len(ctx.Args) == 3 && !command.IsWord(ctx.Args[2], "ASYNC") && !command.IsWord(ctx.Args[2], "SYNC") {
+	if len(ctx.Args) > 3 || len(ctx.Args) == 3 && !isFlushMode(ctx.Args[2]) {
 		ctx.Out.Error(errScriptFlush)
 		return
 	}

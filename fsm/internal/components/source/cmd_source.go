@@ -52,24 +52,26 @@ func sourceCommands() []*command.Spec {
 }
 
 func followCommand(ctx *machine.Context) {
-	st, addr := ctx.State, string(ctx.Args[1])
-	same := In(st).Following() && In(st).Addr == addr
+	st := ctx.State
+	s := In(st)
+	addr := string(ctx.Args[1])
+	same := s.Following() && s.Addr == addr
 	switch {
 	case st.Level < call.LevelMigration:
 		ctx.Out.Error(errReplicaofLevel)
 	case st.Guarded || st.ClusterMap.IsSpread():
 		ctx.Out.Error(errFollowSpread)
-	case same && In(st).Stopped == "":
+	case same && s.Stopped == "":
 		ctx.Out.Status("OK Already connected to specified master")
 	case same:
-		In(st).Generation = st.Index
-		In(st).ID = ""
-		In(st).Stopped = ""
+		s.Generation = st.Index
+		s.ID = ""
+		s.Stopped = ""
 		ctx.Out.Status("OK")
 	case st.Keys() > 0:
 		ctx.Out.Error(errFollowKeys)
 	default:
-		*In(st) = Source{SourcePosition: SourcePosition{Generation: st.Index}, Stage: SourceWaiting, Addr: addr}
+		*s = Source{SourcePosition: SourcePosition{Generation: st.Index}, Stage: SourceWaiting, Addr: addr}
 		waiting.Of(ctx.Machine).EndAll(errBecameReplica) // they would pop elements that the source still has
 		ctx.Out.Status("OK")
 	}
@@ -118,7 +120,8 @@ type stepArguments struct {
 // number reads an unsigned number that fits into bits bits.
 func (a *stepArguments) number(bits int) uint64 {
 	n, err := strconv.ParseUint(string(a.rest[0]), 10, bits)
-	a.rest, a.failed = a.rest[1:], a.failed || err != nil
+	a.rest = a.rest[1:]
+	a.failed = a.failed || err != nil
 	return n
 }
 
@@ -136,18 +139,28 @@ func (a *stepArguments) db(st *state.State) int {
 // do reports whether they were valid.
 func stepHandler(do func(ctx *machine.Context, s *Source, a *stepArguments) bool) call.Handler {
 	return machine.Handler(func(ctx *machine.Context) {
-		s, a := In(ctx.State), &stepArguments{rest: ctx.Args[1:]}
-		expected := SourcePosition{a.generation(), a.count()}
-		if !a.failed && s.Following() && s.Stopped == "" && s.SourcePosition == expected && do(ctx, s, a) {
-			ctx.Out.Int(1)
+		s := In(ctx.State)
+		a := &stepArguments{rest: ctx.Args[1:]}
+		var expected SourcePosition
+		expected.Generation = a.generation()
+		expected.Offset = a.count()
+		running := s.Following() && s.Stopped == ""
+		if a.failed || !running || s.SourcePosition != expected {
+			ctx.Out.Int(0)
 			return
 		}
-		ctx.Out.Int(0)
+		valid := do(ctx, s, a)
+		if valid {
+			ctx.Out.Int(1)
+		} else {
+			ctx.Out.Int(0)
+		}
 	})
 }
 
 func sourceLoadCommand(ctx *machine.Context, s *Source, a *stepArguments) bool {
-	next, total := a.generation(), a.count()
+	next := a.generation()
+	total := a.count()
 	if a.failed {
 		return false
 	}
@@ -157,7 +170,8 @@ func sourceLoadCommand(ctx *machine.Context, s *Source, a *stepArguments) bool {
 }
 
 func sourceApplyCommand(ctx *machine.Context, s *Source, a *stepArguments) bool {
-	end, db := a.count(), a.db(ctx.State)
+	end := a.count()
+	db := a.db(ctx.State)
 	if a.failed || end <= s.Offset || s.Stage == SourceWaiting {
 		return false
 	}

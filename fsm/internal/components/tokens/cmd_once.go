@@ -101,7 +101,8 @@ func onceCommand(ctx *machine.Context) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
-	if recall(ctx.State, token, ctx.Out, &ctx.Meter) {
+	answered := recall(ctx.State, token, ctx.Out, &ctx.Meter)
+	if answered {
 		return
 	}
 	if refusal := refusalOfNewToken(ctx); refusal != "" {

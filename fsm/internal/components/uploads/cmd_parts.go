@@ -211,7 +211,10 @@ func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte,
 // the same result, even if they run different versions. It does not call Check, because handlers check the same.
 func mayRunUpload(m *machine.Machine, spec *command.Spec, args [][]byte) bool {
 	h := machine.ItemHooksOf(spec)
-	return m.State().Introduced(spec) && !h.NeverInParts && (h.Check == nil || h.Check(m, args) == nil)
+	if !m.State().Introduced(spec) || h.NeverInParts {
+		return false
+	}
+	return h.Check == nil || h.Check(m, args) == nil
 }
 
 func dropPartsCommand(ctx *machine.Context) {

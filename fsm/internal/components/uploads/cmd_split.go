@@ -86,7 +86,8 @@ func (u *Upload) Parts(yield func(item []byte) bool) {
 		if u.class != "" {
 			args = append(args, []byte(u.class))
 		}
-		at, u.checksum = at+len(data), crc32.Update(u.checksum, crc32.IEEETable, data)
+		at += len(data)
+		u.checksum = crc32.Update(u.checksum, crc32.IEEETable, data)
 		if !yield(logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)) {
 			return
 		}

@@ -37,8 +37,11 @@ func (w *Waiting) DropNode(node string, except uint64) {
 func NeedsReturn(m *machine.Machine, node string, incarnation uint64) bool {
 	m.RLock()
 	defer m.RUnlock()
-	b := m.State().Blocked
-	return m.State().Level >= call.LevelFailover && (b.IsAway(node, incarnation) || b.HasNode(node, incarnation))
+	st := m.State()
+	if st.Level < call.LevelFailover {
+		return false
+	}
+	return st.Blocked.IsAway(node, incarnation) || st.Blocked.HasNode(node, incarnation)
 }
 
 // Served returns the nodes that have waiting commands and are not marked as away.

@@ -52,7 +52,7 @@ func writesAnyKey(spec *command.Spec) bool { return spec.Group == groupKeys && s
 
 // copiesKey reports whether a command gives its last key the value of its first, possibly in another database.
 func copiesKey(spec *command.Spec) bool {
-	return spec.Group == groupKeys && spec.IsWrite() && (spec.LastKey() == 2 || spec.Spread.CrossesDatabase0 != nil)
+	return writesAnyKey(spec) && (spec.LastKey() == 2 || spec.Spread.CrossesDatabase0 != nil)
 }
 
 // storesInDatabase0 reports whether the destination of a write is the database that has the indexes.

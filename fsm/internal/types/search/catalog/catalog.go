@@ -117,7 +117,8 @@ func (c *Catalog) revise(x *Index, rescan bool) {
 	c.revision++
 	x.altered = c.revision
 	if rescan {
-		x.scanned, x.scan = c.revision, scan{running: true}
+		x.scanned = c.revision
+		x.scan = scan{running: true}
 	}
 }
 

@@ -151,7 +151,7 @@ func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
 		return errFormat
 	}
 	r := wire.NewReader(pieces[0])
-	x.scan = (scan{})
+	x.scan = scan{}
 	if r.Len() > 0 {
 		x.scan = scan{true, r.Uvarint(), r.Uvarint()}
 	}

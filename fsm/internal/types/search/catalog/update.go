@@ -203,7 +203,8 @@ func (c *Catalog) Rebuild(db *keyspace.Database) {
 }
 
 func (c *Catalog) rebuild(x *Index, db *keyspace.Database) {
-	x.Index, x.scan = index.New(x.Definition()), scan{running: db.Stored() > 0}
+	x.Index = index.New(x.Definition())
+	x.scan = scan{running: db.Stored() > 0}
 	c.overhead += call.WorkStore * (1 + x.sizes.fields)
 	c.resized(x)
 }
