@@ -37,7 +37,7 @@ const (
 )
 
 // errManyWait returns ErrManyWait, from LevelSizes on with the size of the command.
-func errManyWait(ctx *Context, keys int) string {
+func (ctx *Context) errManyWait(keys int) string {
 	if !ctx.TakesAllSizes() {
 		return ErrManyWait
 	}

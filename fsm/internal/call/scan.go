@@ -27,11 +27,11 @@ const (
 
 // ParseScan parses the options, or answers with an error.
 func ParseScan(ctx *Context, args [][]byte, withType bool) (o ScanOptions, ok bool) {
-	return parseScan(ctx, args, withType, "")
+	return ctx.parseScan(args, withType, "")
 }
 
 // parseScan is ParseScan for a command that also has the option namesOnly, unless that is empty.
-func parseScan(ctx *Context, args [][]byte, withType bool, namesOnly string) (o ScanOptions, ok bool) {
+func (ctx *Context) parseScan(args [][]byte, withType bool, namesOnly string) (o ScanOptions, ok bool) {
 	o.Count = 10
 	for i := 0; i < len(args); i += 2 {
 		switch {
@@ -114,7 +114,7 @@ func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scann
 	}
 	var o ScanOptions
 	if there { // as in Redis, options are not checked for a key that does not exist
-		o, ok = parseScan(ctx, ctx.Args[3:], false, namesOnly)
+		o, ok = ctx.parseScan(ctx.Args[3:], false, namesOnly)
 		if !ok {
 			return
 		}

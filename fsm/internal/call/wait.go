@@ -82,7 +82,7 @@ func (ctx *Context) Block(w Wait) {
 	}
 	if ctx.CountsAll() {
 		if !ctx.State.Blocked.HasRoom(len(w.Keys), len(ctx.Waiting.Item)) {
-			ctx.Out.Error(errManyWait(ctx, len(w.Keys)))
+			ctx.Out.Error(ctx.errManyWait(len(w.Keys)))
 			return
 		}
 		ctx.Spend(WorkStore * int64(len(w.Keys)))

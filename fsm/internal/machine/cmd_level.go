@@ -41,7 +41,7 @@ func checkLevel(ctx *Context) (problem string) {
 }
 
 // knownLevel returns the level in the first argument. It stops the machine if this version does not know the level.
-func knownLevel(ctx *Context) uint64 {
+func (ctx *Context) knownLevel() uint64 {
 	if checkLevel(ctx) != "" {
 		panic(newerVersion(fmt.Sprintf("the cluster has gone on to feature level %.20s, and this version knows %d",
 			ctx.Args[1], call.NewestLevel)))
@@ -52,7 +52,7 @@ func knownLevel(ctx *Context) uint64 {
 
 func levelCommand(ctx *Context) {
 	m, st := ctx.Machine, ctx.State
-	level := knownLevel(ctx)
+	level := ctx.knownLevel()
 	if level <= st.Level { // a lower level, from an old proposal, changes nothing
 		ctx.Out.Status("OK")
 		return

@@ -155,11 +155,11 @@ func sharedCommand(ctx *Context) {
 		ctx.Out.Error(errOnlyDataGroup)
 		return
 	}
-	level := knownLevel(ctx)
+	level := ctx.knownLevel()
 	r := wire.NewReader(ctx.Args[2])
 	s := sharedState{counters: state.ReadSharedCounters(&r)}
 	if s.counters.Version > ctx.State.Shared.Version {
-		if err := adoptShared(ctx, &s, &r, level); err != nil {
+		if err := ctx.adoptShared(&s, &r, level); err != nil {
 			ctx.Out.Error("ERR " + err.Error())
 			return
 		}
@@ -168,7 +168,7 @@ func sharedCommand(ctx *Context) {
 }
 
 // adoptShared reads the rest of a shared state, and makes it that of the data group. If it returns an error, nothing has changed.
-func adoptShared(ctx *Context, s *sharedState, r *wire.Reader, level uint64) error {
+func (ctx *Context) adoptShared(s *sharedState, r *wire.Reader, level uint64) error {
 	m := ctx.Machine
 	if err := s.decode(r, level, m.catalog.schema.Parameters); err != nil {
 		return err
