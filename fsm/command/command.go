@@ -63,7 +63,7 @@ type Spec struct {
 	// Flags say what the command may do and when it may run.
 	Flags Flags
 
-	// Level is the feature level that introduces the command (fsm/level.go). While the cluster has a lower level, the
+	// Level is the feature level that introduces the command (fsm/internal/call/level.go). While the cluster has a lower level, the
 	// command is unknown to clients and scripts, because nodes of an earlier version could not execute it. Every new
 	// command needs a level. That includes commands that only read, since transactions and scripts bring them into the log.
 	// Commands of package server run on one node, so clients can use them at any level; but a script must get the same

@@ -33,7 +33,7 @@ func NeedsLimit(m *machine.Machine, item []byte) bool {
 	return m.HasLevel(call.LevelProduction) && (writesModuleValue || search.Of(m).MayGrow(spec))
 }
 
-// AdmitShort returns the item to propose instead of the given one, which CheckItem has accepted, while the leader is out of
+// AdmitShort returns the item to propose instead of the given one, which machine.Machine.CheckItem has accepted, while the leader is out of
 // memory or, if disks is set, out of disk space. It returns nil if the item must be refused.
 func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
 	if m.HasFlag(item, command.DenyOOM) {

@@ -1,6 +1,6 @@
 package call
 
-// A Change says how a key has changed, and so who learns of it. fsm/changes.go has the table.
+// A Change says how a key has changed, and so who learns of it. The machine passes it to the components as a machine.KeyChange.
 type Change uint8
 
 // The kinds of changes.

@@ -43,7 +43,7 @@ type Context struct {
 type Result struct {
 	Hits, Misses uint64 // keys that were looked up for reading
 	Changes      uint64 // what INFO calls changes since the last save
-	Unfinished   bool   // a read has left a change to an entry; see fsm.Call.Unfinished
+	Unfinished   bool   // a read has left a change to an entry; see machine.Call.Unfinished
 	Effects      Effects
 }
 

@@ -14,7 +14,7 @@ const (
 	EventHash    EventClass = 'h'
 	EventZSet    EventClass = 'z'
 	EventStream  EventClass = 't'
-	EventModule  EventClass = 'd' // of the types in fsm/types.go
+	EventModule  EventClass = 'd' // of the types that Redis has as modules; see package datatype
 	EventExpired EventClass = 'x' // a key has expired
 	EventEvicted EventClass = 'e' // a key was evicted
 	EventNew     EventClass = 'n' // a key was added

@@ -30,34 +30,35 @@ const (
 	//   - migration-one-shard is a replicated parameter.
 	LevelSafeguards = 6
 
-	// LevelPipelines lets reads travel in the proposal of the writes around them, and limits the work of a pipeline (fsm/pipeline.go).
+	// LevelPipelines lets reads travel in the proposal of the writes around them, and limits the work of a pipeline
+	// (fsm/internal/machine/pipeline.go).
 	LevelPipelines = 7
 
 	// LevelSizes lets commands, scripts and keys be as large as in Redis.
-	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/defaults.go), and the limit of an entry does not.
-	//     The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts the long
+	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/internal/settings/levels.go), and the limit of an entry
+	//     does not. The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts the long
 	//     strings that its patterns lead to, and limits the result of several GET patterns.
-	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (fsm/parts.go).
+	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (package uploads).
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
 	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
-	//   - The leader may limit how large an item makes the data (fsm/capacity.go), and say why it is out of memory.
+	//   - The leader may limit how large an item makes the data (package headroom), and say why it is out of memory.
 	//   - A renamed key has the size that it has after a restart (keyspace.Database.Inline).
 	LevelSizes = 8
 
 	// LevelRedis8 adds the commands and options of Redis 8.6 and Valkey 9.1, and the parameter redis-version (package dialect).
 	LevelRedis8 = 9
 
-	// LevelModules adds JSON documents, Bloom filters and search indexes, with their commands and ACL categories (fsm/types.go).
+	// LevelModules adds JSON documents, Bloom filters and search indexes, with their commands and ACL categories.
 	LevelModules = 10
 
 	// LevelOnce adds the change feed, and the tokens of RAFT ONCE.
 	LevelOnce = 11
 
 	// LevelProduction keeps restored copies equal to the others, and limits commands that would exhaust every node.
-	//   - Every entry removes expired tokens, whether or not anything else is due (fsm/expiry.go).
+	//   - Every entry removes expired tokens, whether or not anything else is due (package tokens).
 	//   - A new user gets an identity, so that it does not inherit the tokens of a deleted user with the same name (acl.User.Identity).
-	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (fsm/capacity.go).
+	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (package headroom).
 	//   - A JSON path with a filter needs read access in scripts too.
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
@@ -66,7 +67,7 @@ const (
 	//   - The records of the change feed identify their history (changefeed.History).
 	//   - The change feed records what one command does to many elements as several changes (Sent.Early).
 	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for those of many members.
-	//   - A write in parts also needs room for the copies that the change feed makes (fsm/parts.go).
+	//   - A write in parts also needs room for the copies that the change feed makes (package uploads).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	LevelProduction = 12
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// Parameters are the values of the replicated parameters that the commands on data use. fsm/parameters.go declares and sets them.
+// Parameters are the values of the replicated parameters that the commands on data use. Package settings declares and sets them.
 type Parameters struct {
 	Version        dialect.Version // redis-version; see Context.Dialect
 	Limits         keyspace.Limits // of the compact encodings

@@ -16,8 +16,8 @@ type State struct {
 	Blocked     *blocked.Commands  // the blocking commands that wait
 	Replication replication.Stream // for replicas that are Redis servers
 	Sent        Sent               // not replicated
-	Guarded     bool               // commands must be checked against the ownership of slots (fsm/guard.go)
-	Foreign     bool               // a command of another server is running (fsm/foreign.go); not replicated
+	Guarded     bool               // commands must be checked against the ownership of slots (machine.Footprint)
+	Foreign     bool               // a command of another server is running (package source); not replicated
 	Observed    bool               // this node wants the events of Context.Overwritten; not replicated
 }
 

@@ -1,4 +1,4 @@
-// Package datatype is the seam for data types: a type is one package, and one line in fsm/types.go.
+// Package datatype is the seam for data types: a type is one package, and one line in components.All.
 //
 // The package of a type has its value (module.Value), its commands, and transcripts in testdata. It returns a Type. Snapshots, DUMP and
 // RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go follow from that.

@@ -58,7 +58,7 @@ type Summary struct {
 // changes only when Finish is called. After an error the Loader must not be used. Only one goroutine may use it.
 type Loader struct {
 	target  *machine.Machine
-	scratch *machine.Machine // has the state until Finish; it has no hooks, and nobody else knows it
+	scratch *machine.Machine // has the state until Finish; the node has no reference to it, so it has no listeners
 	options Options
 	summary Summary
 
@@ -86,7 +86,7 @@ func New(m *machine.Machine, o Options) (*Loader, error) {
 	return l, nil
 }
 
-// Run runs the next command of an append-only file, as RunForeign does. Nothing expires meanwhile.
+// Run runs the next command of an append-only file, as source.RunForeign does. Nothing expires meanwhile.
 func (l *Loader) Run(f *source.ForeignStream, args [][]byte) error {
 	err := source.RunForeign(l.scratch, f, l.options.Now, args)
 	switch {

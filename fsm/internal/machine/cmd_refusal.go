@@ -26,7 +26,7 @@ func Refusal(disks bool) []byte {
 }
 
 // RefusalWith returns the item that answers with the error for full disks, or with an OOM error. One that says more than Redis' text
-// needs LevelSizes.
+// needs call.LevelSizes.
 func RefusalWith(text string) []byte {
 	if text == headroom.ErrDisksFull || text == headroom.ErrOOM {
 		return Refusal(text == headroom.ErrDisksFull)

@@ -13,12 +13,6 @@ import (
 // work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
 // read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
 
-// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
-// two writes travels with them (logitem.Header.Travels).
-//
-// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two budgets of
-// work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
-// read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
 const (
 	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
 	travelWork = 1 << 15

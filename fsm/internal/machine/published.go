@@ -71,7 +71,7 @@ func (m *Machine) Applied() (index, term uint64) {
 }
 
 // Applying returns the index of the entry that is being applied, or that waits for reads to end. It returns 0 if there is none.
-// It is exact only in functions that the machine calls under its lock, such as those passed to Deliver and Observe.
+// It is exact only in functions that the machine calls under its lock, such as an Observer.
 func (m *Machine) Applying() (index uint64) {
 	switch {
 	case m.published.applying.Load():

@@ -20,16 +20,6 @@ import (
 //  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once. Package turns
 //     says what happens when there are too many.
 
-// Short reads hold the machine's lock, and entries wait for it. These rules keep that wait short:
-//
-//  1. A call of Read releases the lock when its commands have done the work readAtOnce. A waiting entry is next, because new readers
-//     queue behind it.
-//  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command: on a view
-//     (readView), without the lock. Large commands take turns, which bounds the processors and the memory that they take.
-//  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for the time scriptPatience.
-//     They still hold the lock then, so the view has the state that they have seen so far.
-//  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once. Package turns
-//     says what happens when there are too many.
 const (
 	turnWork       = 5_000_000 // units, about 100 ms
 	readAtOnce     = 1_000_000 // units, about 20 ms
@@ -78,7 +68,7 @@ type Call struct {
 	// answer. For example, PFCOUNT stores the count.
 	Unfinished bool
 	// Abandoned is set if the command runs a script, and the script called a command that writes. Nothing was changed or
-	// answered. The command must be proposed (ForScript).
+	// answered. The command must be proposed (scripting.ForScript).
 	Abandoned bool
 	// Refused is set if the machine does not own the slot of one of the keys. The command was not answered, and Read has returned
 	// without running the remaining ones. It is also set after Unload. If that stops a script or a transaction, the caller must

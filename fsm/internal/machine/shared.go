@@ -23,14 +23,6 @@ import (
 //
 // docs/internals/formats/entry.md has the format.
 
-// The shared state is what Apply needs in every group: the users, the replicated parameters, the function libraries, the seed of all
-// hashes, the feature level, the definitions of search indexes, and the number of times that the script cache was flushed.
-//
-//  1. Only group 0 changes it. Its version is the index of the entry that has changed it last.
-//  2. A data group gets it whole, as one item of its own log (SharedItem). So all members change at the same index.
-//  3. A data group ignores a version that is not newer than its own. So any node may propose the item, at any time.
-//
-// The scripts themselves are not copied. A data group's cache has those that EVAL has run there.
 const nameShared = "redraft-shared"
 
 func sharedCommands() []*command.Spec {

@@ -14,7 +14,7 @@ import (
 // ErrSnapshotRunning is returned by Snapshot while another snapshot is being written.
 var ErrSnapshotRunning = errors.New("a snapshot is being written already")
 
-// ErrUnloaded is returned by Snapshot, Export and Reload between Unload and Restore.
+// ErrUnloaded is returned by Snapshot, FreezeVisible and Reload between Unload and Restore.
 var ErrUnloaded = errors.New("this node is loading the leader's snapshot")
 
 // saving is the snapshot or the export that is being written.

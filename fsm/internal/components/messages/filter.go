@@ -76,7 +76,7 @@ func checkEvents(value string) (string, error) {
 	return f.String(), err
 }
 
-// checkEarlierEvents is checkEvents below LevelRedis8.
+// checkEarlierEvents is checkEvents below call.LevelRedis8.
 func checkEarlierEvents(value string) (string, error) {
 	if strings.ContainsAny(value, string(call.EventOverwritten)+string(call.EventTypeChanged)) {
 		return "", errEventLetter

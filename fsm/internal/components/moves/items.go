@@ -22,7 +22,7 @@ func Freeze(a ownership.Attempt) []byte { return stepItem(nameFreeze, a, ownersh
 func Abort(a ownership.Attempt) []byte { return stepItem(nameAbort, a, ownership.Receipt{}) }
 
 // Give returns the item for ownership.State.Give. r is that of the Sender, after its Next has returned nil in the stage Frozen. The
-// item adds the number of keys and the clock. The complete receipt for Take is Ownership.Receipt from then on.
+// item adds the number of keys and the clock. The complete receipt for Take is in ownership.State.Receipt from then on.
 func Give(a ownership.Attempt, r ownership.Receipt) []byte { return stepItem(nameGive, a, r) }
 
 // Drop returns the item for ownership.State.Drop. It deletes some keys, and answers Pending if more are left. Every later entry

@@ -75,7 +75,7 @@ func (s *Sender) keyChanged(key []byte) {
 // there are none now. If this machine had applied Freeze before the call, nil is final.
 //
 // An item has about maxBytes, and may exceed that by one element of a key or one command; without SendsEffects, by one key. So it may still
-// need Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, also when
+// need uploads.Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, also when
 // it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)

@@ -7,8 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/replication"
 )
 
-// Redis servers can be replicas of the cluster. They get the replication stream (package replication), which every node produces while
-// it applies entries. This file switches the stream on and off; replicate.go turns commands into its bytes.
+// This file has the items that turn the replication stream on and keep it on. changes.go adds the changes of keys to the stream.
 const (
 	nameStartReplication = "redraft-start-replication"
 	namePingReplicas     = "redraft-ping-replicas"
@@ -29,7 +28,7 @@ func replicationCommands() []*command.Spec {
 }
 
 // StartReplication returns the item that a node proposes before each full sync of a replica. It switches the replication stream on if
-// it is off, and answers OK. It needs feature level LevelMigration. In a spread cluster it answers ErrSpreadSync.
+// it is off, and answers OK. It needs call.LevelMigration. In a spread cluster it answers ErrSpreadSync.
 func StartReplication() []byte { return machine.Item(nameStartReplication) }
 
 // PingReplicas returns the item that a node proposes every PingPeriod while it has a replica. It adds PING to the stream,

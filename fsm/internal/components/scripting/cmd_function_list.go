@@ -56,7 +56,7 @@ func functionListCommand(ctx *machine.Context) {
 	}
 }
 
-// matchesFold is matches without regard to the case of letters.
+// matchesFold reports whether a name matches a pattern, ignoring case. It counts the work.
 func matchesFold(ctx *machine.Context, pattern, name []byte) bool {
 	if !ctx.CountsAll() {
 		return glob.MatchFold(pattern, name)

@@ -87,7 +87,7 @@ func DraftScript(user string, item logitem.Draft) logitem.Draft {
 	return logitem.Draft{Args: [][]byte{[]byte(nameScript), []byte(user)}, Inner: []logitem.Draft{item}}
 }
 
-// KeepScript returns an item that adds a script to the cache. It is for a script that Read has evaluated (Call.Unfinished).
+// KeepScript returns an item that adds a script to the cache. It is for a script that EVAL has run as a read (machine.Call.Unfinished).
 func KeepScript(source []byte) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameKeepScript), source})
 }

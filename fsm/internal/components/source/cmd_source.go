@@ -183,7 +183,7 @@ func sourceApplyCommand(ctx *machine.Context, s *Source, a *stepArguments) bool 
 	return true
 }
 
-// checkSourceApply is CheckItem for the arguments of redraft-source-apply.
+// checkSourceApply checks the arguments of redraft-source-apply before it is proposed.
 func checkSourceApply(m *machine.Machine, args [][]byte) error {
 	for _, item := range args[firstSourceItem:] {
 		spec, _, _, err := m.ReadItem(item, nil)

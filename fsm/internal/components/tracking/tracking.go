@@ -21,8 +21,8 @@ func Component() machine.Component {
 // A Tracker learns which keys change, for clients of this node that cache what they have read. Its methods are called one at a
 // time, in the order of the log and under the machine's lock. Their arguments are valid during the call.
 //
-// Read reports only commands of entries. For those of Machine.Read there is Call.Then, which is called under the lock, too. So a
-// key cannot change after it was read and before the Tracker knows of the read.
+// Read reports only commands of entries. For those of machine.Machine.Read there is machine.Call.Then, which is called under the lock, too.
+// So a key cannot change after it was read and before the Tracker knows of the read.
 type Tracker interface {
 	// Changed is called when a key of any database has changed or was deleted. author is the client that has changed it. It is
 	// nil if the item does not contain the client (logitem.Header), and for expired keys.

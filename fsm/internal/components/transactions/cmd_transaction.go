@@ -48,8 +48,8 @@ func transactionCommand(ctx *machine.Context) {
 	}
 }
 
-// checkTransaction is CheckItem for the arguments of a transaction. It does not call Check for the commands, because the error of
-// a command is a part of the transaction's answer.
+// checkTransaction checks the arguments of a transaction before it is proposed. It does not call command.Spec.Check for the commands,
+// because a command's error belongs in the transaction's reply.
 func checkTransaction(m *machine.Machine, args [][]byte) error {
 	if err := CheckWatched(m, args[1]); err != nil {
 		return err

@@ -40,7 +40,7 @@ type Upload struct {
 }
 
 // NewUpload returns the Upload for an item, whose arguments must not change until the last part is made. The cluster must have
-// LevelMigration. id has at most 256 bytes, and must never be used for another item.
+// call.LevelMigration. id has at most 256 bytes, and must never be used for another item.
 func NewUpload(m *machine.Machine, id string, whole logitem.Draft) *Upload {
 	size := whole.Len()
 	return &Upload{id: id, size: size, data: whole.Parts(partBytes - partOverhead), class: uploadClass(m, &whole, size),
@@ -106,8 +106,8 @@ func HasPart(m *machine.Machine, part []byte) bool {
 	return ok && offset+int64(len(args[4])) <= setOf(m.State()).Received(string(args[1]))
 }
 
-// Last returns the last item, after all parts were made. watched are keys as Vouch returns them, or nil. If one of them has changed, the
-// item drops the upload and answers like a transaction. That needs LevelSizes.
+// Last returns the last item, after all parts were made. watched are keys as transactions.Transactions.Vouch returns them, or nil. If one
+// of them has changed, the item drops the upload and answers like a transaction. That needs call.LevelSizes.
 func (u *Upload) Last(watched []byte) []byte {
 	if u.class == "" {
 		return machine.Item(nameRunParts, u.id, formatChecksum(u.checksum))
@@ -115,8 +115,9 @@ func (u *Upload) Last(watched []byte) []byte {
 	return machine.Item(nameRunParts, u.id, formatChecksum(u.checksum), u.class, string(watched))
 }
 
-// IsIncomplete reports whether an error of the last item says that parts were missing, so that nothing was applied. Below LevelProduction
-// that error is UploadIncomplete, which an uploaded script could also return. From that level on, the upload's ID follows the text.
+// IsIncomplete reports whether an error of the last item says that parts were missing, so that nothing was applied. Below
+// call.LevelProduction that error is UploadIncomplete, which an uploaded script could also return. From that level on, the upload's ID
+// follows the text.
 func (u *Upload) IsIncomplete(text string) bool {
 	return text == incompleteUpload(u.id) || !u.named && text == UploadIncomplete
 }
@@ -136,7 +137,7 @@ func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []b
 	return u.Parts, u.Last(nil)
 }
 
-// ProposeInParts calls propose for each item of Split, in order. From LevelSizes on the items need memory only if the whole does.
+// ProposeInParts calls propose for each item of Split, in order. From call.LevelSizes on, the items need memory only if the whole does.
 // After an error it proposes DropParts if there are parts, and returns that first error.
 func ProposeInParts(m *machine.Machine, id string, whole []byte, limit int, propose func(item []byte) error) (err error) {
 	if len(whole) <= limit {

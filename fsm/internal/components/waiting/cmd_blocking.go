@@ -51,7 +51,7 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 const (
 	UnblockTimeout = "timeout" // the same as after its timeout
 	UnblockError   = "error"   // the error of CLIENT UNBLOCK … ERROR
-	UnblockRefusal = "refusal" // a refusal (SlotRefuser); before call.LevelGroups the same as UnblockTimeout
+	UnblockRefusal = "refusal" // a refusal (machine.SlotRefuser); before call.LevelGroups the same as UnblockTimeout
 )
 
 // Unblock returns the item that ends the wait of an origin's command. It answers 1 if the command was waiting, and 0
@@ -89,7 +89,7 @@ func checkOrigin(b []byte) error {
 	return nil
 }
 
-// checkBlocking is CheckItem for the arguments of redraft-blocking.
+// checkBlocking checks the arguments of redraft-blocking before it is proposed.
 func checkBlocking(m *machine.Machine, args [][]byte) error {
 	if err := checkOrigin(args[1]); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // entry of the log, and other nodes do not know of the client. The machine may write to Call.Out between the calls of Follow and
 // Unfollow.
 //
-// If the slot of a stream is given to another group meanwhile, the answer is a refusal (SlotRefuser), and Call.Refused is set. Then
+// If the slot of a stream is given to another group meanwhile, the answer is a refusal (machine.SlotRefuser), and Call.Refused is set. Then
 // Call.Args has the IDs that "$" stood for, so that no entry is missed when the command is repeated.
 type Tail struct {
 	Call machine.Call

@@ -24,7 +24,7 @@ type Waiter struct {
 
 	timeout  int64  // of the command, in ms; 0 for none
 	index    uint64 // of the command's entry; 0 if it is not known yet
-	blocked  bool   // the command is one of state.Blocked
+	blocked  bool   // the command is in call.State.Blocked
 	answered bool
 }
 

@@ -25,14 +25,14 @@ func indexCommands() []*command.Spec {
 	}
 }
 
-// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (Limited).
+// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (headroom.Limited).
 func BuildIndexes() []byte { return machine.Item(nameBuildIndexes) }
 
 // errStalled is followed by the quoted name of an index.
 const errStalled = headroom.ErrOOM + " Reason: the index "
 
 // BuildOtherIndexes is BuildIndexes without the indexes that have stalled. stalls are the errors of earlier steps. The item answers null if
-// only those indexes are incomplete. No index stalls below LevelProduction, so earlier versions can apply the item.
+// only those indexes are incomplete. No index stalls below call.LevelProduction, so earlier versions can apply the item.
 func BuildOtherIndexes(stalls []string) []byte {
 	words := []string{nameBuildIndexes}
 	for _, text := range stalls {
