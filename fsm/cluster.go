@@ -9,10 +9,10 @@ import (
 // A NodeAddr is the address at which clients reach a node.
 type NodeAddr = state.NodeAddr
 
-// Nodes returns the node table, ordered by id.
+// Nodes returns the node table, ordered by ID. It takes no lock.
 func (m *Machine) Nodes() []NodeAddr { return m.core().Nodes() }
 
-// ClientAddr returns the address of the node with an id in the node table, or "".
+// ClientAddr returns the address at which clients reach the node with the given ID, or "" if the node table does not have it.
 func (m *Machine) ClientAddr(id string) string { return topology.ClientAddr(m.core(), id) }
 
 // SetNode returns the item that sets the address at which clients reach a node.
@@ -21,20 +21,22 @@ func SetNode(id, addr string) []byte { return topology.SetNode(id, addr) }
 // ForgetNode returns the item that removes a node from the node table.
 func ForgetNode(id string) []byte { return topology.ForgetNode(id) }
 
-// ChangeMap returns the item that changes the cluster map.
+// ChangeMap returns the item that changes the cluster map. It must be proposed in group 0, and replies with the new epoch or an error.
 func ChangeMap(c clustermap.Change) []byte { return topology.ChangeMap(c) }
 
-// ClusterMap returns the cluster map after the last entry.
+// ClusterMap returns the cluster map as of the last entry. Only the map of group 0 is in use. ClusterMap takes no lock.
 func (m *Machine) ClusterMap() *clustermap.Map { return m.core().ClusterMap() }
 
 // OnClusterMap sets the function that is called with each new cluster map, under the machine's lock.
 func (m *Machine) OnClusterMap(f func(*clustermap.Map)) { m.core().OnClusterMap(f) }
 
-// SharedVersion returns the version of the shared state after the last entry.
+// SharedVersion returns the version of the shared state as of the last entry. The shared state is what every group copies from group 0,
+// such as the users and the parameters.
 func (m *Machine) SharedVersion() uint64 { return m.core().SharedVersion() }
 
 // OnShared sets the function that is called, under the machine's lock, after SharedVersion has changed.
 func (m *Machine) OnShared(f func()) { m.core().OnShared(f) }
 
-// SharedItem returns the item that copies the shared state of this machine, which is that of group 0, into a data group.
+// SharedItem returns the item that copies the shared state into a data group, and the version of that state. m must be the machine of group
+// 0. The item is harmless if it arrives late or twice.
 func (m *Machine) SharedItem() (item []byte, version uint64) { return m.core().SharedItem() }

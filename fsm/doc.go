@@ -1,18 +1,20 @@
 // Package fsm is the replicated state machine: all data, and the commands on it.
 //
-// A [Machine] applies the entries of the log. An entry consists of items, each of which is a command, and of the leader's clock and
-// a random seed. The state depends on nothing else. So all nodes that have applied the same entries have the same data, down to
-// the encodings of values and the order in which SCAN returns keys, and give the same replies. That is why there is no clock,
-// random source, goroutine or I/O in this package and those below it.
+// A [Machine] applies the entries of the log. An entry consists of the leader's clock, a random seed, and a list of commands, which are
+// called items. The state depends on nothing else. So all nodes that have applied the same entries have the same data, down to the
+// encodings of values and the order in which SCAN returns keys, and give the same replies. That is why there is no clock, random source,
+// goroutine or I/O in this package and those below it.
 //
 // Commands that only read run on one node, without an entry ([Machine.Read]).
+//
+// Many functions return an item, such as [SetUser] or [Evict]. They change nothing themselves: the caller proposes the item, and it takes
+// effect when its entry is applied.
 //
 // Each Raft group has a Machine of its own. In a sharded cluster, a Machine refuses commands on slots that its group does not own.
 //
 // # Where the code is
 //
-// This package only has the names that other packages use. Each function is one call of an internal package, whose comment has the full
-// contract: locking, errors, and the replies of items.
+// This package is a facade: each function calls one in an internal package, and the comment there has the details.
 //
 //	internal/machine       the core: the lock, Apply, reads and snapshots. Start reading here
 //	internal/state         the replicated state, and its format in snapshots

@@ -9,8 +9,9 @@ import (
 // Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied.
 type Flush = databases.Flush
 
-// CommandFlushAll is Flush.Command for FLUSHALL.
+// CommandFlushAll is the value of Flush.Command for FLUSHALL.
 const CommandFlushAll = databases.CommandFlushAll
 
-// LastFlush returns the first *Flush of the entry that was applied last, and the position of its item.
+// LastFlush returns the first flush in the last applied entry, as a *Flush, and the position of its item. flush is nil if there was none.
+// Only the goroutine that calls Apply may call it.
 func (m *Machine) LastFlush() (item int, flush fmt.Stringer) { return databases.Of(m.core()).Last() }

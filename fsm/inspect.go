@@ -11,21 +11,23 @@ import (
 // Stats contains figures about a machine for INFO.
 type Stats = machine.Stats
 
-// IndexStats are the figures of the search indexes.
+// IndexStats contains figures about the search indexes.
 type IndexStats = machine.IndexStats
 
-// DatabaseStats are the figures of one database.
+// DatabaseStats contains figures about one database.
 type DatabaseStats = state.DatabaseStats
 
-// Stats returns the figures as they are now.
+// Stats returns the current figures. It waits for the read lock.
 func (m *Machine) Stats() Stats { return m.core().Stats() }
 
-// ScanLengths visits about a thousand keys of a database, from a cursor as for SCAN, and returns the next cursor.
+// ScanLengths visits about a thousand keys of a database, starting at a SCAN cursor, and returns the next cursor. visit gets the type and
+// the length of each value, and runs under the machine's lock.
 func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, length int)) uint64 {
 	return inspect.ScanLengths(m.core(), number, cursor, visit)
 }
 
-// AwaitedKeys returns how many different keys are watched in this machine, and for how many the blocking writes of a node's clients wait.
+// AwaitedKeys counts distinct keys: those that clients watch, those for which the blocking writes of a node's clients wait, and those among
+// the latter whose deletion ends the wait.
 func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
 	return inspect.AwaitedKeys(m.core(), node)
 }
@@ -52,7 +54,7 @@ func (m *Machine) UsesOtherDatabases() bool { return inspect.UsesOtherDatabases(
 // TakeDigest returns the item that makes every node calculate the digest of its data.
 func TakeDigest() []byte { return machine.TakeDigest() }
 
-// Digest returns the result of the last RAFT DIGEST: the index of its entry, 0 if there was none, and the digest.
+// Digest returns the result of the last RAFT DIGEST, and the index of its entry. The index is 0 if there was none.
 func (m *Machine) Digest() (index uint64, hex string) {
 	d := m.core().Digest()
 	return d.Index, d.Hex
@@ -65,16 +67,16 @@ func StateDigest(m *Machine) (index uint64, hex string) {
 	return d.Index, d.OfState
 }
 
-// DigestSlots returns the digest of the keys of database 0 in a set of slots, with their deadlines, in hexadecimal.
+// DigestSlots returns the digest of the keys of database 0 in a set of slots, including their TTLs, in hexadecimal.
 func (m *Machine) DigestSlots(set slots.Set) string { return inspect.DigestSlots(m.core(), set) }
 
 // DebugDigest returns the digest of all keys, as DEBUG DIGEST does, in hexadecimal.
 func (m *Machine) DebugDigest() string { return inspect.DebugDigest(m.core()) }
 
-// DebugDigestPart returns what the keys in the machine's slots of database 0 add to the digest of all keys.
+// DebugDigestPart returns this group's contribution to the digest of database 0; see DebugDigestWith.
 func (m *Machine) DebugDigestPart() []byte { return inspect.DebugDigestPart(m.core()) }
 
-// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups.
+// DebugDigestWith is like DebugDigest for a sharded cluster. parts are the results of DebugDigestPart in all groups.
 func (m *Machine) DebugDigestWith(parts [][]byte) string {
 	return inspect.DebugDigestWith(m.core(), parts)
 }
@@ -89,13 +91,13 @@ func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, f
 	return inspect.DebugObject(m.core(), db, key, elapsed)
 }
 
-// ErrReloadTwice is returned by Reload if the state is not empty and was to be kept.
+// ErrReloadTwice is returned by Reload if keep is set and the state is not empty.
 var ErrReloadTwice = inspect.ErrReloadTwice
 
-// Reload writes the state to a snapshot in memory, and replaces the state by what it reads from the snapshot, as DEBUG RELOAD does.
+// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. keep stands for the option NOFLUSH.
 func (m *Machine) Reload(keep bool) error { return inspect.Reload(m.core(), keep) }
 
-// TestSketches executes PFSELFTEST with elements that depend on seed.
+// TestSketches runs PFSELFTEST, with elements that depend on seed.
 func (m *Machine) TestSketches(seed uint64) error {
 	return hll.SelfTest(seed, m.core().Settings().Data.HLLSparse)
 }

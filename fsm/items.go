@@ -8,37 +8,39 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// A SlotRefuser is a reply.Sink that can tell a refusal from every reply.
+// A SlotRefuser is a reply.Sink that is told when a command is refused because of its slot. Such a command has had no effect, and may be
+// sent to the slot's owner.
 type SlotRefuser = machine.SlotRefuser
 
-// CheckItem returns an error unless Apply can run an item and Check accepts it.
+// CheckItem returns an error if Apply could not run an item, or if Check rejects it. The leader must call it on forwarded items, because an
+// item that cannot be run would stop every node.
 func (m *Machine) CheckItem(item []byte) error { return m.core().CheckItem(item) }
 
-// Check checks the arguments of a command before it is proposed, with the function in command.Spec.Check.
+// Check checks the arguments of a command before it is proposed, using command.Spec.Check. It returns the error reply, or an empty string.
 func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	return m.core().Check(spec, args)
 }
 
-// HasFlag reports whether the command of an item has a flag, or the command of an item among its arguments.
+// HasFlag reports whether the command in an item, or in an item nested within it, has a flag.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool { return m.core().HasFlag(item, flag) }
 
-// ConcernsAllGroups reports whether the command of an item has the flag AllGroups, or the command of an item among its arguments.
+// ConcernsAllGroups reports whether the command in an item, or in an item nested within it, has the flag command.AllGroups.
 func (m *Machine) ConcernsAllGroups(item []byte) bool { return m.core().ConcernsAllGroups(item) }
 
-// MayTravel reports whether a command may be an item with logitem.Header.Travels.
+// MayTravel reports whether a read may be proposed together with the writes around it in a pipeline; see logitem.Header.Travels.
 func MayTravel(spec *command.Spec) bool { return machine.MayTravel(spec) }
 
-// Refusal returns the item that answers with the error of a command that needs space on the disks, if disks is set, or memory.
+// Refusal returns an item that only replies with an error: that the disks are full if disks is set, and otherwise that memory is.
 func Refusal(disks bool) []byte { return machine.Refusal(disks) }
 
-// RefusalWith returns the item that answers with the error for full disks, or with an OOM error.
+// RefusalWith is like Refusal, but takes the text of the error. A text other than those of Refusal needs LevelSizes.
 func RefusalWith(text string) []byte { return machine.RefusalWith(text) }
 
-// NeedsLimit reports whether the leader should propose an item, or what AdmitShort makes of it, in the form that Limited returns.
+// NeedsLimit reports whether the leader should wrap an item with Limited. If it also calls AdmitShort, it wraps the result of that.
 func (m *Machine) NeedsLimit(item []byte) bool { return admission.NeedsLimit(m.core(), item) }
 
-// AdmitShort returns the item to propose instead of the given one, which CheckItem has accepted, while the leader is out of memory or, if
-// disks is set, out of disk space.
+// AdmitShort returns what to propose in place of an item while the leader is out of memory or, if disks is set, out of disk space. It
+// returns nil if the item must be refused. CheckItem must have accepted the item.
 func (m *Machine) AdmitShort(item []byte, disks bool) []byte {
 	return admission.AdmitShort(m.core(), item, disks)
 }
@@ -46,7 +48,8 @@ func (m *Machine) AdmitShort(item []byte, disks bool) []byte {
 // NeedsSpace reports whether an item may make the data larger.
 func (m *Machine) NeedsSpace(item []byte) bool { return admission.NeedsSpace(m.core(), item) }
 
-// Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes, as Used counts them.
+// Limited wraps an item so that its commands fail with OOM if they would make the data larger than limit bytes, as Used counts them.
+// refusal, if not empty, replaces the error of scripts that AdmitShort has wrapped.
 func Limited(item []byte, limit int64, refusal string) []byte {
 	return headroom.Limited(item, limit, 0, refusal)
 }
@@ -56,5 +59,5 @@ func LimitedWithTokens(item []byte, limit, tokenLimit int64, refusal string) []b
 	return headroom.Limited(item, limit, tokenLimit, refusal)
 }
 
-// ParseInt reads a 64-bit integer as commands take it: an optional minus sign and digits without a leading zero.
+// ParseInt parses a 64-bit integer as commands do: an optional minus sign, and digits without a leading zero.
 func ParseInt(b []byte) (int64, bool) { return number.ParseInt(b) }

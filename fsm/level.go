@@ -23,17 +23,17 @@ const (
 	LevelProduction = call.LevelProduction
 )
 
-// SetLevel returns the item that raises the feature level.
+// SetLevel returns the item that raises the feature level. Every member must support the new level.
 func SetLevel(level uint64) []byte { return machine.SetLevel(level) }
 
-// HasLevel reports whether the feature level in force is at least level.
+// HasLevel reports whether the current feature level is at least level.
 func (m *Machine) HasLevel(level uint64) bool { return m.core().HasLevel(level) }
 
-// Introduced reports whether the feature level in force has reached the one that introduces a command (command.Spec.Level).
+// Introduced reports whether a command exists at the current feature level (command.Spec.Level).
 func (m *Machine) Introduced(spec *command.Spec) bool { return spec.Level <= m.core().Level() }
 
-// Accepts reports whether a command takes n arguments, names included, at the feature level in force.
+// Accepts reports whether a command takes n arguments, including its name, at the current feature level.
 func (m *Machine) Accepts(spec *command.Spec, n int) bool { return spec.AcceptsAt(m.core().Level(), n) }
 
-// FeatureLevels returns the feature level in force and the newest one that this machine supports.
+// FeatureLevels returns the current feature level, and the newest one that this machine supports.
 func (m *Machine) FeatureLevels() (current, newest uint64) { return m.core().Level(), NewestLevel }

@@ -13,10 +13,10 @@ type Machine machine.Machine
 
 func (m *Machine) core() *machine.Machine { return (*machine.Machine)(m) }
 
-// New returns an empty machine.
+// New returns an empty machine for group 0.
 func New() *Machine { return (*Machine)(machine.New(components.Catalog())) }
 
-// NewDataMachine returns an empty machine for the data group with a number.
+// NewDataMachine returns an empty machine for a data group. It owns no slots until some are moved to it.
 func NewDataMachine(group int) *Machine {
 	return (*Machine)(machine.NewForDataGroup(components.Catalog(), group))
 }
@@ -29,18 +29,23 @@ func (m *Machine) NewSibling(group int) (sibling *Machine) {
 // Commands declares the commands that the machine executes. Clients cannot send those with the flag command.Internal.
 func Commands() []*command.Spec { return machine.Commands(components.All()) }
 
-// SetCommandTable sets the table of all commands that clients can send, including those of the server.
+// SetCommandTable sets the table in which scripts look up commands: all that clients can send, including the server's. It must be the same
+// on all nodes, and be set before anything is applied.
 func (m *Machine) SetCommandTable(table *command.Table) { m.core().SetCallable(table) }
 
-// ModuleCodecs returns the types of modules whose values a cluster can store at a feature level.
+// ModuleCodecs returns the codecs of the module types that a cluster can store at a feature level.
 func ModuleCodecs(level uint64) module.Codecs { return components.Catalog().Codecs(level) }
 
-// Modules returns the modules that clients are told of at the feature level in force.
+// Modules returns the modules that clients see at the current feature level.
 func (m *Machine) Modules() (modules []command.Module) {
 	return m.core().Catalog().Modules(m.core().Level())
 }
 
-// Apply runs the items of one committed entry in order.
+// Apply runs the items of one committed entry in order. stamp is the leader's clock in ms since the epoch, and seed is the source of all
+// random numbers. The reply to items[i] goes to local[i], a reply.Sink, and is discarded if that is missing or nil.
+//
+// Apply returns how many items it has run. If the entry reaches its limit on work, the rest must be proposed again. Apply panics if this
+// version cannot run an item.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
 	return m.core().Apply(index, term, stamp, seed, items, local)
 }
@@ -48,7 +53,8 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 // Advance sets the index and the term of an entry that has no items, such as a change of the cluster's configuration.
 func (m *Machine) Advance(index, term uint64) { m.core().Advance(index, term) }
 
-// Skip records that the entry at index is never applied.
+// Skip records that the entry at index will never be applied. name identifies the entry, and becomes part of the state. All nodes must skip
+// the same entries.
 func (m *Machine) Skip(index, term uint64, name string) { m.core().Skip(index, term, name) }
 
 // Skipped returns the names of the skipped entries, in the order of the log.
@@ -57,7 +63,7 @@ func (m *Machine) Skipped() []string { return m.core().Skipped() }
 // Applied returns the index of the last entry, and its term.
 func (m *Machine) Applied() (index, term uint64) { return m.core().Applied() }
 
-// Applying returns the index of the entry that is being applied, or that waits for reads to end.
+// Applying returns the index of the entry that is being applied, or is waiting for reads to end. It returns 0 if there is no such entry.
 func (m *Machine) Applying() (index uint64) { return m.core().Applying() }
 
 // Clock returns the machine's clock: the timestamp of the last entry, in ms since the epoch.
@@ -69,7 +75,8 @@ func (m *Machine) Due() int64 { return m.core().Due() }
 // Timed is implemented by sinks that need to know how long their item ran.
 type Timed = machine.Timed
 
-// Time sets the clock by which commands are measured.
+// Time sets the clock with which commands are timed. now returns ns since any fixed moment. event gets the duration of other work, such as
+// expiry, under the machine's lock.
 func (m *Machine) Time(now func() int64, event func(name string, ns int64)) {
 	m.core().Time(now, event)
 }

@@ -12,13 +12,15 @@ type MemoryUse = keyspace.MemoryUse
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
 
-// Room returns by how many bytes the fullest database may grow.
+// Room returns by how many bytes the fullest database may still grow. If that is negative, the leader must refuse commands that need
+// memory.
 func (m *Machine) Room() int64 { return m.core().Room() }
 
-// Tidy frees at least the given number of cells of deleted values, if there are so many, and defragments memory.
+// Tidy frees about the given number of cells of deleted values, and defragments memory. It reports whether work is left. Apply does the
+// same, so Tidy is needed only while there are no entries.
 func (m *Machine) Tidy(cells int) (more bool) { return m.core().Tidy(cells) }
 
-// MaxMemory returns how many bytes the leader may use, 0 for no limit.
+// MaxMemory returns the value of maxmemory: how many bytes the leader may use, or 0 for no limit.
 func (m *Machine) MaxMemory() int64 { return evictions.MaxMemory(m.core().Settings()) }
 
 // Tenacity returns maxmemory-eviction-tenacity.
@@ -30,10 +32,11 @@ func (m *Machine) EvictionPolicy() eviction.Policy { return evictions.Policy(m.c
 // Victim is a key chosen for eviction.
 type Victim = eviction.Victim
 
-// Eviction chooses victims.
+// Eviction chooses keys to evict; see Machine.Choose.
 type Eviction = eviction.Chooser
 
-// Choose returns keys whose deletion frees at least need bytes, or as many as one call may return.
+// Choose returns keys whose eviction frees at least need bytes, up to a limit per call. It returns no keys if the policy protects them all.
+// elapsed and seed are as for Read.
 func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (victims []Victim) {
 	return evictions.Choose(m.core(), ev, elapsed, seed, need)
 }

@@ -10,18 +10,20 @@ import (
 // Publication is a message of PUBLISH or SPUBLISH.
 type Publication = messages.Publication
 
-// Deliver sets the function that passes publications to this node's subscribers; nil for none.
+// Deliver sets the function that passes publications to this node's subscribers, or nil to drop them. It is called under the machine's
+// lock, in log order.
 func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
 	messages.Of(m.core()).Deliver(deliver)
 }
 
-// TellAfter suppresses the publications and keyspace events of the entries up to an index.
+// TellAfter suppresses the publications and keyspace events of all entries up to and including index. It is for entries that were already
+// in the log when the node started.
 func (m *Machine) TellAfter(index uint64) { messages.Of(m.core()).TellAfter(index) }
 
 // Restored sets the function that is called, under the machine's lock, when a snapshot has replaced the state.
 func (m *Machine) Restored(tell func()) { m.core().OnRestored(tell) }
 
-// PassOn returns the item for group 0 that carries a message of a data group to all nodes.
+// PassOn returns the item that carries a data group's message through group 0 to all nodes. p.From and p.Index must be set.
 func PassOn(p Publication) []byte { return messages.PassOn(p) }
 
 // EventClass is a class of keyspace events. The letters are those of notify-keyspace-events.
@@ -48,7 +50,9 @@ const (
 // Observer is called for each keyspace event when it happens, under the machine's lock.
 type Observer = machine.Observer
 
-// Observe sets the function that chooses the observer.
+// Observe sets the function that chooses the Observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, with
+// ok false if it has none, and returns nil if no events are wanted. It is called under the machine's lock: now, and whenever the value may
+// have changed.
 func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
 	messages.Of(m.core()).Observe(choose)
 }
@@ -56,11 +60,11 @@ func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
 // EventFilter is the value of notify-keyspace-events: which events are published, and where.
 type EventFilter = messages.EventFilter
 
-// ParseEvents reads notify-keyspace-events.
+// ParseEvents parses a value of notify-keyspace-events.
 func ParseEvents(value string) (f EventFilter, err error) { return messages.ParseEvents(value) }
 
 // A Tracker learns which keys change, for clients of this node that cache what they have read.
 type Tracker = tracking.Tracker
 
-// Track sets the tracker; nil for none.
+// Track sets the Tracker, or removes it if t is nil.
 func (m *Machine) Track(t Tracker) { tracking.Of(m.core()).Track(t) }

@@ -27,40 +27,40 @@ func (m *Machine) AutoBalance() bool { return moves.AutoBalance(m.core().Setting
 // MoveRate returns the value of cluster-move-rate, in bytes per second; 0 for no limit.
 func (m *Machine) MoveRate() int64 { return moves.Rate(m.core().Settings()) }
 
-// Leave returns the item for ownership.State.Leave.
+// Leave returns the item with which the source begins an attempt to move slots; see ownership.State.Leave.
 func Leave(a Attempt) []byte { return moves.Leave(a) }
 
-// Freeze returns the item for ownership.State.Freeze.
+// Freeze returns the item after which the source refuses writes to the leaving slots; see ownership.State.Freeze.
 func Freeze(a Attempt) []byte { return moves.Freeze(a) }
 
-// Abort returns the item for ownership.State.Abort.
+// Abort returns the item with which the source ends an attempt and keeps the slots; see ownership.State.Abort.
 func Abort(a Attempt) []byte { return moves.Abort(a) }
 
-// Give returns the item for ownership.State.Give.
+// Give returns the item with which the source gives up the slots; see ownership.State.Give. r comes from Sender.Receipt.
 func Give(a Attempt, r Receipt) []byte { return moves.Give(a, r) }
 
-// Drop returns the item for ownership.State.Drop.
+// Drop returns the item with which the source deletes the keys of the slots that it has given up; see ownership.State.Drop.
 func Drop(a Attempt) []byte { return moves.Drop(a) }
 
-// Retake returns the item for ownership.State.Retake.
+// Retake returns the item with which the source takes back slots that the target has refused; see ownership.State.Retake.
 func Retake(a Attempt) []byte { return moves.Retake(a) }
 
-// Arrive returns the item for ownership.State.Arrive.
+// Arrive returns the item that prepares the target for the keys of an attempt; see ownership.State.Arrive.
 func Arrive(a Attempt) []byte { return moves.Arrive(a) }
 
-// Take returns the item for ownership.State.Take.
+// Take returns the item with which the target takes over the slots, or refuses them; see ownership.State.Take.
 func Take(a Attempt, r Receipt) []byte { return moves.Take(a, r) }
 
-// CancelArrival returns the item for ownership.State.CancelArrival.
+// CancelArrival returns the item with which the target refuses an attempt; see ownership.State.CancelArrival.
 func CancelArrival(a Attempt) []byte { return moves.CancelArrival(a) }
 
-// Seal returns the item for ownership.State.Seal.
+// Seal returns the item with which a data group that owns no slots stops accepting them for good; see ownership.State.Seal.
 func Seal() []byte { return moves.Seal() }
 
-// Fence returns the item for ownership.State.Fence, to be applied by the group with the number to.
+// Fence returns the item after which the group numbered to refuses all attempts of an abandoned source; see ownership.State.Fence.
 func Fence(source, to int, known uint64) []byte { return moves.Fence(source, to, known) }
 
-// ParseFenced reads the status of the item of Fence.
+// ParseFenced parses the reply to the item that Fence returns.
 func ParseFenced(status string) (last ownership.Arrival) { return moves.ParseFenced(status) }
 
 // A Sender makes the items that copy the keys and tokens of an attempt to the target.
@@ -69,10 +69,11 @@ type Sender = moves.Sender
 // ErrAttemptEnded is returned by Send and Sender.Next if the attempt has ended on this node, or if the Sender was closed.
 var ErrAttemptEnded = moves.ErrAttemptEnded
 
-// Send returns a Sender for an attempt whose Leave this machine has applied.
+// Send returns a Sender for an attempt whose Leave item this machine has applied. The caller must close it.
 func (m *Machine) Send(a Attempt) (*Sender, error) { return moves.Send(m.core(), a) }
 
-// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied.
+// SendSalvaged is like Send for a machine that no longer belongs to a group, and will apply no more entries. end has the number of keys and
+// the clock for the receipt.
 func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
 	return moves.SendSalvaged(m.core(), a)
 }

@@ -45,13 +45,13 @@ func Parameters() []*parameter.Spec { return components.Parameters(components.Al
 // Setting is the name and the value of a parameter.
 type Setting = settings.Setting
 
-// SetParameters returns the item that sets replicated parameters.
+// SetParameters returns the item that sets replicated parameters. The values must be valid.
 func SetParameters(values ...Setting) []byte { return machine.SetParameters(values...) }
 
 // Settings returns the values of all replicated parameters, in the order of Parameters.
 func (m *Machine) Settings() []Setting { return m.core().Settings().All() }
 
-// Setting returns the value of a replicated parameter.
+// Setting returns the value of a replicated parameter. ok is false if the name is unknown, or if each node still uses its own value.
 func (m *Machine) Setting(name string) (value string, ok bool) {
 	return m.core().Settings().Lookup(name)
 }
@@ -68,11 +68,11 @@ func (m *Machine) ProtoMaxBulk() int64 { return m.core().Settings().Data.ProtoMa
 // ImportMode returns the value of import-mode.
 func (m *Machine) ImportMode() bool { return m.core().Settings().Data.ImportMode }
 
-// Renames returns the value of rename-command in force; nil if it changes no name.
+// Renames returns the current value of rename-command, or nil if no command is renamed.
 func (m *Machine) Renames() *command.Renames { return m.core().Settings().Renames }
 
-// MinReplicas returns the condition under which the leader accepts writes: it has had contact with a number of followers within a number of
-// seconds.
+// MinReplicas returns the condition under which the leader accepts writes: it must have been in contact with at least this many followers
+// within this many seconds. least is 0 if there is no condition.
 func (m *Machine) MinReplicas() (least int, seconds int64) {
 	return m.core().Settings().RequiredReplicas()
 }
@@ -80,7 +80,7 @@ func (m *Machine) MinReplicas() (least int, seconds int64) {
 // A Dialect lists the replies that depend on the parameter redis-version.
 type Dialect = dialect.Dialect
 
-// Dialect returns the dialect in force.
+// Dialect returns the dialect of the current value of redis-version.
 func (m *Machine) Dialect() *Dialect { return m.core().Settings().Data.Version.Dialect() }
 
 // NewestDialect returns the dialect of the highest value of redis-version.

@@ -9,12 +9,16 @@ import (
 // A Call is a command for Read, with its results.
 type Call = machine.Call
 
-// Read runs commands that only read, in order.
+// Read runs read-only commands in order, without an entry. elapsed is the time in ms that has passed on this node since the machine's clock
+// was set, and seed is the source of random numbers. Entries may be applied between two commands.
+//
+// Read returns how many commands it has answered. It stops early if Call.Enough returns true, or a command is refused (Call.Refused).
 func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) {
 	return m.core().Read(elapsed, seed, calls)
 }
 
-// SetReadTimeout limits how long a large read waits for its turn while the queue stands still; then it gets an error.
+// SetReadTimeout limits how long a large read waits for its turn while the queue does not move. after returns a channel that receives when
+// a fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
 	m.core().SetReadTimeout(after)
 }
@@ -22,5 +26,6 @@ func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) 
 // ReadMemory is the free memory of a node, which its reads share.
 type ReadMemory = machine.ReadMemory
 
-// LimitReadMemory makes JSON reads and searches reserve memory before they allocate much, and get OOM if that fails.
+// LimitReadMemory makes JSON reads and searches reserve memory before large allocations, and fail with OOM if there is not enough. It must
+// be called before the first read.
 func (m *Machine) LimitReadMemory(memory ReadMemory) { m.core().LimitReadMemory(memory) }

@@ -23,7 +23,8 @@ func (m *Machine) ReplicaPingPeriod() int64 { return replicas.PingPeriod(m.core(
 // Replication returns the end of the replication stream.
 func (m *Machine) Replication() ReplicationPosition { return replicas.Of(m.core()).Position() }
 
-// OnReplication sets the function that gets the replication stream.
+// OnReplication sets the function that receives the replication stream. It is called under the machine's lock: now, after each entry that
+// adds bytes, and whenever the position jumps. data is valid only during the call.
 func (m *Machine) OnReplication(send func(from ReplicationPosition, data []byte)) {
 	replicas.Of(m.core()).OnReplication(send)
 }

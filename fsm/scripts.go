@@ -15,7 +15,7 @@ type ScriptHooks = scripts.ScriptHooks
 // ServeScripts sets the hooks of scripts. It must be called before anything is applied.
 func (m *Machine) ServeScripts(h ScriptHooks) { scripts.Of(m.core()).Serve(h) }
 
-// ForScript returns an item that executes item, a command that runs a script, with the rights of a user.
+// ForScript wraps the item of a command that runs a script, so that the script runs with the permissions of a user.
 func ForScript(user string, item []byte) []byte { return scripts.ForScript(user, item) }
 
 // DraftScript is ForScript for an item that is not encoded yet.
@@ -29,10 +29,10 @@ func KeepScript(source []byte) []byte { return scripts.KeepScript(source) }
 // FlushFunctions returns the item that deletes all function libraries.
 func FlushFunctions() []byte { return scripts.FlushFunctions() }
 
-// ScriptDigest returns the digest under which the script cache has a source.
+// ScriptDigest returns the SHA1 digest by which the script cache identifies a source.
 func ScriptDigest(source []byte) []byte { return scripts.ScriptDigest(source) }
 
-// WithSource returns the command that does the same as one that names a script by its digest, but contains the source.
+// WithSource turns EVALSHA or EVALSHA_RO into the equivalent EVAL or EVAL_RO. It does not modify args.
 func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
 	return scripts.WithSource(spec, args, source)
 }
@@ -45,7 +45,7 @@ func (m *Machine) FindScript(digest []byte) CachedScript {
 	return scripts.FindScript(m.core(), digest)
 }
 
-// ScriptFlushes returns CachedScript.Flushes after the last entry.
+// ScriptFlushes returns how many SCRIPT FLUSH commands the machine knows of. It takes no lock.
 func (m *Machine) ScriptFlushes() uint64 { return m.core().ScriptFlushes() }
 
 // ScriptHint contains what is known about a script before it runs.
@@ -56,12 +56,13 @@ func (m *Machine) HintScript(spec *command.Spec, args [][]byte) (h ScriptHint) {
 	return scripts.HintScript(m.core(), spec, args)
 }
 
-// AnswerRepeated is for a command that has failed in group 0, after this machine has applied it.
+// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If it failed only because the same command
+// came before it, as when a client sends FUNCTION LOAD to every master, AnswerRepeated writes the successful reply to out and returns true.
 func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
 	return m.core().AnswerRepeated(spec, args, out)
 }
 
-// DumpFunctions returns what FUNCTION DUMP replies.
+// DumpFunctions returns the reply to FUNCTION DUMP.
 func (m *Machine) DumpFunctions() []byte {
 	return snapshot.AppendFunctions(nil, scripts.Of(m.core()).Libraries().Sources())
 }
@@ -71,10 +72,11 @@ func (m *Machine) FunctionCounts() (libraries, functions int) {
 	return scripts.Of(m.core()).Libraries().Counts()
 }
 
-// DebugProtocol answers with a value of a type, as DEBUG PROTOCOL does.
+// DebugProtocol replies with a sample value of the named type, as DEBUG PROTOCOL does.
 func DebugProtocol(kind string, out reply.Sink) { scripts.DebugProtocol(kind, out) }
 
-// The functions below are commands of the server as scripts run them. Other packages only store them in command.Spec.InScript.
+// The functions below implement some of the server's commands for scripts. Other packages only store them in command.Spec.InScript, so
+// their parameter types are not exported.
 type (
 	scripting      = scripts.Host
 	commandContext = machine.Context

@@ -9,16 +9,16 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// BuildIndexes returns the item that indexes existing keys for about 2 ms.
+// BuildIndexes returns the item that spends about 2 ms on adding existing keys to incomplete search indexes.
 func BuildIndexes() []byte { return search.BuildIndexes() }
 
-// BuildOtherIndexes is BuildIndexes without the indexes that have stalled.
+// BuildOtherIndexes is like BuildIndexes, but skips the indexes that have run out of memory. stalls are the error replies to earlier items.
 func BuildOtherIndexes(stalls []string) []byte { return search.BuildOtherIndexes(stalls) }
 
 // DropIndexes returns the item that deletes all search indexes.
 func DropIndexes() []byte { return search.DropIndexes() }
 
-// BuildsIndexes reports whether a search index is incomplete.
+// BuildsIndexes reports whether a search index is incomplete. The leader must then propose BuildIndexes.
 func (m *Machine) BuildsIndexes() bool { return search.Of(m.core()).Building() }
 
 // HasIndexes reports whether there are search indexes.
@@ -33,7 +33,8 @@ func IndexHooksOf(spec *command.Spec) *IndexHooks { return search.HooksOf(spec) 
 // IsIndexBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
 func IsIndexBusy(text string) bool { return search.IsBusy(text) }
 
-// Merge writes the reply to a command with command.JoinByCommand.
+// Merge writes the reply to a command with command.JoinByCommand, such as FT.SEARCH, in a sharded cluster. parts are the partial results of
+// the groups, and must cover each slot exactly once.
 func (m *Machine) Merge(spec *command.Spec, args, parts [][]byte, out reply.Sink) {
 	search.Merge(m.core(), spec, args, parts, out)
 }
@@ -41,7 +42,8 @@ func (m *Machine) Merge(spec *command.Spec, args, parts [][]byte, out reply.Sink
 // A ForeignIndex is the definition of a search index of another server or cluster.
 type ForeignIndex = foreign.Index
 
-// NewForeignIndex returns the index that FT.CREATE makes of a name and further arguments. If it would refuse them, Problem says why.
+// NewForeignIndex returns the index that FT.CREATE would create from a name and its other arguments. If FT.CREATE would reject them, the
+// index's Problem says why.
 func NewForeignIndex(name string, args, aliases []string) ForeignIndex {
 	return foreign.New(name, args, aliases)
 }
@@ -49,5 +51,5 @@ func NewForeignIndex(name string, args, aliases []string) ForeignIndex {
 // An IndexCollector finds the search indexes in an RDB file of Redis or redraft.
 type IndexCollector = search.IndexCollector
 
-// CollectIndexes makes rd read the indexes of Redis.
+// CollectIndexes makes rd read the search indexes of Redis. The caller must pass all auxiliary fields to the collector's ReadAux.
 func CollectIndexes(rd *snapshot.Reader) *IndexCollector { return search.CollectIndexes(rd) }

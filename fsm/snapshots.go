@@ -15,21 +15,24 @@ var (
 	ErrUnloaded        = machine.ErrUnloaded        // Unload was called, and Restore has not succeeded since
 )
 
-// Snapshot takes a view of the state as it is now.
+// Snapshot takes a view of the current state. write writes it as an RDB file, and may run in parallel with Apply. release must be called
+// exactly once, whether or not write was called.
 func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	return m.core().Snapshot()
 }
 
-// Restore replaces the state by that of a snapshot.
+// Restore replaces the state with a snapshot. If it returns an error, nothing has changed.
 func (m *Machine) Restore(r io.Reader) error { return m.core().Restore(r) }
 
-// Unload drops all keys and uploads, so that Restore does not need memory for two states.
+// Unload drops all keys and uploads, so that Restore does not need memory for two states. Until Restore succeeds, reads are refused, and no
+// entry may be applied.
 func (m *Machine) Unload() { m.core().Unload() }
 
 // Unloaded reports whether Unload was called, and Restore has not succeeded since.
 func (m *Machine) Unloaded() bool { return m.core().Unloaded() }
 
-// WithData calls look, unless the machine is unloaded.
+// WithData calls look, unless the machine is unloaded. It reports whether the machine had its keys during the whole call. If not, the
+// caller must discard what look has found.
 func (m *Machine) WithData(look func()) bool { return m.core().WithData(look) }
 
 // An Export is the data of the machine as it was at one entry, for another server.
@@ -41,11 +44,11 @@ type ExportOptions = export.Options
 // Export takes a view of the data as it is now, from which RDB files for other servers can be written.
 func (m *Machine) Export() (*Export, error) { return export.New(m.core()) }
 
-// LeftOut counts what a version of RDB had no place for.
+// LeftOut counts the data that an RDB version could not represent.
 type LeftOut = snapshot.LeftOut
 
-// OnLeftOut sets a function that is called when an export, a payload of DUMP or the replication stream lacks something, because its version
-// has no place for it.
+// OnLeftOut sets a function that is called when an export, a DUMP payload or the replication stream omits data that its RDB version cannot
+// represent. The function must not call the machine.
 func (m *Machine) OnLeftOut(warn func(version int, what LeftOut)) { m.core().OnLeftOut(warn) }
 
 // A Loader makes the first state of a new cluster from files: one RDB file at most, and then any number of commands.

@@ -25,16 +25,17 @@ const (
 // Source returns the state of the migration, which the caller must not change.
 func (m *Machine) Source() *Source { return source.Of(m.core()).Source() }
 
-// FollowSource returns the item that makes the server at host:port the source.
+// FollowSource returns the item that starts a live migration from the server at addr, which is host:port.
 func FollowSource(addr string) []byte { return source.FollowSource(addr) }
 
 // LeaveSource returns the item that ends a migration, if there is one.
 func LeaveSource() []byte { return source.LeaveSource() }
 
-// CutOver returns the item that ends a migration if the source's stream with this id has been applied up to offset, and not further.
+// CutOver returns the item that ends a migration, but only if the source's stream with this ID has been applied exactly up to offset.
 func CutOver(id string, offset int64) []byte { return source.CutOver(id, offset) }
 
-// LoadedKey returns the item, for SourcePosition.Apply, that adds a key of a snapshot.
+// LoadedKey returns the item, for SourcePosition.Apply, that adds a key from the source's snapshot. payload has the format of DUMP.
+// deadline is in ms since the epoch, idle is in seconds, and freq is the LFU counter; each is negative if the snapshot does not have it.
 func LoadedKey(db int, key, payload []byte, deadline, idle int64, freq int) []byte {
 	return source.LoadedKey(db, key, payload, deadline, idle, freq)
 }
@@ -48,12 +49,14 @@ func LoadedScript(code []byte) []byte { return source.LoadedScript(code) }
 // A ForeignStream turns the commands of another server into items.
 type ForeignStream = source.ForeignStream
 
-// Translate converts the next command of a stream to the items that must now run together.
+// Translate converts the next command of another server's stream to the items that must now run together. There are none for a command that
+// changes no data, or between MULTI and EXEC.
 func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	return source.Translate(m.core(), f, args)
 }
 
-// RunForeign runs the next command of a stream at the newest feature level.
+// RunForeign runs the next command of another server's stream at once, at the newest feature level. The machine must not have applied any
+// entries. now is the time in ms since the epoch.
 func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
 	return source.RunForeign(m.core(), f, now, args)
 }

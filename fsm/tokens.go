@@ -9,7 +9,8 @@ import (
 // A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
 type Token = tokens.Token
 
-// NewTokenFor returns the Token for a client's token, and the name and the acl.User.Identity of its user.
+// NewTokenFor returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. Token.Add must
+// follow.
 func NewTokenFor(name []byte, user string, identity uint64) Token {
 	return tokens.NewToken(name, user, identity)
 }
@@ -17,13 +18,15 @@ func NewTokenFor(name []byte, user string, identity uint64) Token {
 // NewToken is NewTokenFor for a user with the identity 0, such as the default user.
 func NewToken(name []byte, user string) Token { return tokens.NewToken(name, user, 0) }
 
-// ParseToken returns the Token whose bytes are b.
+// ParseToken returns the Token whose bytes are b. ok is false if they are invalid.
 func ParseToken(b []byte) (_ Token, ok bool) { return tokens.ParseToken(b) }
 
-// RepliesDiffer reports whether each node has its own reply to a command on data.
+// RepliesDiffer reports whether the reply to a command, such as OBJECT FREQ, differs between nodes. A transaction with a token must not
+// contain such a command.
 func RepliesDiffer(spec *command.Spec) bool { return tokens.RepliesDiffer(spec) }
 
-// Recall answers for a token that was used: with the first reply, or with an error if the commands or the user differ.
+// Recall replies for a token that was already used: with the first reply, or with an error if the commands or the user differ. For an
+// unused token it writes nothing, and returns false.
 func (m *Machine) Recall(t *Token, out reply.Sink) (answered bool) {
 	return tokens.Recall(m.core(), t, out)
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// Transaction returns the item of an EXEC.
+// Transaction returns the item of an EXEC, which applies items unless a watched key has changed. watched comes from Vouch. author may be
+// nil.
 func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
 	return transactions.Transaction(author, watched, items)
 }
@@ -32,12 +33,13 @@ func (m *Machine) CountWatched(w *watch.Watcher) int {
 	return transactions.Of(m.core()).CountWatched(w)
 }
 
-// Vouch returns the keys that w watches, encoded for Transaction.
+// Vouch returns the keys that w watches, encoded for Transaction. same is false if one of them has changed or expired.
 func (m *Machine) Vouch(w *watch.Watcher) (watched []byte, same bool) {
 	return transactions.Of(m.core()).Vouch(w)
 }
 
-// Consistent runs commands like Read, but all see the same state.
+// Consistent runs a read-only transaction: it is like Read, but all commands see the same state. If a key that w watches has changed, it
+// runs nothing and returns false.
 func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls []Call) bool {
 	return transactions.Of(m.core()).Consistent(w, elapsed, seed, calls)
 }

@@ -12,25 +12,27 @@ const (
 	UnblockRefusal = waiting.UnblockRefusal // a refusal (SlotRefuser)
 )
 
-// Blocking returns the item of a command that may wait.
+// Blocking returns the item of a command that may wait, such as BLPOP. The command's reply goes to the Waiter that is registered for the
+// origin.
 func Blocking(o logitem.Origin, db int, args [][]byte) []byte { return waiting.Blocking(o, db, args) }
 
-// Unblock returns the item that ends the waiting of an origin's command.
+// Unblock returns the item that ends the wait of an origin's command. how is UnblockTimeout, UnblockError or UnblockRefusal.
 func Unblock(o logitem.Origin, how string) []byte { return waiting.Unblock(o, how) }
 
-// DropWaiting returns the item that ends the waiting of all commands of a node's clients.
+// DropWaiting returns the item that ends the waits of all clients of a node. If except is not 0, the clients of that incarnation of the
+// node keep waiting.
 func DropWaiting(node string, except uint64) []byte { return waiting.DropWaiting(node, except) }
 
-// NodeAway returns the item that says that a node does not answer.
+// NodeAway returns the item that marks a node as unresponsive. Its clients' blocked commands are not served until NodeReturned.
 func NodeAway(node string) []byte { return waiting.NodeAway(node) }
 
-// NodeReturned returns the item with which a node says that it is there, in this incarnation.
+// NodeReturned returns the item with which a node announces that it is running, in this incarnation.
 func NodeReturned(node string, incarnation uint64) []byte {
 	return waiting.NodeReturned(node, incarnation)
 }
 
-// NeedsReturn reports whether NodeReturned is needed for this incarnation of a node: commands of its clients are not served, or commands of
-// an earlier incarnation still wait.
+// NeedsReturn reports whether this incarnation of a node must propose NodeReturned: either its clients' commands are not being served, or
+// commands of an earlier incarnation are still waiting.
 func (m *Machine) NeedsReturn(node string, incarnation uint64) bool {
 	return waiting.NeedsReturn(m.core(), node, incarnation)
 }
@@ -38,18 +40,18 @@ func (m *Machine) NeedsReturn(node string, incarnation uint64) bool {
 // Served returns the nodes that have waiting commands and are not marked as away.
 func (m *Machine) Served() []string { return waiting.Served(m.core()) }
 
-// Waits reports whether there are commands that DropWaiting would end.
+// Waits reports whether the item DropWaiting(node, except) would end any command.
 func (m *Machine) Waits(node string, except uint64) bool {
 	return waiting.Waits(m.core(), node, except)
 }
 
-// Deadlines returns how many commands of a node's clients wait with a timeout.
+// Deadlines returns how many commands of a node's clients are waiting with a timeout.
 func (m *Machine) Deadlines(node string) int { return waiting.Deadlines(m.core(), node) }
 
 // A Waiter is a client of this node that waits for the answer to a blocking command.
 type Waiter = waiting.Waiter
 
-// Await registers a waiter.
+// Await registers a waiter. It must be called before the command is proposed, and Leave must follow.
 func (m *Machine) Await(w *Waiter) { waiting.Of(m.core()).Await(w) }
 
 // Sent tells the machine that the waiter's command is part of the entry at index, which this node may not have applied yet.
@@ -58,23 +60,25 @@ func (m *Machine) Sent(w *Waiter, index uint64) { waiting.Of(m.core()).Sent(w, i
 // Leave removes a waiter, and reports whether the answer has been written.
 func (m *Machine) Leave(w *Waiter) (answered bool) { return waiting.Of(m.core()).Leave(w) }
 
-// OnAway sets the function that is called when the commands of this node's clients are no longer served.
+// OnAway sets the function that is called, under the machine's lock, when the commands of this node's clients are no longer served. The
+// node must then propose NodeReturned.
 func (m *Machine) OnAway(f func()) { waiting.Of(m.core()).OnAway(f) }
 
-// OnUnawaited sets the function that is called when a command begins to wait and has no Waiter on this node: its client is at another node,
-// or has left.
+// OnUnawaited sets the function that is called when a command begins to wait and has no Waiter on this node, because its client is on
+// another node or has left.
 func (m *Machine) OnUnawaited(f func(logitem.Origin)) { waiting.Of(m.core()).OnUnawaited(f) }
 
 // A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK.
 type Tail = waiting.Tail
 
-// Follow runs a command as Read does.
+// Follow runs t.Call as Read does. If there is nothing to read and the command may wait, Follow returns true and the timeout in ms, which
+// is 0 for no timeout. The machine then writes the reply as soon as there is one, until Unfollow is called.
 func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, waits bool) {
 	return waiting.Of(m.core()).Follow(t, elapsed, seed)
 }
 
-// Unfollow ends the waiting of a client, and reports whether the answer has been written.
+// Unfollow ends the wait of a Tail, and reports whether its reply has been written.
 func (m *Machine) Unfollow(t *Tail) (answered bool) { return waiting.Of(m.core()).Unfollow(t) }
 
-// RefuseTails answers all Tails as if their slots had been given away.
+// RefuseTails refuses all Tails, as if their slots had moved away. It is for a node that stops using the machine.
 func (m *Machine) RefuseTails() { waiting.Of(m.core()).RefuseTails() }

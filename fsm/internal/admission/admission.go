@@ -49,7 +49,7 @@ func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
 	return headroom.Short(item, headroom.OutOfMemory)
 }
 
-// NeedsSpace reports whether an item may make the data larger. This is assumed of scripts, unless AdmitShort has wrapped the item.
+// NeedsSpace reports whether an item may make the data larger. Scripts are assumed to, unless AdmitShort has wrapped the item.
 func NeedsSpace(m *machine.Machine, item []byte) bool {
 	item, _ = headroom.UnwrapGrowth(item)
 	if _, short := headroom.UnwrapShortage(item); short != headroom.NoShortage {

@@ -3,7 +3,7 @@ package call
 import "slices"
 
 // Append is append for a slice that may get millions of elements. It copies a large slice in pieces, for the reason that package bigcopy
-// gives, and less often than append does.
+// gives. It also copies less often than append does.
 func Append[T any](s []T, v T) []T {
 	if len(s) == cap(s) && len(s) >= appendPiece {
 		s = doubled(s)

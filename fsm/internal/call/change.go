@@ -8,19 +8,18 @@ const (
 	Written       Change = iota // the key was set, changed, deleted or evicted
 	FieldsExpired               // as Written, but the caller tells the replicas and the change feed which fields have expired
 	Expired                     // the key is about to be deleted, because it has expired
-	Failed                      // a command has changed a part of the value and then failed; as in Redis, clients do not learn of that
+	Failed                      // a command has changed some of the value and then failed; as in Redis, clients do not learn of that
 	InPlace                     // the value may have changed in a way that only a copy of it shows; see Context.ChangesInPlace
 )
 
-// Touched informs everything that depends on a key. A handler calls it once for each key, after it has changed the key. If Redis
-// counts several changes of the key, as SADD does for several members, the handler calls TouchedN instead.
+// Touched tells everything that depends on a key that it has changed. A handler calls it once for each key, after it has changed the key.
+// If Redis counts several changes of the key, as SADD does for several members, the handler calls TouchedN instead.
 func (ctx *Context) Touched(key []byte) {
 	ctx.Result.Changes++
 	ctx.TouchedIn(ctx.DBNumber, key)
 }
 
-// TouchedN is Touched for a command whose changes of a key Redis counts as n. If n is 0, the key has been written
-// nevertheless.
+// TouchedN is Touched for a command whose changes of a key Redis counts as n. If n is 0, the key still counts as written.
 func (ctx *Context) TouchedN(key []byte, n int) {
 	ctx.Touched(key)
 	ctx.Result.Changes += uint64(n) - 1

@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// LongWord is the length in bytes from which Commands refers to a word instead of copying it. It is more than a cell of an arena can hold.
+// LongWord is the minimum length in bytes for which Commands refers to a word instead of copying it. It is more than a cell of an arena can
+// hold.
 const LongWord = 32 << 10
 
 // Commands collects commands while one command runs. It is changefeed.Commands without copies of long words, which could exhaust the memory

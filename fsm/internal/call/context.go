@@ -57,7 +57,7 @@ type Checker func(ctx *Context) (problem string)
 // Name returns the command's full name, as error texts show it.
 func (ctx *Context) Name() string { return ctx.Spec.FullName() }
 
-// Release removes references to memory of the caller, and drops large buffers, so that the context can be reused.
+// Release removes references to the caller's memory, and drops large buffers, so that the context can be reused.
 func (ctx *Context) Release() {
 	ctx.Out = nil
 	ctx.Result.Hits = 0

@@ -77,8 +77,8 @@ func (o *ExpireOptions) Parse(args [][]byte) (problem string) {
 	return ""
 }
 
-// Allow reports whether the conditions allow to change a deadline from old to at. old is 0 for a key without a deadline,
-// which counts as later than any.
+// Allow reports whether the conditions allow changing a deadline from old to at. old is 0 for a key without a deadline,
+// which counts as later than any deadline.
 func (o *ExpireOptions) Allow(old, at int64) bool {
 	if old == 0 {
 		return !o.xx && !o.gt

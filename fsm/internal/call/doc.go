@@ -1,4 +1,4 @@
-// Package call is what the handler of a command works with: the Context of one call, and the helpers that several families of commands
+// Package call provides what the handler of a command works with: the Context of one call, and the helpers that several families of commands
 // share. The families are the packages below fsm/internal/types. They import this package, but not each other. Only search, which has state
 // of its own, also imports package machine.
 //

@@ -6,7 +6,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// A Host is the machine as a command sees it. Its methods run under the machine's lock or on a view, and keep no key that they are given.
+// A Host is the machine as a command sees it. Its methods run under the machine's lock or on a view, and do not keep the keys that they are
+// given.
 type Host interface {
 	// KeyChanged informs everything that depends on a key. Handlers usually call it through Context.Touched.
 	KeyChanged(db int, key []byte, how Change)
@@ -28,14 +29,14 @@ type Host interface {
 
 	// FirstChanged returns the first key that the command has changed. Only a Replicator may call it.
 	FirstChanged() []byte
-	// SendKey sends the value of a key with its deadline to the replicas, or that the key does not exist.
+	// SendKey sends the value and the deadline of a key to the replicas, or DEL if the key does not exist.
 	SendKey(db int, key []byte)
 
-	// Codecs returns the types of modules that a payload may have at the feature level in force.
+	// Codecs returns the types of modules that a payload may have at the current feature level.
 	Codecs() module.Codecs
-	// AppendPayload appends the payload of the value at ref, and reports what the version of RDB has no place for.
+	// AppendPayload appends the payload of the value at ref, and reports what the RDB version cannot represent.
 	AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte
-	// ReportLeftOut tells this node's operator what a version of RDB had no place for.
+	// ReportLeftOut tells this node's operator what an RDB version could not represent.
 	ReportLeftOut(version int, what snapshot.LeftOut)
 	// CountPayloadCheck counts a payload that is validated, for INFO.
 	CountPayloadCheck()
@@ -47,10 +48,10 @@ type Host interface {
 type Limiter interface {
 	// Grow counts bytes that the command is about to store, and reports whether there is room for all that it has counted.
 	Grow(bytes int64) bool
-	// Fits reports whether there is room for so many bytes beside the data. It counts nothing, and is true below LevelProduction.
+	// Fits reports whether there is room for that many bytes in addition to the data. It counts nothing, and is true below LevelProduction.
 	Fits(bytes int64) bool
-	// ReserveLocally reserves so many bytes of this node's memory until the read ends, including those that it has reserved before. It
-	// reports whether they were free. allocated of them are in use already. Nodes differ in that, so no entry may depend on it.
+	// ReserveLocally raises the read's reservation of this node's memory to bytes, of which allocated are already in use. It reports whether
+	// there was enough free memory. That differs between nodes, so no entry may depend on it.
 	ReserveLocally(bytes, allocated int64) bool
 	// ReplyBytes returns the counter of KeepReply. It belongs to the entry, or to the reads that run together.
 	ReplyBytes() *int64

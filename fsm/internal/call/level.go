@@ -14,17 +14,17 @@ const (
 	// entry is lower, so that clients do not wait for several expensive commands of others. Scripts calculate powers, sines and
 	// the like with package elementary. All changes of a key by one command are remembered as one change.
 	LevelAllWork = 2
-	// LevelFailover lets applications go on while the leader changes: their blocking commands go on waiting, and
+	// LevelFailover lets applications continue while the leader changes: their blocking commands keep waiting, and
 	// notify-keyspace-events is a replicated parameter.
 	LevelFailover = 3
 	// LevelMigration lets data come from other servers and go to them: RESTORE takes the payloads of all versions, and values that
 	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
 	LevelMigration = 4
 
-	// LevelGroups lets a cluster spread its slots over several groups: it has a cluster map, slots can move, and the shared state
+	// LevelGroups lets a cluster shard its slots over several groups: it has a cluster map, slots can move, and the shared state
 	// has a version. A data group begins with this level.
 	LevelGroups = 5
-	// LevelSafeguards closes ways in which a command lost data or passed its user's rights.
+	// LevelSafeguards closes ways in which a command could lose data or exceed its user's permissions.
 	//   - ACL rules see all keys of the commands that a script calls.
 	//   - DUMP keeps the deadlines of fields while rdb-version was never set (DumpVersion).
 	//   - migration-one-shard is a replicated parameter.

@@ -13,7 +13,7 @@ type Access struct {
 	NoTouch bool            // the command leaves access times as they are
 
 	Imports bool // the client has sent CLIENT IMPORT-SOURCE ON; see Context.FindsExpired
-	Nested  bool // the command is a part of another one, such as a transaction; see Parameters.NestedExpire
+	Nested  bool // the command is nested in another one, such as a transaction; see Parameters.NestedExpire
 }
 
 // Lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if this is an entry.

@@ -77,7 +77,7 @@ const (
 	Redis86 = 806
 )
 
-// DumpVersion returns the version of the payload of DUMP, at a feature level, for a value with so many deadlines of fields.
+// DumpVersion returns the version of the payload of DUMP, at a feature level, for a value with the given number of field deadlines.
 func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
 	if deadlines > 0 && level >= LevelSafeguards && !p.RDBVersionSet {
 		return snapshot.VersionFieldDeadlines

@@ -33,11 +33,11 @@ type Sent struct {
 	Wanted   bool
 	Whole    bool     // the values of the command's keys take the place of the commands
 	Commands Commands // that are not recorded yet
-	// Early takes the commands whenever they are many, so that they need not be in memory at once. It is nil below LevelProduction.
+	// Early takes the commands whenever many have accumulated, so that they need not be in memory at once. It is nil below LevelProduction.
 	Early EarlyRecorder
 
 	total     int  // bytes that count toward maxSent
-	exclusive bool // the replicas get nothing at present; see Receivers
+	exclusive bool // the replicas currently get nothing; see Receivers
 }
 
 // An EarlyRecorder records Sent.Commands while the command is still running. At least one more command follows them.
@@ -46,7 +46,7 @@ type EarlyRecorder interface{ RecordEarly(ctx *Context) }
 const (
 	// maxSent limits what the feed gets for one command, in bytes. A command may send its key, which may be long, for each of millions of elements.
 	maxSent = 64 << 20
-	// sentAtOnce is the size in bytes from which Sent.Early gets the commands.
+	// sentAtOnce is the size in bytes at which Sent.Early gets the commands.
 	sentAtOnce = 64 << 10
 )
 
@@ -157,7 +157,7 @@ func AsIs(ctx *Context) {
 // ByHandler is for a command whose handler sends its effects.
 func ByHandler(*Context) {}
 
-// AsDeadline sends the deadline of the command's key, or that the key was deleted.
+// AsDeadline sends the deadline of the command's key, or DEL if the key was deleted.
 func AsDeadline(ctx *Context) {
 	key := ctx.Args[1]
 	switch ref, found := ctx.DB.Find(key); {

@@ -1,7 +1,7 @@
 package call
 
-// NeedRoom stops a command in an entry, as Spend does, unless so many bytes fit beside the data. It has no effect below LevelProduction. The
-// number must be the same on all nodes, and the handler must not be in the middle of a change.
+// NeedRoom stops a command in an entry, as Spend does, unless that many bytes fit in addition to the data. It has no effect below
+// LevelProduction. The number must be the same on all nodes, and the handler must not be in the middle of a change.
 func NeedRoom(ctx *Context, bytes int64) {
 	if l, ok := ctx.Host.(Limiter); ok && ctx.Writing && !l.Fits(bytes) {
 		ctx.stop(NoRoom)
@@ -21,7 +21,7 @@ func GrowWorkingMemory(ctx *Context, from, to int64) {
 	NeedRoom(ctx, 2*to)
 }
 
-// KeepReply is GrowWorkingMemory for a reply of about so many bytes, which the command has not begun to write. The replies of an entry or
+// KeepReply is GrowWorkingMemory for a reply of roughly the given size, which the command has not begun to write. The replies of an entry or
 // a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
 //
 // All nodes must call KeepReply alike, even those that discard the reply.

@@ -93,8 +93,8 @@ func Cursor(arg []byte) (uint64, bool) {
 	return n, err == nil && len(bytes.TrimLeft(arg[:zeros], "0")) == 0
 }
 
-// Scanner scans a value from a cursor on, over about count positions. It calls show with the parts of the answer for each
-// element, first the name that a pattern is compared with. It returns the next cursor, 0 at the end.
+// Scanner scans a value from a cursor on, over about count positions. It calls show for each element, with the name that a pattern is
+// compared with and the other values for the reply. It returns the next cursor, 0 at the end.
 type Scanner func(cursor uint32, count int, show func(name value.Value, rest ...value.Value)) uint32
 
 // ScanValue executes a scan of a value's elements. open looks up the value; its results are like those of Context.LookupTyped.

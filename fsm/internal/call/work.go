@@ -70,7 +70,7 @@ type Supervisor interface {
 // askEvery is the work between two calls of Supervisor.Unwanted, in units.
 const askEvery = 1 << 20
 
-// Supervise puts the commands that use the present Budget under s.
+// Supervise puts the commands that use the current Budget under s.
 func (m *Meter) Supervise(s Supervisor) {
 	m.watch = supervision{supervisor: s, began: m.Budget, askBelow: max(0, m.Budget-askEvery)}
 }
@@ -175,7 +175,7 @@ func (m *Meter) stop(why Stop) {
 	panic("fsm: a command is over the limit of work, and the panic that stops it was not recovered")
 }
 
-// CountsAll reports whether the command counts all of its work: also that which counts only from LevelAllWork on.
+// CountsAll reports whether the command counts all of its work, including what counts only from LevelAllWork on.
 func (ctx *Context) CountsAll() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
 
 // TakesAllSizes reports whether the command has the rules of LevelSizes. A read always has them, because no other node runs it.
@@ -190,7 +190,7 @@ func (ctx *Context) WorkFinding(size int) int64 {
 	return WorkFind + int64(size/BytesPerUnit)
 }
 
-// longElement is the size in bytes from which on Long counts an element.
+// longElement is the size in bytes at which Long begins to count an element.
 const longElement = 1 << 10
 
 // Long counts the work of answering with an element if the element is long, and returns the element. For short elements the

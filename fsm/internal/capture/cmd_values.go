@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A command gets no further element once it has so many words or bytes. A change gets no further command once it has so many bytes.
+// A command gets no further element once it has this many words or bytes. A change gets no further command once it has batchBytes.
 const (
 	batchWords = 1000
 	batchBytes = 32 << 10
@@ -40,7 +40,7 @@ type valueWriter struct {
 // A stream emits bytes in pieces, each of which is valid during the call. It emits the same bytes each time.
 type stream = func(emit func([]byte))
 
-// replacesValue reports whether commands begin with a SET, whose result does not depend on what the key has had.
+// replacesValue reports whether commands begin with a SET, whose result does not depend on the key's old value.
 func replacesValue(c *call.Commands) bool { return c.HasPrefix([]byte("\x03\x03SET")) }
 
 // deleted writes that a key does not exist.

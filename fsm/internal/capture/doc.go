@@ -7,8 +7,8 @@
 //  2. The effects that the handler states for moves of slots (call.Effects). LMOVE becomes a pop and a push.
 //  3. The whole value, as after RENAME. That is always right, so a new command needs nothing to appear in the feed.
 //
-// Recording copies no long word (call.Commands). From feature level 12 on, a command that sends many commands has them recorded while it
-// runs, as several changes (RecordEarly). So the feed needs little memory, however much a command does.
+// Recording copies no long word (call.Commands). From feature level 12 on, if one command turns into many commands, they are recorded as
+// several changes while it runs (RecordEarly). So the feed needs little memory, however much a command does.
 //
 // The Extent says which part of the feed is kept. It is replicated state, so a cursor is too old on all nodes or on none.
 package capture

@@ -47,7 +47,7 @@ func (x *Extent) Due(keep Retention) int64 {
 	return x.segments[0].last + keep.Millis
 }
 
-// Interrupt makes all cursors invalid, because the data have changed in a way that the feed does not show. The offsets jump beyond all
+// Interrupt makes all cursors invalid, because the data has changed in a way that the feed does not show. The offsets jump beyond all
 // that a node may have given out for an entry that the others have skipped.
 func (x *Extent) Interrupt() {
 	const jump = 1 << 40
@@ -93,7 +93,7 @@ func (x *Extent) grow(start, end uint64, now int64) {
 	x.segments[len(x.segments)-1].last = now
 }
 
-// trim drops the segments that are too old, and those without which enough bytes are left.
+// trim drops the segments that are too old, and those that are not needed to keep keep.Bytes.
 func (x *Extent) trim(now int64, keep Retention) {
 	for len(x.segments) > 0 {
 		tooOld := x.Due(keep) <= now

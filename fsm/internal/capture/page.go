@@ -6,13 +6,13 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A page ends when it has so many bytes, or has looked at so many keys.
+// A page ends when it has this many bytes, or has looked at this many keys.
 const (
 	pageBytes  = 4 << 20
 	pageVisits = 100_000
 )
 
-// CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor behind them. more is false at the end
+// CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor after them. more is false at the end
 // of the database. The page ends before a slot of another group, and before a key that does not fit. A key that has expired is included as
 // long as its deletion is still to come.
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,

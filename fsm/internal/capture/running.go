@@ -224,7 +224,7 @@ type effects struct {
 
 // divide divides commands among their keys. It leaves out those that do not name exactly one key, and ok is false then.
 func divide(table *command.Table, commands call.Commands) (e effects, ok bool) {
-	var series call.Commands  // from the first command of the present series on
+	var series call.Commands  // from the first command of the current series on
 	var ofKey []call.Commands // all series of its key; nil between two series
 	var seriesKey []byte
 	ok = true

@@ -19,7 +19,7 @@ import (
 // An Export is the data of a machine as it was at one entry. Unlike a snapshot, it contains only keys, functions and the definitions of
 // search indexes: no users, passwords, parameters or waiting commands.
 type Export struct {
-	// Position is the place in the replication stream at which a replica goes on after it has loaded the export.
+	// Position is the place in the replication stream at which a replica continues after it has loaded the export.
 	Position replication.Position
 	// Selected is the database that the stream has selected at Position. It is negative if the stream is going to select one.
 	Selected int
@@ -67,8 +67,8 @@ func New(m *machine.Machine) (*Export, error) {
 	return e, nil
 }
 
-// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the
-// version has no place for is left out, and reported to the function of Machine.OnLeftOut.
+// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the RDB
+// version cannot represent is left out, and reported to the function of Machine.OnLeftOut.
 func (e *Export) Write(w io.Writer, o Options) error { return e.write(w, o, nil) }
 
 // WriteShard is Write for one master of a sharded cluster. The file has the functions of e, and database 0 of each of groups.

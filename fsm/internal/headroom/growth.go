@@ -87,7 +87,7 @@ func (g *Growth) Begin(st *state.State) {
 	}
 }
 
-// Measure notes the present size of the data. No handler may be in the middle of a change.
+// Measure notes the current size of the data. No handler may be in the middle of a change.
 func (g *Growth) Measure(st *state.State) {
 	if g.Limit != 0 {
 		g.size = st.DataBytes()
@@ -117,7 +117,7 @@ func (g *Growth) needed(st *state.State) int64 {
 	return st.DataBytes() + g.Upload + max(0, st.EstimatedBytes()-g.estimatedBefore)
 }
 
-// Fits reports whether there is room for bytes.
+// Fits reports whether there is room for that many more bytes.
 func (g *Growth) Fits(st *state.State, bytes int64) bool {
 	if bytes <= g.Room(st) {
 		return true
@@ -126,7 +126,7 @@ func (g *Growth) Fits(st *state.State, bytes int64) bool {
 	return false
 }
 
-// AllowsCall reports whether a script may call a command that needs memory. It checks the first call, and then one in 64 KiB.
+// AllowsCall reports whether a script may call a command that needs memory. It checks the first call, and then once per 64 KiB of arguments.
 func (g *Growth) AllowsCall(st *state.State, args [][]byte) bool {
 	const overhead, checkEvery = 32, 64 << 10 // bytes
 	n := int64(logitem.Size(args) + overhead*len(args))

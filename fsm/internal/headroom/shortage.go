@@ -15,7 +15,7 @@ const ErrDisksFull = "MISCONF the disks of the nodes are nearly full, so command
 // A Shortage says what the leader was short of when it proposed an item.
 //
 // A leader that is out of memory or disk space does not propose commands that need more of it. But it cannot know what a script will do, or
-// a transaction that contains one. So it marks such an item, and all nodes refuse the script's first write if that needs what is short.
+// a transaction that contains one. So it marks such an item, and all nodes refuse the script's first write if it needs the scarce resource.
 type Shortage int
 
 // The shortages.

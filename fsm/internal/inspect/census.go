@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The functions in this file count for INFO what the machine does not keep count of, so that writes do not pay for it.
+// The functions in this file compute figures for INFO on demand, so that writes need not maintain counters for them.
 
-// ScanLengths visits about a thousand keys of a database, from a cursor as for SCAN, and returns the next cursor. visit gets the name of
-// the type and the bytes of a string, or the elements of another value. It runs under the machine's lock. Streams are left out.
+// ScanLengths visits about a thousand keys of a database, starting at a SCAN cursor, and returns the next cursor. visit gets the name of
+// the type and the length: in bytes for a string, and otherwise in elements. It runs under the machine's lock. Streams are left out.
 func ScanLengths(m *machine.Machine, number int, cursor uint64, visit func(typ string, length int)) uint64 {
 	m.RLock()
 	defer m.RUnlock()

@@ -86,13 +86,13 @@ func look(m *machine.Machine, db int, key []byte, visit func(in *keyspace.Databa
 	return found
 }
 
-// ErrReloadTwice is returned by Reload if the state is not empty and was to be kept.
+// ErrReloadTwice is returned by Reload if keep is set and the state is not empty.
 var ErrReloadTwice = errors.New("the snapshot has keys or libraries that are there already")
 
 // Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. It is for tests: like a restart, it must not
 // change any data.
 //
-// If keep is set, the snapshot is to be added to the present state, as by DEBUG RELOAD NOFLUSH. That fails with ErrReloadTwice unless the
+// If keep is set, the snapshot is added to the current state, as by DEBUG RELOAD NOFLUSH. That fails with ErrReloadTwice unless the
 // state is empty, because everything in the snapshot exists already.
 func Reload(m *machine.Machine, keep bool) error {
 	return m.Reload(func(st *state.State) error {

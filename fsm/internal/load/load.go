@@ -27,15 +27,14 @@ type Options struct {
 	// the parameters that Fixed names.
 	Settings []settings.Setting
 	Fixed    []string
-	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
+	// Users replace the users of a file. If it is nil, the file's users are kept, or the default user if the file has none.
 	Users *acl.Users
-	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key that has no place in
-	// redraft's data types, a library that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails.
-	// If it returns nil, the thing is left out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the
-	// reason.
+	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key of a type that redraft does not have, a library
+	// that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails. If it returns nil, the thing is left
+	// out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the reason.
 	Unsupported func(reason error) error
 	// ModuleData, if set, is called for the data that a module keeps outside of keys, which is then left out. Otherwise it is unsupported.
-	// The definitions of search indexes are not among them.
+	// This does not apply to the definitions of search indexes.
 	ModuleData func(module string)
 }
 
@@ -99,7 +98,7 @@ func (l *Loader) Run(f *source.ForeignStream, args [][]byte) error {
 	return err
 }
 
-// skip returns nil if something that cannot be loaded is to be left out, and counts it.
+// skip counts something that cannot be loaded, and returns nil if the options allow leaving it out.
 func (l *Loader) skip(reason error) error {
 	if l.options.Unsupported == nil {
 		return reason

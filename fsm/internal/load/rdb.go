@@ -109,7 +109,7 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	}
 	err = db.ReadKey(rd, e, l.scratch.State().ReadOptions())
 	if errors.Is(err, value.ErrEmpty) {
-		return nil // some releases of Redis have left such keys behind, and Redis passes over them, too
+		return nil // some releases of Redis have left such keys behind, and Redis skips them, too
 	}
 	return err
 }

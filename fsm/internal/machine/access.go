@@ -8,7 +8,7 @@ import (
 // Access contains the users at an index of the log. It is immutable.
 type Access struct {
 	Users *acl.Users
-	// Index is that of the entry that has changed the users, or of the snapshot that contained them. It is always an index of group 0.
+	// Index is the index of the entry that has changed the users, or of the snapshot that contained them. It is always an index of group 0.
 	Index uint64
 }
 

@@ -23,7 +23,7 @@ const (
 // otherwise differ from that of the others.
 //
 // Apply returns how many items it has run. Once they have reached the limit on the work of an entry, it does not run the others, which
-// must be proposed again. An entry that has refused an item does not end early; see refusals.
+// must be proposed again. An entry in which an item was refused does not end early; see refusals.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
@@ -82,7 +82,7 @@ func (m *Machine) applyItems(items [][]byte, local []any) (applied int) {
 	return len(items)
 }
 
-// applyItem runs the present item of the entry. If refused is set, it answers with a refusal instead.
+// applyItem runs the current item of the entry. If refused is set, it answers with a refusal instead.
 func (m *Machine) applyItem(item []byte, refused bool) {
 	e := &m.entry
 	item, e.Growth = headroom.UnwrapGrowth(item)
@@ -107,7 +107,7 @@ func (m *Machine) applyItem(item []byte, refused bool) {
 
 // endEntry does everything that follows the items of an entry.
 func (m *Machine) endEntry() {
-	// A restored machine begins the next entry without these, so this one must too.
+	// A machine that was restored from a snapshot would not have these values at the next entry, so clear them here too.
 	e := &m.entry
 	if e.refusals.any {
 		e.refusals = refusals{}
@@ -154,9 +154,8 @@ func (m *Machine) Advance(index, term uint64) {
 	m.publish()
 }
 
-// Skip records that the entry at index is never applied. Operators decide that when every node fails at the entry because of a
-// defect in this program. name identifies the entry, and becomes part of the state. All nodes must skip the same entries, or
-// their states differ.
+// Skip records that the entry at index will never be applied. Operators skip an entry when a bug makes every node crash on it. name
+// identifies the entry, and becomes part of the state. All nodes must skip the same entries, or their states differ.
 func (m *Machine) Skip(index, term uint64, name string) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
@@ -171,8 +170,8 @@ func (m *Machine) Skip(index, term uint64, name string) {
 	m.publish()
 }
 
-// Prepare calls run, which runs commands outside of any entry, under the write lock and at the newest feature level. It is for the first
-// state of a cluster, so the machine must not have applied any entries. now is the time in ms since the epoch.
+// Prepare lets run execute commands outside of any entry. It holds the write lock, and uses the newest feature level meanwhile. It is for
+// building the first state of a cluster, so the machine must not have applied any entries. now is the time in ms since the epoch.
 func (m *Machine) Prepare(now int64, run func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

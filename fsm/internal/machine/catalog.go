@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// A Catalog is what follows from a list of components. It never changes, so machines share it: making it takes far longer than making
-// a machine.
+// A Catalog holds the tables that are derived from a list of components. It never changes, and takes far longer to build than a machine, so
+// machines share it.
 type Catalog struct {
 	components []Component
 	commands   *command.Table
@@ -80,7 +80,7 @@ func wrapHandlers(specs []*command.Spec, wrap func(spec *command.Spec, do call.H
 	}
 }
 
-// updatingFollowers wraps a command after which a component may no longer be idle.
+// updatingFollowers wraps a handler that may give an idle component something to do; see WriteHooks.Idle.
 func updatingFollowers(_ *command.Spec, do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		do(ctx)
@@ -90,7 +90,7 @@ func updatingFollowers(_ *command.Spec, do call.Handler) call.Handler {
 	}
 }
 
-// keptInGroup0 makes data groups refuse a command that has the flag AllGroups. The commands on search indexes see to that themselves.
+// keptInGroup0 makes data groups refuse a command that has the flag AllGroups. The commands on search indexes check that themselves.
 func keptInGroup0(spec *command.Spec, do call.Handler) call.Handler {
 	_, onIndex := spec.Hooks.(*call.IndexHooks)
 	if !spec.Is(command.AllGroups) || onIndex {
@@ -122,7 +122,7 @@ func (c *Catalog) typesAt(level uint64) iter.Seq[*datatype.Type] {
 	}
 }
 
-// Codecs returns the types of modules whose values a cluster can store at a feature level.
+// Codecs returns the codecs of the module types that a cluster can store at a feature level.
 func (c *Catalog) Codecs(level uint64) module.Codecs { return c.codecs[min(level, call.NewestLevel)] }
 
 // Modules returns the modules that clients are told about at a feature level.

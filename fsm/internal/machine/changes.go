@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// Every change of the keys is announced to the components in this file, under the write lock.
+// The functions in this file announce every change of the keys to the components. They run under the write lock.
 
 // A KeyChange says that one key has changed.
 type KeyChange struct {
@@ -84,7 +84,7 @@ func (m *Machine) endUnit(active bool) (work int64) {
 	return work
 }
 
-// catchUp is called after keys have been deleted outside of a command.
+// catchUp calls the CatchUp hooks, after keys have been deleted outside of a command.
 func (m *Machine) catchUp() {
 	for i := range m.hooks {
 		if catchUp := m.hooks[i].CatchUp; catchUp != nil {

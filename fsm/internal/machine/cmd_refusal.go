@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
 )
 
-// nameRefused is a command that answers with the error of a refused one. It takes the place of such a command among others that another
-// node has forwarded together.
+// nameRefused is a command that only replies with an error. When the leader refuses one command in a batch that another node has forwarded,
+// it proposes this in its place.
 const nameRefused = "redraft-refused"
 
 func refusalCommands() []*command.Spec {
@@ -17,7 +17,7 @@ func refusalCommands() []*command.Spec {
 	}
 }
 
-// Refusal returns the item that answers with the error of a command that needs space on the disks, if disks is set, or memory.
+// Refusal returns an item that replies that the disks are full if disks is set, and otherwise that memory is.
 func Refusal(disks bool) []byte {
 	if disks {
 		return Item(nameRefused, "disks")
@@ -25,8 +25,7 @@ func Refusal(disks bool) []byte {
 	return Item(nameRefused, "memory")
 }
 
-// RefusalWith returns the item that answers with the error for full disks, or with an OOM error. One that says more than Redis' text
-// needs call.LevelSizes.
+// RefusalWith is like Refusal, but takes the text of the error. An OOM error that says more than Redis' text needs call.LevelSizes.
 func RefusalWith(text string) []byte {
 	if text == headroom.ErrDisksFull || text == headroom.ErrOOM {
 		return Refusal(text == headroom.ErrDisksFull)

@@ -11,7 +11,7 @@ import (
 
 // A Component is a feature of the state machine. Every field but Name is optional.
 type Component struct {
-	Name string // that of its folder
+	Name string // the name of its folder
 
 	// Commands declares its commands. A handler is a call.Handler or, if it needs the machine, the result of [Handler].
 	Commands func() []*command.Spec
@@ -21,14 +21,14 @@ type Component struct {
 	Parameters func() []*parameter.Spec
 	// Section declares its replicated state, and how snapshots store it.
 	Section state.Section
-	// Attach creates the component's instance for a machine. The instance has what belongs to this node and outlives a restored
+	// Attach creates the component's instance for a machine. The instance holds what belongs to this node and survives the restore of a
 	// snapshot, such as waiting clients. [Find] returns it. Attach must not use other instances, which may not exist yet.
 	Attach func(m *Machine) Instance
 }
 
 // An Instance is a component as part of one machine.
 type Instance interface {
-	// Hooks returns the functions that the machine is to call. It is called once.
+	// Hooks returns the functions that the machine should call. It is called once.
 	Hooks() Hooks
 }
 

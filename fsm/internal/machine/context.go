@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A Context is a call.Context together with what only the commands of components may use.
+// A Context extends call.Context with what only the commands of components may use: the machine, and its whole state.
 type Context struct {
 	call.Context
 	Machine *Machine
@@ -26,9 +26,9 @@ type Context struct {
 	Tracked     bool        // see logitem.Header.Tracked
 	Abandoned   bool        // see Call.Abandoned
 
-	caller     *Context     // of the script that calls the command; nil if there is none
+	caller     *Context     // the context of the script that calls the command, or nil
 	reader     reader       // for Read
-	follower   *call.Reader // gets what the command waits for; nil if it must not wait
+	follower   *call.Reader // receives what the command wants to wait for; nil if it must not wait
 	prefetcher keyspace.Prefetcher
 }
 
@@ -39,7 +39,7 @@ func (m *Machine) NewContext() *Context {
 	return ctx
 }
 
-// ContextOf returns the Context of which c is a part.
+// ContextOf returns the Context that embeds c.
 func ContextOf(c *call.Context) *Context { return c.Host.(host).ctx }
 
 // Handler returns the call.Handler for a command that needs a Context.
@@ -107,7 +107,7 @@ func (ctx *Context) then(c *Call) {
 	}
 }
 
-// End removes references to memory of the caller, so that the context can be reused.
+// End removes references to the caller's memory, so that the context can be reused.
 func (ctx *Context) End() {
 	ctx.Release()
 	ctx.follower = nil
@@ -115,7 +115,7 @@ func (ctx *Context) End() {
 	ctx.DB = nil // an idle context must not keep a flushed database in memory
 }
 
-// Reset makes the context as good as new.
+// Reset returns the context to the state of a new one.
 func (ctx *Context) Reset() {
 	*ctx = Context{Machine: ctx.Machine, Context: call.Context{Host: ctx.Host}}
 }

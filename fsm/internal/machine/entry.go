@@ -7,19 +7,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// An Entry is what the machine knows about the entry that is being applied, and about its present item.
+// An Entry is what the machine knows about the entry that is being applied, and about its current item.
 type Entry struct {
 	Seed uint64 // the source of all random numbers
 	Work int64  // so far, in units
 
-	Item   int             // the position of the present item
+	Item   int             // the position of the current item
 	Out    reply.Sink      // gets the item's reply; nil between entries
 	Author *logitem.Origin // the client whose command is running; nil if no node needs to know
 
 	Growth      headroom.Growth   // how large the item may make the data
 	FirstGrowth headroom.Growth   // Growth as the item began. Its limit still holds when a command lifts that of Growth
 	Shortage    headroom.Shortage // what the leader was short of when it proposed the item
-	ScriptWrote bool              // a script has called a command that writes; whoever wants to know resets it first
+	ScriptWrote bool              // a script has called a command that writes; reset it before you rely on it
 
 	writer    *Context // for the items; reused because of its buffers
 	inner     *Context // for items that are arguments of other items
@@ -29,11 +29,11 @@ type Entry struct {
 	footprint Footprint // reused, so that checking an item does not allocate
 }
 
-// ExcuseWork says that work of the present item adds nothing to the replies or to the data. It then does not end a pipeline, but still
-// counts for the entry.
+// ExcuseWork marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the entry's limit, but
+// not toward the pipeline's.
 func (e *Entry) ExcuseWork(units int64) { e.pipeline.work -= units }
 
-// ItemSeed returns the seed for the i-th of several items, given the seed of them all.
+// ItemSeed returns the seed for the i-th of several items, given their common seed.
 func ItemSeed(seed uint64, i int) uint64 {
 	x := random.Source(seed ^ uint64(i)*0xd6e8feb86659fd93)
 	return x.Uint64()

@@ -9,7 +9,7 @@ import (
 // ExpirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const ExpirePerEntry = 1000
 
-// Earlier returns the earlier of two times, of which 0 means never.
+// Earlier returns the earlier of two times, where 0 means never.
 func Earlier(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -42,8 +42,8 @@ func (m *Machine) nextDue() (at int64) {
 
 // expireIfDue removes what has expired by the time of the entry that is being applied.
 //
-// The members of a group do not find something due at the same entries: a member that has loaded a snapshot finds deadlines of paused
-// slots due that the others have parked already. So expire must change nothing before the time that nextDue reports for it.
+// The members of a group may disagree on whether something is due. For example, a member that has loaded a snapshot still sees deadlines in
+// paused slots that the others have already set aside. So expire must not change anything before it is due.
 func (m *Machine) expireIfDue() {
 	if due := m.nextDue(); due != 0 && due <= m.state.Clock {
 		m.counters.expireNanos += uint64(m.timing.timeExpire(m.expire))
@@ -71,7 +71,7 @@ func (m *Machine) expire() {
 	m.expireFields(left)
 }
 
-// expireFields deletes at most limit fields of hashes that have expired. The next entry continues.
+// expireFields deletes at most limit expired hash fields. The next entry continues.
 func (m *Machine) expireFields(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireFields(m.state.Clock, limit, func(key []byte, fields [][]byte, deleted bool) {

@@ -2,8 +2,9 @@ package machine
 
 import "github.com/redraftdb/redraft/fsm/internal/call"
 
-// Follow runs a command as Read does. If there is nothing to read and the command may wait, as XREAD BLOCK may, Follow returns what it
-// waits for. Before that it passes the same value to wait, under the write lock, so that no change is missed. Otherwise it returns nil.
+// Follow runs a command as Read does. It returns nil if the command was answered. If there is nothing to read and the command may wait, as
+// XREAD BLOCK may, Follow returns what the command waits for. It first passes the same value to wait, under the write lock, so that no
+// change is missed.
 //
 // Calls run one at a time. So an entry waits for at most one of them, and for one large command, however many clients there are.
 func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Reader)) call.Reader {
@@ -34,7 +35,7 @@ type following struct {
 	elapsed int64
 	seed    uint64
 	wait    func(call.Reader)
-	reader  call.Reader // what the last run has found that the command waits for; nil if it does not wait
+	reader  call.Reader // what the command waits for after its last run; nil if it does not wait
 }
 
 // runSmall runs the command with the budget of a short read, and reports whether that was too little.
@@ -96,7 +97,7 @@ func (m *Machine) Serve(c *Call, budget *int64, do call.Handler) (ended bool) {
 	ctx := m.reads.contexts.Get().(*Context)
 	defer m.reads.contexts.Put(ctx)
 	ctx.begin(m.state, c, 0)
-	ctx.Args = nil // they were parsed, and their work was counted, before
+	ctx.Args = nil // they have already been parsed, and their work has been counted
 	ctx.Writing = false
 	ctx.Budget = *budget
 	ctx.Retries = false

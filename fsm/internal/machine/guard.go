@@ -37,22 +37,22 @@ type Footprint struct {
 	Flushes bool // a command deletes all keys of database 0
 
 	earlier *refusals  // of the entry; nil outside of an entry
-	slots   *slots.Set // if not nil, the slots that are used are added to it
+	slots   *slots.Set // if not nil, collects the slots that the commands use
 }
 
-// refusals are those of the present entry. A client repeats a refused item later. So the items that the client has sent after it
-// must not run before it, and the machine does not know which these are. Therefore it also refuses
+// refusals records what the current entry has refused. A client retries a refused item later, so the items that it has sent afterwards must
+// not run first. The machine does not know which items those are. Therefore it also refuses
 //
 //   - the later items that use one of the same slots. Otherwise a read of a frozen slot would miss the client's own write.
 //   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
 //     applied after the slot has thawed.
 //
-// Internal items, such as the steps of a move, still run then. They keep no order with the commands of clients, and those who propose them
-// expect no refusal. So only their number and size bound the rest of such an entry.
+// Internal items, such as the steps of a move, still run then. They are not ordered relative to the commands of clients, and their
+// proposers do not expect a refusal. So only their number and size bound the rest of such an entry.
 type refusals struct {
 	any   bool      // an item was refused
 	all   bool      // all later items of clients are refused: after a refused flush, or at the limit of work
-	slots slots.Set // that the refused items use
+	slots slots.Set // the slots of the refused items
 }
 
 // AddSlot adds a slot of database 0.

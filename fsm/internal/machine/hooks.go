@@ -23,9 +23,9 @@ type Hooks struct {
 	BeginEntry func()
 	// EndEntry is called after the last item.
 	EndEntry func()
-	// SkipEntry is called instead of these two for an entry that operators have had skipped.
+	// SkipEntry is called instead of these two for an entry that an operator has told the node to skip.
 	SkipEntry func(name string)
-	// Publish is called after each change of the state, before readers without the lock can see the new index. Published is called after
+	// Publish is called at the end of an entry or a restore, before readers without the lock can see the new index. Published is called after
 	// they can.
 	Publish, Published func()
 
@@ -109,14 +109,15 @@ type WriteHooks struct {
 	BeginCommand func(ctx *Context)
 	EndHandler   func(ctx *Context, ended bool)
 	EndCommand   func(ctx *Context, replicated bool)
-	// FirstChanged implements call.Host.FirstChanged. The machine asks the last component that has this hook and is not idle.
+	// FirstChanged implements call.Host.FirstChanged. The machine asks the last component that has this hook and is not idle. That is why the
+	// feed follows the replicas in the list: the replication stream records nothing after an overflow.
 	FirstChanged func() []byte
 	// SendKey implements call.Host.SendKey.
 	SendKey func(db int, key []byte)
 
 	// Afford may stop the command, as call.Meter.Spend does, before its handler runs.
 	Afford func(ctx *Context)
-	// Finish updates what follows from the keys that the command has changed, before the next command can see it.
+	// Finish updates whatever is derived from the keys that the command has changed, before the next command can see it.
 	Finish func(ctx *Context)
 
 	// EndUnit ends a group of changes that consumers must apply together, and returns the work of that. active is set if active expiry
@@ -126,7 +127,7 @@ type WriteHooks struct {
 	BetweenItems func()
 }
 
-// followers knows which WriteHooks must be called at present.
+// followers keeps track of which WriteHooks must currently be called.
 type followers struct {
 	all       []*WriteHooks
 	active    []*WriteHooks // those that are not idle

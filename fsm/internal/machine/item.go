@@ -25,7 +25,7 @@ type ItemHooks struct {
 	// Footprint adds the slots and databases that the item uses besides those of its Guarded items.
 	Footprint func(f *Footprint, args [][]byte)
 
-	// CountsAs are the flags that HasFlag reports for the item. StandsFor is the same for an item whose arguments decide.
+	// CountsAs are the flags that HasFlag reports for the item. StandsFor returns them instead if they depend on the arguments.
 	CountsAs  command.Flags
 	StandsFor func(args [][]byte) command.Flags
 	// Script is set if the command runs a script. Whether the script writes is known only when it runs.
@@ -39,7 +39,7 @@ type ItemHooks struct {
 	// Unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.
 	Unlimited bool
 
-	// Repeated answers a client's command as if it had succeeded, if its effect is there already; see Machine.AnswerRepeated.
+	// Repeated answers a client's command as if it had succeeded, if it has already taken effect; see Machine.AnswerRepeated.
 	Repeated func(ctx *Context) bool
 }
 
@@ -49,7 +49,7 @@ func ItemHooksOf(spec *command.Spec) ItemHooks {
 	return h
 }
 
-// ErrNested is what ItemHooks.Check returns for an item within an item that must not be there.
+// ErrNested is what ItemHooks.Check returns for a nested item that is not allowed there.
 var ErrNested = errors.New("an item contains one that it must not contain")
 
 // Item returns the item of a command in database 0. The words are the command's name and its arguments.
@@ -67,7 +67,7 @@ func (m *Machine) ReadItem(item []byte, room [][]byte) (spec *command.Spec, args
 	return m.catalog.ReadItem(m.Settings().Databases, item, room)
 }
 
-// ReadItem is Machine.ReadItem for a state with a number of databases.
+// ReadItem is like Machine.ReadItem, but takes the number of databases.
 func (c *Catalog) ReadItem(databases int, item []byte, room [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
 	h, args, err = logitem.Read(item, room)
 	if err != nil {
@@ -105,7 +105,7 @@ func (m *Machine) CheckItem(item []byte) error {
 }
 
 // Check checks the arguments of a command before it is proposed, with the function in command.Spec.Check. It returns the error to answer
-// with, or an empty string. Handlers must check the same, because Check is not called for the commands of scripts and transactions.
+// with, or an empty string. Handlers must repeat these checks, because Check is not called for the commands of scripts and transactions.
 //
 // Check takes no lock. The state that the function sees has only the feature level and the parameters.
 func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
@@ -128,7 +128,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	return problem
 }
 
-// HasFlag reports whether the command of an item has a flag, or the command of an item among its arguments. The flags of internal
+// HasFlag reports whether the command in an item, or in an item nested within it, has a flag. The flags of internal
 // commands are ignored, except for ItemHooks.CountsAs. A script counts as a command with only the flag Write.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	spec, args, _, err := m.ReadItem(item, nil)
@@ -151,7 +151,7 @@ func (m *Machine) CommandHasFlag(spec *command.Spec, args [][]byte, flag command
 	return spec.Is(flag) && !spec.Is(command.Internal)
 }
 
-// ConcernsAllGroups reports whether the command of an item has the flag AllGroups, or the command of an item among its arguments.
+// ConcernsAllGroups reports whether the command in an item, or in an item nested within it, has the flag AllGroups.
 func (m *Machine) ConcernsAllGroups(item []byte) bool {
 	spec, args, _, err := m.ReadItem(item, nil)
 	if err != nil {
@@ -163,7 +163,7 @@ func (m *Machine) ConcernsAllGroups(item []byte) bool {
 	return spec.Is(command.AllGroups)
 }
 
-// AnswerRepeated is for a command that has failed in group 0, after this machine has applied it. If it has failed only because
+// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If it has failed only because
 // the same command came before it, AnswerRepeated writes that command's reply to out and returns true. It waits for the read lock.
 func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
 	repeated := ItemHooksOf(spec).Repeated

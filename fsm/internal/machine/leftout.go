@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// AppendPayload appends the payload of the value at ref, and reports what the version has no place for.
+// AppendPayload appends the payload of the value at ref, and reports what the RDB version cannot represent.
 func (m *Machine) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {
 	if version < snapshot.VersionFieldDeadlines {
 		m.ReportLeftOut(version, snapshot.LeftOut{FieldDeadlines: int64(db.FieldDeadlines(ref))})
@@ -17,8 +17,8 @@ func (m *Machine) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.
 	return db.AppendPayload(dst, ref, version)
 }
 
-// OnLeftOut sets a function that is called when an export, a payload of DUMP or the replication stream lacks something, because its
-// RDB version has no place for it. The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
+// OnLeftOut sets a function that is called when an export, a DUMP payload or the replication stream omits data that its RDB version cannot
+// represent. The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
 func (m *Machine) OnLeftOut(warn func(version int, what snapshot.LeftOut)) {
 	m.listeners.leftOut.Store(&warn)
 }

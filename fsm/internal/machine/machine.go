@@ -15,7 +15,7 @@ import (
 // A Machine is the replicated state machine. Apply and Restore change it; reads may run in parallel with each other. One mutex, mu, guards
 // everything that is not atomic: like Redis, the machine runs one writing command at a time.
 //
-// All fields must stay unexported, because fsm.Machine has the same ones.
+// All fields must stay unexported, because fsm.Machine is defined as this type and would expose them.
 type Machine struct {
 	// These never change after the machine has been set up.
 	catalog      *Catalog
@@ -76,7 +76,7 @@ func (m *Machine) attach(instance Instance) {
 	}
 }
 
-// NewForDataGroup returns an empty machine for the data group with a number. It owns no slot until slots move to it.
+// NewForDataGroup returns an empty machine for a data group. It owns no slots until some are moved to it.
 func NewForDataGroup(catalog *Catalog, group int) *Machine {
 	m := New(catalog)
 	m.group = group
@@ -138,7 +138,7 @@ func (m *Machine) Freezing(take func()) {
 	take()
 }
 
-// lockForEntry takes the write lock. While it waits, scripts that only read can tell, and move to a view; see Context.Overdue.
+// lockForEntry takes the write lock. Read-only scripts notice that it is waiting, and move to a view; see Context.Overdue.
 func (m *Machine) lockForEntry() {
 	m.entryWaits.Add(1)
 	m.mu.Lock()

@@ -8,8 +8,9 @@ import (
 )
 
 // The arena of a database has a fixed capacity, and a node stops if an entry needs more. How full an arena is differs between nodes,
-// because of snapshots and fragmentation. So Apply cannot refuse a command for this reason. The leader does that well before, as it does
-// when memory is short. The rest of the capacity is for the writes that it has admitted already; see headroom.Growth.
+// because of snapshots and fragmentation. So Apply cannot refuse a command for this reason. Instead, the leader refuses commands well
+// before that point, as it does when memory runs low. The rest of the capacity is for the writes that it has admitted already; see
+// headroom.Growth.
 
 // memory has the results of measure.
 type memory struct {
@@ -19,7 +20,8 @@ type memory struct {
 	untidy atomic.Bool        // there is work for Tidy
 }
 
-// roomIn returns how many more bytes of cells an arena with a capacity should take. The cells may fill 7/8 of it, and their slabs 15/16.
+// roomIn returns how many more bytes of cells an arena of the given capacity can safely take. The cells may fill 7/8 of it, and their slabs
+// 15/16.
 func roomIn(db *keyspace.Database, capacity int64) int64 {
 	s := db.Memory().Arena.Stats()
 	return min(capacity/8*7-s.Live, capacity/16*15-s.Mapped)
@@ -59,7 +61,7 @@ func (m *Machine) Room() int64 { return m.memory.room.Load() }
 // freed yet. It takes no lock.
 func (m *Machine) Used() int64 { return m.memory.used.Load() }
 
-// Tidy frees at least the given number of cells of deleted values, if there are so many, and defragments memory. It reports
+// Tidy frees at least the given number of cells of deleted values, if there are that many, and defragments memory. It reports
 // whether there is more to free. Apply does the same with each entry, so Tidy is for times without entries.
 func (m *Machine) Tidy(cells int) (more bool) {
 	if !m.memory.untidy.Load() {

@@ -16,13 +16,13 @@ import (
 const (
 	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
 	travelWork = 1 << 15
-	// pipelineWork is the work of all items after which no further one begins: about 7,000 SETs of short strings, or 16 MiB.
+	// pipelineWork is the work of all items after which no further item starts: about 7,000 SETs of short strings, or 16 MiB.
 	pipelineWork = 1 << 18
 )
 
 // pipeline is the state of the pipeline whose items are being applied. It is zero between entries.
 type pipeline struct {
-	left     int   // items that follow the present one, as far as that is known
+	left     int   // items that follow the current one, as far as that is known
 	work     int64 // of its items so far
 	readWork int64 // of the reads among them
 	stopped  bool  // a read was refused, or any item in group 0; see refusesItem

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// prefetchLeast is the number of commands from which on prefetching their keys saves time (BenchmarkRead, BenchmarkApply).
+// prefetchLeast is the smallest number of commands for which prefetching their keys saves time (BenchmarkRead, BenchmarkApply).
 const prefetchLeast = 4
 
 // prefetchCalls loads the records of the first key of each call into the CPU cache. It looks for them in db. That is

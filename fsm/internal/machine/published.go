@@ -30,7 +30,7 @@ type published struct {
 	sharedVersion, scriptFlushes atomic.Uint64
 }
 
-// listeners are the functions with which the node learns of changes. Each may be nil.
+// listeners are the functions that tell the node about changes. Each may be nil.
 type listeners struct {
 	access     func(earlier, now *Access)
 	clusterMap func(*clustermap.Map)
@@ -60,7 +60,8 @@ func (m *Machine) publish() {
 	m.tell(func(h *Hooks) func() { return h.Published })
 }
 
-// Publish updates the copies of the state after a change that the caller has made directly. It is for a machine that nobody else knows yet.
+// Publish updates the copies of the state after a change that the caller has made directly. It is for a machine that no other goroutine
+// uses yet.
 func (m *Machine) Publish() { m.publish() }
 
 // Applied returns the index of the last entry, and its term.
@@ -88,10 +89,10 @@ func (m *Machine) Clock() int64 { return m.published.clock.Load() }
 // Due returns when an entry is needed because something expires, in ms since the epoch, or 0 if nothing does.
 func (m *Machine) Due() int64 { return m.published.due.Load() }
 
-// Level returns the feature level in force.
+// Level returns the current feature level.
 func (m *Machine) Level() uint64 { return m.published.level.Load() }
 
-// HasLevel reports whether the feature level in force is at least level.
+// HasLevel reports whether the current feature level is at least level.
 func (m *Machine) HasLevel(level uint64) bool { return m.Level() >= level }
 
 // Skipped returns the names of the skipped entries, in the order of the log.

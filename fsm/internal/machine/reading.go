@@ -11,13 +11,13 @@ import (
 
 // Short reads hold the machine's lock, and entries wait for it. These rules keep that wait short:
 //
-//  1. A call of Read releases the lock when its commands have done the work readAtOnce. A waiting entry is next, because new readers
+//  1. A call of Read releases the lock when its commands have done readAtOnce units of work. A waiting entry is next, because new readers
 //     queue behind it.
 //  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command: on a view
 //     (readView), without the lock. Large commands take turns, which bounds the CPU time and the memory that they take.
-//  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for the time scriptPatience.
+//  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for scriptPatience.
 //     They still hold the lock then, so the view has the state that they have seen so far.
-//  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once. Package turns
+//  4. A slow read passes on its turn and runs beside the next: a command after turnWork units, and a script at once. Package turns
 //     says what happens when there are too many.
 
 const (
@@ -127,7 +127,7 @@ func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed
 	return true
 }
 
-// SetReadTimeout limits how long a large read waits for its turn while the queue stands still; then it gets an error. after returns a channel
+// SetReadTimeout limits how long a large read waits for its turn while the queue does not move, before it fails. after returns a channel
 // that receives when a fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
 	m.reads.large.After = after
@@ -135,8 +135,8 @@ func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) 
 
 // ReadMemory is the free memory of a node, which its reads share. Its methods are called from any goroutine, and must not lock the machine.
 type ReadMemory interface {
-	// Reserve sets so many more bytes aside, and reports whether they were free. The caller already uses allocated bytes of all that it
-	// has then reserved.
+	// Reserve sets more bytes aside, and reports whether they were free. allocated says how much of the caller's total reservation is already
+	// in use.
 	Reserve(bytes, allocated int64) bool
 	// Unreserve gives back reserved bytes.
 	Unreserve(bytes int64)

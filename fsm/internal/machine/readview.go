@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// ViewWorkPerByte is the budget of a read on a view, in units for each byte of the data, beyond max-command-work. It is enough to sort all
-// of them in one step.
+// ViewWorkPerByte is the work, in units per byte of data, that a read on a view may do in addition to max-command-work. It is enough to
+// sort all the data in one step.
 const ViewWorkPerByte = 32
 
 // A readView is a copy-on-write copy of the state, on which the handlers of reads run without the machine's lock. It belongs to one
@@ -21,7 +21,7 @@ type readView struct {
 	observed  bool  // the machine had an Observer
 }
 
-// newReadView returns a view with all that the calls may read. The caller holds the read lock. It returns nil if a database has used
+// newReadView returns a view of everything that the calls may read. The caller holds the read lock. It returns nil if a database has used
 // up the epochs for reads, after two billion views; the remaining epochs are left to snapshots.
 func (m *Machine) newReadView(calls []Call) *readView {
 	m.freezing.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// Apply runs an item as part of the present entry, within ctx.Budget. ended is false if the item is refused, or if its handler was stopped.
+// Apply runs an item as part of the current entry, within ctx.Budget. ended is false if the item is refused, or if its handler was stopped.
 // Apply panics if this version cannot run the item.
 func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool) {
 	m := ctx.Machine
@@ -144,7 +144,7 @@ func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
 	return true
 }
 
-// Finish updates what follows from the keys that a command has changed, such as their sizes. It must be called after Run.
+// Finish updates whatever is derived from the keys that a command has changed, such as their sizes. It must be called after Run.
 func (ctx *Context) Finish() {
 	ctx.UpdateSizes()
 	if !ctx.Writing {
@@ -169,7 +169,7 @@ func (ctx *Context) runCheck(check call.Checker) (problem string) {
 	return check(&ctx.Context)
 }
 
-// recoverStopped recovers from the panic that stops a handler (call.Meter), but from no other. It must be deferred.
+// recoverStopped recovers from the panic that stops a handler (call.Meter), but from no other panic. It must be deferred.
 func (ctx *Context) recoverStopped() {
 	why := ctx.Stopped
 	if why == call.NotStopped {

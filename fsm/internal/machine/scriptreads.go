@@ -10,8 +10,8 @@ import (
 // Overdue is called from time to time while a script runs. It lets entries pass a script that only reads, and reports whether the script
 // must stop:
 //
-//   - It has gone on for too long since the first of these entries: for the time that lua-max-steps stands for, and at least a second.
-//     Otherwise an endless script would keep old data in memory, and the node busy.
+//   - Too much time has passed since the first of these entries: as long as lua-max-steps instructions take, and at least a second.
+//     Otherwise an endless script would keep old data in memory, and keep the node busy.
 //   - It has lost its place among the large reads.
 //   - The machine has been unloaded.
 //

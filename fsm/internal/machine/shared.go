@@ -45,8 +45,8 @@ func (m *Machine) OnShared(f func()) {
 	m.listeners.shared = f
 }
 
-// versionOfShared returns what SharedVersion is to return. A cluster that was created from a file has a shared state that no entry has
-// changed. The caller holds the lock.
+// versionOfShared computes the result of SharedVersion. In group 0 it is at least 1, because a cluster that was created from a file has a
+// shared state before any entry changes it. The caller holds the lock.
 func (m *Machine) versionOfShared() uint64 {
 	if m.group == 0 {
 		return max(1, m.state.Shared.Version)
@@ -76,9 +76,9 @@ type sharedState struct {
 	users    *acl.Users
 }
 
-// SharedItem returns the item that copies the shared state of this machine, which is that of group 0, into a data group. version is its
-// SharedVersion. The item may be longer than an entry. It is harmless late or twice. It answers with the version that the data group has
-// afterwards, or with an error. SharedItem waits for the read lock.
+// SharedItem returns the item that copies the shared state into a data group. m must be the machine of group 0. version is its
+// SharedVersion. The item may be longer than an entry. It is harmless if it arrives late or twice. It answers with the version that the
+// data group has afterwards, or with an error. SharedItem waits for the read lock.
 func (m *Machine) SharedItem() (item []byte, version uint64) {
 	m.mu.RLock()
 	st := m.state
@@ -101,7 +101,7 @@ func (m *Machine) SharedItem() (item []byte, version uint64) {
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args), s.counters.Version
 }
 
-// BeginsSharedItem reports whether data are the beginning of an item that SharedItem has returned.
+// BeginsSharedItem reports whether data is the beginning of an item that SharedItem has returned.
 func BeginsSharedItem(data []byte) bool {
 	const db, args = 0, 3
 	return bytes.HasPrefix(data, wire.AppendBytes([]byte{db, args}, nameShared))
@@ -159,7 +159,7 @@ func sharedCommand(ctx *Context) {
 	ctx.Out.Int(int64(ctx.State.Shared.Version))
 }
 
-// adoptShared reads the rest of a shared state, and makes it that of the data group. If it returns an error, nothing has changed.
+// adoptShared reads the rest of a shared state, and installs it in the data group. If it returns an error, nothing has changed.
 func (ctx *Context) adoptShared(s *sharedState, r *wire.Reader, level uint64) error {
 	m := ctx.Machine
 	if err := s.decode(r, level, m.catalog.schema.Parameters); err != nil {

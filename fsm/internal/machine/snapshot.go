@@ -83,7 +83,7 @@ func (m *Machine) beginSaving(v *state.View) {
 }
 
 // saved subtracts the changes that a snapshot contains from those that INFO reports as not saved. It does nothing if Restore has
-// replaced the state since, because the count has begun anew.
+// replaced the state since, because the count has restarted.
 func (m *Machine) saved(of *state.State, changes uint64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -103,7 +103,7 @@ func (m *Machine) Release(v *state.View) {
 	v.ReleaseSections()
 }
 
-// Restore replaces the state with that of a snapshot. If it returns an error, nothing has changed. It needs memory for both states,
+// Restore replaces the state with a snapshot. If it returns an error, nothing has changed. It needs memory for both states,
 // unless Unload was called.
 func (m *Machine) Restore(r io.Reader) error {
 	st, err := state.Read(&m.catalog.schema, r)
@@ -190,7 +190,7 @@ func (m *Machine) Reload(check func(st *state.State) error) error {
 //   - Stats and Used describe the dropped keys.
 //   - Blocked clients go on waiting. Restore decides whether watched keys have changed.
 //   - The rest of the state stays, such as users, parameters, scripts and the cluster map.
-//   - Functions that look at keys and cannot fail find none. Call them in WithData.
+//   - Functions that inspect keys and return no error find no keys. Call them in WithData.
 //
 // Unload stops the reads that run on views, and waits for them. They are refused too. A snapshot or an export that is being written stays
 // valid, and keeps its memory until it is released.

@@ -13,7 +13,7 @@ type Stats struct {
 	Databases     []state.DatabaseStats // those that have keys
 	Hits, Misses  uint64                // lookups of reading commands, since the process began
 	Expired       uint64                // keys deleted because they had expired, since the cluster was created
-	ExpiredActive uint64                // expired keys that were deleted before a command met them, since the process began
+	ExpiredActive uint64                // expired keys that were deleted before a command accessed them, since the process began
 	Evicted       uint64                // keys evicted, since the cluster was created
 	LazyFreed     uint64                // deleted large values, and keys of flushed databases, whose memory was freed after the deletion
 	LazyPending   uint64                // deleted large values whose memory is not free yet
@@ -33,7 +33,7 @@ type Stats struct {
 
 	EvictedScripts      uint64 // scripts of EVAL that have made room for others, since the process began
 	ExpiredFields       uint64 // fields of hashes deleted because they had expired, since the process began
-	ExpiredFieldsActive uint64 // those of them that no command has deleted
+	ExpiredFieldsActive uint64 // those of them that active expiry has deleted
 
 	Indexes IndexStats
 }

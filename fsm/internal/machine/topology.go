@@ -21,10 +21,10 @@ func (m *Machine) SetNodes(nodes []state.NodeAddr) {
 
 func (m *Machine) publishNodes() { m.published.nodes.Store(new(m.state.Nodes)) }
 
-// ClusterMap returns the cluster map after the last entry. Only that of group 0 is in use. It takes no lock.
+// ClusterMap returns the cluster map after the last entry. Only the map of group 0 is in use. It takes no lock.
 func (m *Machine) ClusterMap() *clustermap.Map { return m.published.clusterMap.Load() }
 
-// OnClusterMap sets the function that is called with each new cluster map, under the machine's lock. ClusterMap returns it already.
+// OnClusterMap sets the function that is called with each new cluster map, under the machine's lock. By then, ClusterMap returns the new map.
 func (m *Machine) OnClusterMap(f func(*clustermap.Map)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// minEffectKey is the size in bytes from which on a key gets effects. A smaller key is as cheap to send anew.
+// minEffectKey is the minimum size in bytes of a key that gets effects. Sending a smaller key again is just as cheap.
 const minEffectKey = 1 << 10
 
 // An effect is what one command has done to one key, with all that the result depends on.
@@ -91,7 +91,7 @@ type Cause struct {
 	Stated     call.Commands // call.Effects.Commands, which take precedence
 }
 
-// End adds an effect for each key that has changed since Begin, or lets the key be sent anew.
+// End adds an effect for each key that has changed since Begin, or lets the key be sent again.
 func (r *Recorder) End(c *Cause) {
 	r.open = false
 	if len(r.keys) == 0 {
@@ -132,7 +132,7 @@ func (r *Recorder) effectsOf(c *Cause) map[string][]arguments {
 // arguments are a command's name and its arguments.
 type arguments = [][]byte
 
-// add adds an effect to the queue. It returns false if the key has to be sent anew instead.
+// add adds an effect to the queue. It returns false if the key has to be sent again instead.
 func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) bool {
 	q, db := r.queue, c.State.Databases[0]
 	ref, found := db.Find(key)

@@ -79,7 +79,7 @@ func (p *Page) addWhole(db *keyspace.Database, ref keyspace.Ref, key []byte) {
 	}
 }
 
-// wholeCost returns the cost of sending a key anew. The key may have been deleted.
+// wholeCost returns the cost of sending a key again. The key may have been deleted.
 func wholeCost(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
 	const deletion = 32
 	if !ref.Found() {

@@ -2,11 +2,11 @@ package move
 
 import "github.com/redraftdb/redraft/fsm/keyspace"
 
-// MaxBacklog is the most memory, in bytes, that the effects in a Queue take.
+// MaxBacklog is the maximum memory, in bytes, of the effects in a Queue.
 const MaxBacklog = 256 << 20
 
-// A Queue has the keys of which the target lacks something, the oldest change first. It is sent in rounds: the first one is the scan of
-// the slots, and each later one has the keys that waited at its start. It is not synchronized.
+// A Queue has the keys that are missing or out of date at the target, the oldest change first. It is sent in rounds: the first one is the
+// scan of the slots, and each later one has the keys that waited at its start. It is not synchronized.
 type Queue struct {
 	wholeOnly  bool
 	maxBacklog int64
@@ -19,7 +19,7 @@ type Queue struct {
 
 	rounds  int  // that are complete
 	inRound bool // Fill has begun a round that is not counted yet
-	left    int  // tasks of order that the present round has still to begin
+	left    int  // tasks of order that the current round has still to begin
 }
 
 // A task is what has to be sent for a key: effects or, if there are none, the key itself.
@@ -35,7 +35,7 @@ func NewQueue(wholeOnly bool) *Queue {
 	return &Queue{wholeOnly: wholeOnly, maxBacklog: MaxBacklog, byKey: map[string]*task{}}
 }
 
-// Resend notes that a key must be sent anew, or that it is about to be deleted. Its effects and remaining pieces are dropped.
+// Resend notes that a key must be sent again, or that it is about to be deleted. Its effects and remaining pieces are dropped.
 func (q *Queue) Resend(key []byte) {
 	if q.current != nil && q.current.key == string(key) {
 		q.endCurrent()
@@ -93,7 +93,7 @@ func (q *Queue) needsPieces(db *keyspace.Database, ref keyspace.Ref, p *Page) bo
 }
 
 // AddScanned adds keys that the scan has found to a page: all of them or, if it returns false, none. A large key waits in the queue
-// instead, as a part of the first round.
+// instead, as part of the first round.
 func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) bool {
 	cost := int64(0)
 	for _, ref := range refs {
@@ -131,7 +131,7 @@ func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 	q.endRound()
 }
 
-// endRound counts the present round if it is complete.
+// endRound counts the current round if it is complete.
 func (q *Queue) endRound() {
 	if q.inRound && q.left == 0 && q.current == nil {
 		q.inRound = false
@@ -149,7 +149,7 @@ func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	t := q.order[0]
 	key := []byte(t.key)
 	ref, _ := db.Find(key)
-	// A task of the next round is begun only if it ends in this page. Otherwise a busy key would keep the present round from ending.
+	// A task of the next round is begun only if it ends in this page. Otherwise a busy key would keep the current round from ending.
 	due := q.left > 0 || p.Empty()
 	switch {
 	case t.effects != nil:

@@ -12,7 +12,7 @@ import (
 // A Target loads the records of pages. All that it keeps between two pages is in the keys.
 type Target struct {
 	DB       *keyspace.Database
-	Slots    *slots.Set       // that arrive; no other key is changed
+	Slots    *slots.Set       // the arriving slots; no other key is changed
 	Commands *command.Table   // of the machine
 	Level    uint64           // the machine's feature level
 	Codecs   module.Codecs    // of that level

@@ -31,7 +31,7 @@ const (
 	tagPush      = '>'
 )
 
-// A Recorder is a reply.Sink that encodes a reply, and passes it on. What it encodes does not depend on the sink behind it.
+// A Recorder is a reply.Sink that encodes a reply, and passes it on. What it encodes does not depend on Out.
 type Recorder struct {
 	Out reply.Sink
 
@@ -162,7 +162,7 @@ func (r *Recorder) Push(n int) {
 // RESP3 implements reply.Sink.
 func (r *Recorder) RESP3() bool { return r.resp3 }
 
-// Double implements reply.Sink. All NaNs become one, because their bits depend on the processor.
+// Double implements reply.Sink. All NaNs become one, because their bits depend on the CPU.
 func (r *Recorder) Double(f float64) {
 	if math.IsNaN(f) {
 		f = math.NaN()
@@ -188,7 +188,8 @@ func (r *Recorder) Verbatim(format, text string) {
 	r.Out.Verbatim(format, text)
 }
 
-// BulkPieces writes a string of size bytes from its pieces. It joins one that is too large to keep only for a sink that needs that.
+// BulkPieces writes a string of size bytes from its pieces. If the string is too large to keep, the pieces are joined only for a sink that
+// cannot take them one by one.
 func (r *Recorder) BulkPieces(size int, pieces iter.Seq[[]byte]) {
 	out, takesPieces := r.Out.(interface{ BulkPieces(int, iter.Seq[[]byte]) })
 	switch fits := r.fits(size); {

@@ -11,11 +11,11 @@ import (
 // A Token identifies a write that is applied at most once. Its numbers are little-endian:
 //
 //	16 bytes   a hash of the client's token
-//	4 bytes    a hash of the user's name and identity. It is apart, so that no choice of arguments gets the reply of another user
+//	4 bytes    a hash of the user's name and identity. It is separate, so that no choice of arguments gets the reply of another user
 //	8 bytes    a hash of the user and the commands
 //	2 bytes    the slot, or NoSlot
 //
-// A repetition may come through a node of another version, so the hashes never change.
+// A retry may come through a node of another version, so the hashes never change.
 type Token [tokenSize]byte
 
 const (
@@ -48,7 +48,7 @@ func ParseToken(b []byte) (t *Token, ok bool) {
 	return t, t.Slot() <= NoSlot
 }
 
-// AddCommand adds a command in a database. args are those behind its name.
+// AddCommand adds a command in a database. args are those after its name.
 func (t *Token) AddCommand(db int, name string, args [][]byte) {
 	sum := xxh3.HashStringSeed(name, binary.LittleEndian.Uint64(t[commandsAt:])^uint64(db)<<32^uint64(len(args)))
 	for _, a := range args {

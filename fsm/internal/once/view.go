@@ -42,7 +42,7 @@ func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 	return dst
 }
 
-// An Outbox has the records that the target of a move lacks. Its backlog is what waited at the start of the present round, and the fresh
+// An Outbox has the records that the target of a move lacks. Its backlog is what waited at the start of the current round, and the fresh
 // records were added since. TakeBacklog may run in parallel with Add. Nothing else is synchronized.
 type Outbox struct {
 	slots      slots.Set

@@ -37,7 +37,7 @@ func (v *Values) isExplicitDefault(name, value string) bool {
 	return known && v.table.specs[i].Is(parameter.Explicit) && v.table.specs[i].Default == value
 }
 
-// CountsAsUnset reports whether a value that a cluster has stored at a feature level is merely a default of that level.
+// CountsAsUnset reports whether a value that was stored at a feature level is merely the default of that level.
 func (v *Values) CountsAsUnset(level uint64, name, value string) bool {
 	if level < call.LevelSafeguards && v.isExplicitDefault(name, value) {
 		return true
@@ -45,7 +45,7 @@ func (v *Values) CountsAsUnset(level uint64, name, value string) bool {
 	return level < call.LevelSizes && isEarlierDefault(name, value)
 }
 
-// WasSet reports whether a parameter with the flag parameter.Explicit was ever set in a cluster that has a feature level.
+// WasSet reports whether a parameter with the flag parameter.Explicit was ever set in a cluster at the given feature level.
 func (v *Values) WasSet(level uint64, name string) bool {
 	i, known := v.table.position[name]
 	if !known || v.texts[i] == notSet {

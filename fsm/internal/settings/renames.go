@@ -11,7 +11,7 @@ import (
 // Renames is the replicated parameter that renames and disables commands. Its value is a text for command.ParseRenames.
 const Renames = "rename-command"
 
-// renamesParameter declares Renames. Clients can neither read nor change it, or they could take the commands back.
+// renamesParameter declares Renames. Clients can neither read nor change it, or they could undo the renaming.
 func renamesParameter() *parameter.Spec {
 	return &parameter.Spec{Name: Renames, Level: call.LevelRedis8, Usage: "command name", Line: renameLine, Check: checkRenames,
 		Flags: parameter.Immutable | parameter.Secret | parameter.Sensitive | parameter.Partial,

@@ -46,7 +46,7 @@ func (st *State) SumFrom(first int, all keyspace.Digest) keyspace.Digest {
 	return all
 }
 
-// Digester returns what makes the digests of the version of Redis that the cluster answers as.
+// Digester returns a Digester that matches the value of redis-version.
 func (st *State) Digester() keyspace.Digester {
 	return keyspace.Digester{AppendScore: st.Settings.Data.Version.Dialect().SortedSets.AppendDigested}
 }

@@ -20,7 +20,7 @@ type Schema struct {
 // A Section declares the replicated state of a component. Each function may be nil. The functions get the state to work on, which need
 // not be the machine's: it may also be one that is being read from a snapshot.
 type Section struct {
-	// New returns a pointer to the empty data of the section. [Of] finds the data by their type, so no two sections may use the same type.
+	// New returns a pointer to the empty data of the section. [Of] finds the data by its type, so no two sections may use the same type.
 	New func(st *State) any
 
 	// Fields are the auxiliary fields of a snapshot that belong to the section.
@@ -58,11 +58,11 @@ type Frozen struct {
 	Save func(out *snapshot.Writer)
 	// SaveLibraries is like Save for the libraries of functions, which follow the fields of all sections.
 	SaveLibraries func(out *snapshot.Writer)
-	// Release is called under the write lock when the snapshot has been written or given up.
+	// Release is called under the write lock when the snapshot has been written or abandoned.
 	Release func()
 }
 
-// FrozenFields returns the Frozen of a small section that Freeze encodes at once. It writes the field with a name once for each value.
+// FrozenFields returns the Frozen of a small section that Freeze encodes at once. It writes the named field once for each value.
 func FrozenFields(name string, values ...[]byte) Frozen {
 	return Frozen{Save: func(out *snapshot.Writer) {
 		for _, value := range values {

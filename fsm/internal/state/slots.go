@@ -18,7 +18,7 @@ func (st *State) SetOwnership(o *ownership.State) {
 	st.restrict()
 }
 
-// restrict passes the ownership on to database 0. It must be called when that has been replaced.
+// restrict passes the ownership on to database 0. It must be called whenever that database has been replaced.
 func (st *State) restrict() {
 	if st.Guarded {
 		st.Databases[0].Partition() // it visits all deadlines, which must not happen at Freeze, when writes wait
@@ -26,7 +26,7 @@ func (st *State) restrict() {
 	st.Databases[0].Restrict(st.Ownership.Owned, st.Ownership.Writable())
 }
 
-// hasMoved reports whether the ownership differs from the first one of group 0.
+// hasMoved reports whether the ownership differs from group 0's initial ownership.
 func (st *State) hasMoved() bool {
 	return st.Guarded || st.Ownership.LastAttempt > 0 || len(st.Ownership.Arrivals) > 0
 }

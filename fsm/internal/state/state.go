@@ -1,4 +1,4 @@
-// Package state has the replicated state of a machine, and writes it to snapshots and reads it from them.
+// Package state defines the replicated state of a machine, and its format in snapshots.
 //
 // A [State] is the same on all nodes that have applied the same entries. It has what every command may need: the databases, the clock,
 // the feature level, the parameters, the users, and the slots that the group owns. Each component adds a [Section] for its own data.
@@ -23,7 +23,7 @@ type State struct {
 	call.State // the databases, and what else the commands on data use
 
 	Index, Term uint64   // of the last entry applied, configuration entries included
-	Skipped     []string // the names of the entries that operators have had skipped
+	Skipped     []string // the names of the entries that operators have told the nodes to skip
 	Expired     uint64   // keys deleted because they had expired
 	Evicted     uint64   // keys evicted
 	Settings    settings.Values
@@ -149,8 +149,8 @@ func (st *State) RaiseLevel(level uint64) {
 	st.Level = max(st.Level, level)
 }
 
-// Introduced reports whether the feature level has reached the one that introduces a command.
+// Introduced reports whether a command exists at the current feature level.
 func (st *State) Introduced(spec *command.Spec) bool { return spec.Level <= st.Level }
 
-// Codecs returns the types of modules whose values can be stored at the feature level in force.
+// Codecs returns the codecs of the module types that can be stored at the current feature level.
 func (st *State) Codecs() module.Codecs { return st.schema.Codecs(st.Level) }

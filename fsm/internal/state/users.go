@@ -21,7 +21,7 @@ func AppendUser(dst []byte, u *acl.User) []byte {
 	return acl.AppendWords(dst, u.Words())
 }
 
-// ReadUser adds a user that AppendUser has written, to a list that nobody else has yet.
+// ReadUser adds a user that AppendUser has written, to a list that is not shared yet.
 func ReadUser(users *acl.Users, name string, b []byte) error {
 	r := wire.NewReader(b)
 	generation, identity := r.Uvarint(), uint64(0)

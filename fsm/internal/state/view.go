@@ -61,7 +61,7 @@ func (st *State) FreezeVisible() *View {
 	return v
 }
 
-// Write writes the view as an RDB file. What the RDB format has no place for goes into auxiliary fields, which Redis ignores.
+// Write writes the view as an RDB file. What the RDB format cannot represent goes into auxiliary fields, which Redis ignores.
 func (v *View) Write(w io.Writer) error {
 	out := snapshot.NewWriter(w)
 	out.Header()

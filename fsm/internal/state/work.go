@@ -11,7 +11,7 @@ import (
 // ErrTooMuchWork begins the error of a command that exceeds its limit. Redis does not have it.
 const ErrTooMuchWork = "ERR the command needs more work than max-command-work allows, and has changed nothing"
 
-// TooMuchWork returns the error for a command that needs lacking units more than a limit. A script can store the text, so it depends on
+// TooMuchWork returns the error for a command that exceeds limit by lacking units. A script can store the text, so it depends on
 // the feature level.
 func (st *State) TooMuchWork(limit, lacking int64) string {
 	if st.Level < call.LevelSizes {

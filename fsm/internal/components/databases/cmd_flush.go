@@ -23,7 +23,8 @@ func flushallCommand(ctx *machine.Context) { flush(ctx, CommandFlushAll, 0, len(
 // flush deletes all keys of the databases with numbers in [from, to). The garbage collector frees their memory later. name is for
 // Flush.Command.
 //
-// In a sharded cluster, a node may name the slots that a group is to empty in a last argument. The reply is then the slots that it has emptied.
+// In a sharded cluster, a node may name the slots that a group should empty, in an extra last argument. The reply is then the slots that it
+// has emptied.
 func flush(ctx *machine.Context, name string, from, to int) {
 	st := ctx.State
 	wanted := slots.All()
@@ -94,7 +95,7 @@ func areFlushOptions(args [][]byte) bool {
 	return command.IsWord(args[0], "ASYNC") || command.IsWord(args[0], "SYNC")
 }
 
-// flushSlotsKeys is the number of deleted keys after which flushSlots begins no other slot.
+// flushSlotsKeys is the number of deleted keys after which flushSlots starts no further slot.
 const flushSlotsKeys = 20_000
 
 // flushSlots empties wanted slots of database 0 key by key, and returns those that it has emptied. It is for a group that must keep the
@@ -111,7 +112,8 @@ func flushSlots(ctx *machine.Context, wanted slots.Set) (done slots.Set) {
 	return done
 }
 
-// deleteSlots deletes slots for another server that the cluster follows. It covers all databases, because a cluster of Valkey can have several.
+// deleteSlots deletes slots on behalf of a server that the cluster follows. It covers all databases, because a Valkey cluster can have
+// several.
 func deleteSlots(ctx *machine.Context, set slots.Set) {
 	for number, db := range ctx.State.Databases {
 		for slot := range set.Slots() {

@@ -22,8 +22,8 @@ func Component() machine.Component {
 // Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied. Nodes store it as JSON, with the files that undo it.
 type Flush struct {
 	Command    string `json:"command"`               // with its databases, such as "FLUSHDB of database 3"
-	Keys       uint64 `json:"keys"`                  // that it has deleted or swapped
-	ScriptUser string `json:"script_user,omitempty"` // whose script has called the command; empty without a script
+	Keys       uint64 `json:"keys"`                  // how many it has deleted or swapped
+	ScriptUser string `json:"script_user,omitempty"` // the user whose script has called the command, if any
 	// Part is set if the command concerns database 0 of a sharded cluster, so that other groups apply it too. Slots are then those that
 	// it has emptied in this group.
 	Part  bool      `json:"part,omitempty"`
@@ -69,8 +69,8 @@ type flushSink interface {
 	Flushed(command string, index uint64)
 }
 
-// noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
-// its slots were empty.
+// noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only if Flush.Part is set,
+// because it then proves that its slots were empty.
 func noteFlush(ctx *machine.Context, f Flush) {
 	entry := ctx.Machine.Entry()
 	_, hasToken := ctx.Out.(machine.Keeper)

@@ -19,8 +19,8 @@ func evictCommands() []*command.Spec {
 	}
 }
 
-// Evict returns the item that deletes keys of a database to free memory. Keys that the policy protects when the item is applied,
-// because they no longer have a deadline, stay. So do keys of slots that are frozen or not owned.
+// Evict returns the item that deletes keys of a database to free memory. It skips keys that the policy protects by the time the item is
+// applied, because they have lost their TTL. It also skips keys in slots that are frozen or not owned.
 func Evict(db int, keys [][]byte) []byte {
 	return logitem.Append(nil, db, append([][]byte{[]byte(nameEvict)}, keys...))
 }

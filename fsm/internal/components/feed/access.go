@@ -16,7 +16,7 @@ type ChangeFeed struct{ machine *machine.Machine }
 // Access returns the ChangeFeed of a machine.
 func Access(m *machine.Machine) ChangeFeed { return ChangeFeed{m} }
 
-// SetSink sets who keeps the feed. It must be called before anything is applied.
+// SetSink sets the sink that stores the feed. It must be called before anything is applied.
 func (f ChangeFeed) SetSink(s changefeed.Sink) { Of(f.machine).recorder.Sink = s }
 
 // Sync has the sink make the feed durable, up to the last entry that was applied. It waits for the disk.
@@ -43,14 +43,14 @@ func (f ChangeFeed) Position() changefeed.Position {
 	for i := range o.Arrivals {
 		move := changefeed.Move{Group: o.Arrivals[i].From, Attempt: o.Arrivals[i].Number}
 		if o.Arrivals[i].Outcome != ownership.Taken {
-			move.Attempt-- // the arrival has replaced what the group knew of earlier ones
+			move.Attempt-- // this arrival has replaced the record of earlier ones
 		}
 		p.Taken = append(p.Taken, move)
 	}
 	return p
 }
 
-// Page copies about count of the keys that wants accepts, from a place on. It reads a view, so entries do not wait for it. ok is false if
+// Page copies about count of the keys that wants accepts, starting at from. It reads a view, so entries do not wait for it. ok is false if
 // the place is not in this group, or the machine is unloaded.
 func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Chooser) (p changefeed.Page, ok bool) {
 	return f.PageBySize(from, count, wants, func([]byte, int64) bool { return true })

@@ -27,7 +27,7 @@ func pubsubCommands() []*command.Spec {
 	}
 }
 
-// publicationsPerEntry is the number of messages after which an entry ends, once the item with the last of them is done. The
+// publicationsPerEntry is the number of messages after which an entry starts no further item. The
 // work for a message depends on the subscribers of each node, so it cannot be counted like other work, which must be the
 // same everywhere.
 const publicationsPerEntry = 500

@@ -36,9 +36,9 @@ func parameters() []*parameter.Spec {
 // Publication is a message of PUBLISH or SPUBLISH. Its bytes are valid during the call that passes it.
 type Publication struct {
 	Channel, Message []byte
-	Shard            bool // of SPUBLISH, whose channels have their own subscribers and no patterns
+	Shard            bool // from SPUBLISH, whose channels have their own subscribers and no patterns
 	Event            bool // a keyspace event
-	// From and Index name the data group and the entry in which the message was published, if group 0 only passes it on. Otherwise
+	// From and Index name the data group and the entry in which the message was published, if group 0 is only passing it on. Otherwise
 	// they are 0.
 	From    int
 	Index   uint64
@@ -101,7 +101,7 @@ func (ms *Messages) TellAfter(index uint64) {
 	ms.silentUpTo = index
 }
 
-// silent reports whether TellAfter suppresses the messages of the present entry.
+// silent reports whether TellAfter suppresses the messages of the current entry.
 func (ms *Messages) silent() bool { return ms.machine.State().Index <= ms.silentUpTo }
 
 // announce passes a publication to this node's subscribers, and returns the result of the function set by Deliver.

@@ -19,7 +19,7 @@ import (
 
 // This file has the items that carry keys and tokens to the target.
 
-// keysItem returns the item that carries a page, and the receipt that includes it. sent is the receipt of the items before.
+// keysItem returns the item that carries a page, and the receipt that includes it. sent is the receipt for the earlier items.
 func keysItem(a *ownership.Attempt, sent ownership.Receipt, file, access, records, tokens []byte) ([]byte, ownership.Receipt) {
 	args := [][]byte{[]byte(nameMoveKeys), nil, file, access}
 	if len(tokens) > 0 {
@@ -51,7 +51,7 @@ func moveKeysCommand(ctx *machine.Context) {
 	after := head.Uvarint()
 	answer := ownership.Invalid
 	switch {
-	case len(page) > 2 && ctx.State.Level < ctx.Spec.Level: // the level has reached the source first
+	case len(page) > 2 && ctx.State.Level < ctx.Spec.Level: // the source has reached the feature level first
 		answer = ownership.Busy
 	case head.Done() && source <= math.MaxInt32 && digestPage(before, page) == after:
 		ctx.Machine.ChangeOwnership(func(o *ownership.State) {

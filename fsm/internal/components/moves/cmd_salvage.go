@@ -29,7 +29,7 @@ func fenceCommand(ctx *machine.Context) {
 	ctx.Out.Status(fmt.Sprintf("%v %d %d %s", last.Outcome, last.Number, last.Index, last.Slots.String()))
 }
 
-// ParseFenced reads the status of the item of Fence. The result has no From and To. Its outcome is Invalid for any other text.
+// ParseFenced parses the reply to the item that Fence returns. The result has no From and To. Its outcome is Invalid for any other text.
 func ParseFenced(status string) (last ownership.Arrival) {
 	var outcome, set string
 	_, err := fmt.Sscan(status, &outcome, &last.Number, &last.Index, &set)
@@ -42,7 +42,7 @@ func ParseFenced(status string) (last ownership.Arrival) {
 	return last
 }
 
-// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied. It replaces the machine's
+// SendSalvaged is Send for a machine that no longer belongs to a group, and to which nothing will be applied. It replaces the machine's
 // ownership with one in which the attempt is frozen. end has the number of keys and the clock for the receipt.
 func SendSalvaged(m *machine.Machine, a ownership.Attempt) (s *Sender, end ownership.Receipt, err error) {
 	m.Lock()

@@ -21,12 +21,12 @@ func Freeze(a ownership.Attempt) []byte { return stepItem(nameFreeze, a, ownersh
 // Abort returns the item for ownership.State.Abort.
 func Abort(a ownership.Attempt) []byte { return stepItem(nameAbort, a, ownership.Receipt{}) }
 
-// Give returns the item for ownership.State.Give. r is that of the Sender, after its Next has returned nil in the stage Frozen. The
+// Give returns the item for ownership.State.Give. r is the Sender's receipt after Next has returned nil in the stage Frozen. The
 // item adds the number of keys and the clock. The complete receipt for Take is in ownership.State.Receipt from then on.
 func Give(a ownership.Attempt, r ownership.Receipt) []byte { return stepItem(nameGive, a, r) }
 
 // Drop returns the item for ownership.State.Drop. It deletes some keys, and answers Pending if more are left. Every later entry
-// deletes some, too, so the attempt ends even if the item is not repeated. After that end it answers Outdated.
+// deletes some, too, so the attempt ends even if the item is not repeated. Once the attempt has ended, it answers Outdated.
 func Drop(a ownership.Attempt) []byte { return stepItem(nameDropSlots, a, ownership.Receipt{}) }
 
 // Retake returns the item for ownership.State.Retake.
@@ -35,7 +35,7 @@ func Retake(a ownership.Attempt) []byte { return stepItem(nameRetake, a, ownersh
 // Arrive returns the item for ownership.State.Arrive. It also answers Busy until a data group has the shared state.
 func Arrive(a ownership.Attempt) []byte { return stepItem(nameArrive, a, ownership.Receipt{}) }
 
-// Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock up to that of the receipt.
+// Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock forward to the receipt's.
 func Take(a ownership.Attempt, r ownership.Receipt) []byte { return stepItem(nameTake, a, r) }
 
 // CancelArrival returns the item for ownership.State.CancelArrival.

@@ -106,10 +106,10 @@ func causeOfExpiry(c machine.KeyChange, now int64) move.Cause {
 		return move.Cause{Clock: now, Command: streams.ExpiryEffect(c.Key, x.Stream), Work: call.WorkStore * int64(x.Records)}
 	}
 	hdel := append([][]byte{[]byte("HDEL"), c.Key}, x.Fields...)
-	return move.Cause{Command: hdel, Work: call.WorkStore * int64(len(x.Fields))} // at the time 0, when HDEL still finds the fields
+	return move.Cause{Command: hdel, Work: call.WorkStore * int64(len(x.Fields))} // with the clock at 0, so that HDEL still finds the fields
 }
 
-// beginCommand starts to collect the effects of a command. Such a command runs no others, so the calls do not nest.
+// beginCommand starts to collect the effects of a command. Such a command runs no others, so these calls do not nest.
 func (mv *Moves) beginCommand(ctx *machine.Context) {
 	if len(mv.senders) == 0 || ctx.DBNumber != 0 || ctx.FindsExpired() || !call.HasEffects(ctx.Spec) {
 		return

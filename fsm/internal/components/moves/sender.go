@@ -29,8 +29,8 @@ type Sender struct {
 	effects bool // see SendsEffects
 
 	// The methods use these fields under the machine's read lock. The machine uses them under its write lock.
-	cursor   uint64 // as that of SCAN: the keys before it were sent, or are in the queue
-	scanned  int    // keys that were sent of the cursor's slot
+	cursor   uint64 // a SCAN cursor: the keys before it were sent, or are in the queue
+	scanned  int    // how many keys of the cursor's slot were sent
 	queue    *move.Queue
 	recorder *move.Recorder
 	tokens   *once.Outbox
@@ -75,7 +75,7 @@ func (s *Sender) keyChanged(key []byte) {
 // there are none now. If this machine had applied Freeze before the call, nil is final.
 //
 // An item has about maxBytes, and may exceed that by one element of a key or one command; without SendsEffects, by one key. So it may still
-// need uploads.Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, also when
+// need uploads.Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, even if
 // it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)
@@ -97,7 +97,7 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 //
 // Each round begins with the tokens that waited at its start. Newer ones get half of each page, so that they cannot keep a round from ending.
 func (s *Sender) fill(p *move.Page, maxBytes int) (encodedTokens []byte, spent []*keyspace.View, err error) {
-	backlog := s.tokens.TakeBacklog(maxBytes) // without the lock, because it passes over the tokens of all other slots
+	backlog := s.tokens.TakeBacklog(maxBytes) // without the lock, because it has to skip the tokens of all other slots
 	s.machine.RLock()
 	defer s.machine.RUnlock()
 	if s.ended() {
@@ -157,7 +157,7 @@ func (s *Sender) addUnsent(db *keyspace.Database, p *move.Page) (done bool) {
 
 // Pending returns how many keys are waiting to be sent, and their memory in bytes. For the keys that were never sent, both are
 // estimates. largestKey is the largest of those that must be sent again. All are zero after the attempt has ended.
-// A key of which only changes are sent counts with their bytes and their units of work. The bytes include tokens.
+// If only the changes of a key are sent, their bytes and their units of work count instead of the key. The bytes include tokens.
 func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	s.machine.RLock()
 	defer s.machine.RUnlock()

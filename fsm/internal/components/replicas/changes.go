@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/scripts"
 )
 
-// unsent holds the changes of the present command that have not been sent to the replicas yet. It is empty while the stream is off.
+// unsent holds the changes of the current command that have not been sent to the replicas yet. It is empty while the stream is off.
 type unsent struct {
 	keys      []changedKey
 	names     []byte             // the storage of the keys
@@ -92,7 +92,7 @@ func (r *Replicas) endUnit(active bool) (work int64) {
 	return 0
 }
 
-// sendChanges sends the present state of everything that has changed and has not been sent.
+// sendChanges sends the current state of everything that has changed and has not been sent.
 func (r *Replicas) sendChanges() {
 	u := &r.unsent
 	if u.isEmpty() {

@@ -13,7 +13,7 @@ const (
 	namePingReplicas     = "redraft-ping-replicas"
 )
 
-// ErrSpreadSync is the reply to SYNC and PSYNC in a spread cluster.
+// ErrSpreadSync is the reply to SYNC and PSYNC in a sharded cluster.
 const ErrSpreadSync = "ERR a spread cluster has no replication stream: get an RDB file with `redraft backup`, or send RAFT GATHER first"
 
 func replicationCommands() []*command.Spec {
@@ -28,7 +28,7 @@ func replicationCommands() []*command.Spec {
 }
 
 // StartReplication returns the item that a node proposes before each full sync of a replica. It switches the replication stream on if
-// it is off, and answers OK. It needs call.LevelMigration. In a spread cluster it answers ErrSpreadSync.
+// it is off, and answers OK. It needs call.LevelMigration. In a sharded cluster it answers ErrSpreadSync.
 func StartReplication() []byte { return machine.Item(nameStartReplication) }
 
 // PingReplicas returns the item that a node proposes every PingPeriod while it has a replica. It adds PING to the stream,

@@ -1,6 +1,6 @@
 // Package replicas produces the replication stream for Redis servers that are replicas of the cluster.
 //
-// Every node produces the same bytes while it applies entries, so a replica can go on with any node. The position of the stream is
+// Every node produces the same bytes while it applies entries, so a replica can continue with any node. The position of the stream is
 // replicated state (call.State.Replication; package replication has the format). The stream is off until a replica connects, and is turned
 // off again when no node has had one for repl-backlog-ttl.
 //

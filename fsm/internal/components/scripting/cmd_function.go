@@ -83,7 +83,7 @@ func fcallCommand(ctx *machine.Context) {
 		ctx.Out.Error(errScriptWrites)
 		return
 	}
-	flags.Declared = true // a library's first line does
+	flags.Declared = true // a library always declares its flags, in its first line
 	runLua(ctx, true, readOnly, flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
 		outcome := e.CallFunction(f.Library, f.Name, c, ctx.Out)
 		if ctx.Writing && c.Limits.Large {
@@ -95,7 +95,7 @@ func fcallCommand(ctx *machine.Context) {
 	})
 }
 
-// loadOptions parses the options of FUNCTION LOAD and the source behind them. If they are invalid, problem is the error to
+// loadOptions parses the options of FUNCTION LOAD and the source that follows them. If they are invalid, problem is the error to
 // answer with.
 func loadOptions(ctx *machine.Context) (replace bool, source []byte, problem string) {
 	last := len(ctx.Args) - 1
@@ -138,13 +138,13 @@ func functionLoadCommand(ctx *machine.Context) {
 	ctx.Out.Text(loaded.Name)
 }
 
-// loadLibrary returns the libraries to with the one that a source defines, and counts the work: compiling the source, running it,
+// loadLibrary returns a copy of the set to, plus the library that source defines. It counts the work of compiling the source, running it,
 // and changing the set.
 func loadLibrary(ctx *machine.Context, e *lua.Engine, to *scripts.Libraries, source []byte, replace bool, log func(level int, text string)) (*scripts.Libraries, *lua.Library, error) {
 	limitSteps := ctx.State.Level >= call.LevelAllWork
 	h, _ := lua.ParseHeader(source) // Load reports the error
 	ctx.Spend(workCompile(len(source)) + 2*changeWork(ctx, to, to.Named(h.Name)))
-	e.ResetSteps() // of earlier scripts: a source that is refused does not run
+	e.ResetSteps() // a rejected source does not run, and must not be charged for an earlier script
 	with, loaded, err := to.Load(e, source, replace, limitSteps, log)
 	if limitSteps {
 		ctx.Spend(e.CompileSteps())
@@ -296,8 +296,8 @@ func loadPayload(ctx *machine.Context, e *lua.Engine, payload []byte) (*scripts.
 	return nil, err
 }
 
-// addLibraries returns the libraries of the state with others. These replace libraries with the same names if replace is set;
-// otherwise a common name is an error.
+// addLibraries returns the state's libraries plus others. If replace is set, they replace libraries of the same name. Otherwise a duplicate
+// name is an error.
 func addLibraries(ctx *machine.Context, others *scripts.Libraries, replace bool) (*scripts.Libraries, error) {
 	all := storeOf(ctx.State).libraries
 	for _, l := range others.All() {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// The functions in this file are commands of the server as scripts run them (command.Spec.InScript). A script runs on all nodes,
+// The functions in this file implement some of the server's commands for scripts (command.Spec.InScript). A script runs on all nodes,
 // so the replies depend on the log alone, and on nothing that differs between nodes.
 
 // PingInScript is PING.
@@ -31,7 +31,7 @@ func PingInScript(_ *Host, ctx *machine.Context) {
 // EchoInScript is ECHO.
 func EchoInScript(_ *Host, ctx *machine.Context) { ctx.Out.Bulk(ctx.Args[1]) }
 
-// TimeInScript is TIME. It returns the time of the script's entry, and in a script that reads, that of the last entry.
+// TimeInScript is TIME. It returns the time of the script's entry or, in a read-only script, of the last entry.
 func TimeInScript(_ *Host, ctx *machine.Context) {
 	const second = 1000
 	ctx.Out.Array(2)
@@ -60,7 +60,7 @@ func SelectInScript(h *Host, ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// WaitInScript is WAIT. It counts no replica, because the nodes do not know the same about them.
+// WaitInScript is WAIT. It always reports 0 replicas, because each node knows different things about them.
 func WaitInScript(_ *Host, ctx *machine.Context) {
 	if !ctx.Dialect().Scripts.CallsBlocking {
 		ctx.Out.Error(call.ErrScriptForbidden)
@@ -69,7 +69,7 @@ func WaitInScript(_ *Host, ctx *machine.Context) {
 	}
 }
 
-// WaitAOFInScript is WAITAOF. Like WaitInScript, it counts no node.
+// WaitAOFInScript is WAITAOF. Like WaitInScript, it always reports 0.
 func WaitAOFInScript(_ *Host, ctx *machine.Context) {
 	local, localOK := number.ParseInt(ctx.Args[1])
 	replicas, replicasOK := number.ParseInt(ctx.Args[2])
@@ -131,7 +131,7 @@ func InfoInScript(_ *Host, ctx *machine.Context) {
 	ctx.Out.Verbatim("txt", strings.Join(sections, "\r\n"))
 }
 
-// DebugInScript is DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG after DEBUG SET-DISABLE-DENY-SCRIPTS only. SLEEP counts
+// DebugInScript is DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG only after DEBUG SET-DISABLE-DENY-SCRIPTS. SLEEP counts
 // as many instructions as a script executes in that time, and takes about as long. The script's clock does not advance then.
 func DebugInScript(h *Host, ctx *machine.Context) {
 	switch word := strings.ToLower(string(ctx.Args[1])); {
@@ -147,7 +147,7 @@ func DebugInScript(h *Host, ctx *machine.Context) {
 		}
 		steps := int64(seconds * lua.StepsPerSecond)
 		for range min(steps, ctx.State.Settings.LuaSteps) {
-			for range 8 { // about what the interpreter takes for one
+			for range 8 { // about as long as one instruction takes
 				h.ctx.Random.Uint64()
 			}
 		}

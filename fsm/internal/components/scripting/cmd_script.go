@@ -76,7 +76,7 @@ func scriptSubcommands() []*command.Spec {
 // nodeOnlyCommand is the handler of subcommands that a node answers without its machine.
 func nodeOnlyCommand(ctx *machine.Context) { ctx.Out.Error(errNodes) }
 
-// ForScript returns an item that executes item, a command that runs a script, with the rights of a user.
+// ForScript returns an item that executes item, a command that runs a script, with a user's permissions.
 func ForScript(user string, item []byte) []byte {
 	args := [][]byte{[]byte(nameScript), []byte(user), item}
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
@@ -179,7 +179,7 @@ func evalCommand(ctx *machine.Context) {
 	evaluate(ctx, s, numkeys)
 }
 
-// evalshaCommand runs a script of the cache.
+// evalshaCommand runs a script from the cache.
 func evalshaCommand(ctx *machine.Context) {
 	if len(ctx.Args[1]) != 40 {
 		ctx.Out.Error(ErrNoScript)
@@ -207,7 +207,7 @@ func compile(ctx *machine.Context, source []byte) (*lua.Script, error) {
 	})
 }
 
-// workCompile returns the work of compiling a source of size bytes, without that of looking up names.
+// workCompile returns the work of compiling a source of size bytes, not counting the lookup of names.
 func workCompile(size int) int64 { return 500 + 20*int64(size) }
 
 // scriptKeys parses the number of a script's arguments that are keys, or answers with an error: with notNumber if it is not

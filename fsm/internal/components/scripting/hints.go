@@ -29,7 +29,7 @@ func FindScript(m *machine.Machine, digest []byte) CachedScript {
 // ScriptDigest returns the digest under which the script cache has a source.
 func ScriptDigest(source []byte) []byte { return []byte(lua.Digest(source)) }
 
-// WithSource returns the command that does the same as one that names a script by its digest, but contains the source. It does not
+// WithSource turns EVALSHA or EVALSHA_RO into the equivalent EVAL or EVAL_RO. It does not
 // change args.
 func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
 	name := "eval"

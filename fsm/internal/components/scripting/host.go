@@ -72,7 +72,7 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 }
 
 // realNames translates a command that a script calls. A script from another server's stream or AOF has run there already, so it may also
-// use the names that commands have lost here.
+// use the original names of commands that are renamed here.
 func (h *Host) realNames(args [][]byte) [][]byte {
 	if real := h.ctx.State.Settings.Renames.Translate(args); real != nil || !h.ctx.State.Foreign {
 		return real

@@ -58,15 +58,14 @@ func parameters() []*parameter.Spec {
 // Called, Denied and Repeated are called on only one node: the one that answers the client or, for a write that a follower has
 // forwarded, the leader.
 type ScriptHooks struct {
-	Log func(level int, text string) // is called by redis.log, with a level from 0 (debug) to 3 (warning)
+	Log func(level int, text string) // called by redis.log, with a level from 0 (debug) to 3 (warning)
 	// Began is called when a script of an entry begins, with the arguments of its command. function is set for a function of a
 	// library.
 	Began func(function bool, args [][]byte)
-	Ended func() // is called when that script has ended
-	// Called is called after a script whose reply this node makes has called a command.
-	// spec is nil if there is no such command. rejected is set if the
-	// command was refused before it ran. failed is the error with which it was answered, or empty. If a script starts as a read
-	// and is repeated as an item because it writes (Call.Abandoned), the commands of the first run are reported as well.
+	Ended func() // called when that script has ended
+	// Called is called after each command that a script calls. spec is nil if the command is unknown. rejected is set if the command was
+	// refused before it ran. failed is the error with which it was answered, or empty. If a script starts as a read and is repeated as an item
+	// because it writes (machine.Call.Abandoned), the commands of the first run are reported as well.
 	Called func(spec *command.Spec, rejected bool, failed string)
 	// Executed is called for each command that a script has executed, whichever node its client is connected to.
 	Executed func(spec *command.Spec, db int, args [][]byte)

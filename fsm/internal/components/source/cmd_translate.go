@@ -28,7 +28,7 @@ func (f *ForeignStream) InMulti() bool { return f.inMulti }
 
 // Translate converts the next command of a stream to the items that must now run together. There are none for a command that
 // changes no data, and none between MULTI and EXEC. The items share no memory with args. The error names a command that this version
-// cannot run, or that the feature level in force does not have. Translate does not lock the machine.
+// cannot run, or that the current feature level does not have. Translate does not lock the machine.
 func Translate(m *machine.Machine, f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	return translateAt(m, m.Level(), f, args)
 }
@@ -122,7 +122,7 @@ func foreignItem(m *machine.Machine, level uint64, db int, args [][]byte) ([]byt
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args), nil
 }
 
-// withoutNewOptions removes options of later servers that make no difference on a replica. It does not change args.
+// withoutNewOptions removes options of newer servers that make no difference on a replica. It does not change args.
 func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
 	switch spec.Name {
 	case "set": // a server sends a conditional SET only if its condition was met
@@ -182,8 +182,8 @@ func deleteSlotsItem(level uint64, ranges [][]byte) ([]byte, error) {
 	return logitem.Header{Partial: true}.Append(nil, [][]byte{[]byte("FLUSHDB"), []byte(set.String())}), nil
 }
 
-// reportsSlotMigration reports whether a command of a stream is CLUSTER SYNCSLOTS. A master tells its replicas with it how far a migration
-// of slots has come. Other commands bring the keys, and delete them.
+// reportsSlotMigration reports whether a command of a stream is CLUSTER SYNCSLOTS. A master uses it to tell its replicas how far a slot
+// migration has progressed. The keys themselves are added and deleted by other commands.
 func reportsSlotMigration(args [][]byte) bool {
 	return len(args) > 1 && command.IsWord(args[0], "CLUSTER") && command.IsWord(args[1], "SYNCSLOTS")
 }

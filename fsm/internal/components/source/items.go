@@ -18,7 +18,7 @@ func FollowSource(addr string) []byte { return machine.Item(nameFollow, addr) }
 func LeaveSource() []byte { return machine.Item(nameUnfollow) }
 
 // CutOver returns the item that ends a migration if the source's stream with this id has been applied up to offset, and not further.
-// It answers OK then, and also if it is repeated. Otherwise it answers with an error.
+// It answers OK then, even if it is repeated. Otherwise it answers with an error.
 func CutOver(id string, offset int64) []byte {
 	return machine.Item(nameCutOver, id, decimalText(offset))
 }

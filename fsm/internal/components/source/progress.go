@@ -17,7 +17,7 @@ type SourceStage uint8
 const (
 	SourceNone      SourceStage = iota // the cluster follows no server
 	SourceWaiting                      // no snapshot of the source has begun to arrive
-	SourceLoading                      // the data is a part of a snapshot
+	SourceLoading                      // only some of a snapshot has been loaded
 	SourceStreaming                    // the data is what the source had at Source.Offset
 )
 
@@ -26,8 +26,8 @@ func (s SourceStage) String() string {
 	return [...]string{"none", "waiting", "loading", "streaming"}[s]
 }
 
-// A SourcePosition is the progress of a migration. Each step names the position that it expects, and does nothing at any other. So a step
-// does no harm if it comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
+// A SourcePosition is the progress of a migration. Each step names the position that it expects, and does nothing at any other position. So
+// a step does no harm if it comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
 type SourcePosition struct {
 	// Generation changes with each new connection to the source, and whenever the meaning of Offset changes.
 	Generation uint64
@@ -42,9 +42,9 @@ type Source struct {
 	Addr    string // host:port
 	ID      string // the replication id to which Offset belongs; empty if the next connection needs a snapshot
 	DB      int    // the database that the stream has selected at Offset
-	Total   int64  // bytes of the last snapshot; 0 if the source did not tell
+	Total   int64  // bytes of the last snapshot; 0 if the source did not say
 	Skipped int64  // keys of the last snapshot that were left out
-	Stopped string // why the migration does not go on; empty if it does
+	Stopped string // why the migration has stopped; empty while it runs
 }
 
 // Following reports whether the cluster has a source, and so refuses writes. That includes a migration that has stopped.

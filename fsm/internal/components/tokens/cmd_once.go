@@ -39,15 +39,16 @@ func commands() []*command.Spec {
 	}
 }
 
-// RepliesDiffer reports whether each node has its own reply to a command on data. A transaction with a token must not contain it.
+// RepliesDiffer reports whether the reply to a command, such as OBJECT FREQ, differs between nodes. A transaction with a token must not
+// contain it.
 func RepliesDiffer(spec *command.Spec) bool {
 	return spec.FullName() == "object|freq" || spec.FullName() == "object|idletime"
 }
 
-// HasToken reports whether an item is one of RAFT ONCE.
+// HasToken reports whether an item is a write with a token.
 func HasToken(item []byte) bool { return string(logitem.Name(item)) == nameOnce }
 
-// Unwrap returns the item within one of RAFT ONCE. It returns any other item as it is.
+// Unwrap returns the item that a token wraps. It returns any other item as it is.
 func Unwrap(item []byte) []byte {
 	if !HasToken(item) {
 		return item
@@ -152,7 +153,7 @@ func (t *Tokens) runFirst(ctx *machine.Context, token *once.Token) {
 	run.ctx.Apply(ctx.Args[3], uint64(ctx.Random), run)
 	ctx.Budget = run.ctx.Budget
 	if !run.wasRefused(entry.ScriptWrote) {
-		t.removeExpired(2) // so that tokens go faster than they come
+		t.removeExpired(2) // so that tokens are removed faster than they are added
 		t.store().Add(token, ctx.State.Clock, run.Encoded())
 		for _, o := range t.outboxes {
 			o.Add(token, ctx.State.Clock, run.Encoded())

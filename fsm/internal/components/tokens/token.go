@@ -12,7 +12,7 @@ import (
 // A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
 type Token once.Token
 
-// NewToken returns the Token for a client's token, and the name and the acl.User.Identity of its user. Add must follow.
+// NewToken returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. Add must follow.
 func NewToken(name []byte, user string, identity uint64) Token {
 	return Token(once.NewToken(name, user, identity))
 }
@@ -25,7 +25,7 @@ func ParseToken(b []byte) (_ Token, ok bool) {
 	return Token{}, false
 }
 
-// Add adds a command in the database db. EVAL counts as EVALSHA of the same script, because libraries switch between the two.
+// Add adds a command in the database db. EVAL counts as EVALSHA of the same script, because client libraries switch between the two.
 func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
 	token := (*once.Token)(t)
 	name := spec.FullName()

@@ -1,7 +1,7 @@
 // Package topology has the items that change the node table and the cluster map.
 //
 // The node table says at which address clients reach each node. The cluster map says which groups there are, and which slots each of them
-// has. Both are part of the core's state, and only those of group 0 are in use.
+// has. Both are part of the core's state, and only group 0's copies are used.
 package topology
 
 import (
@@ -69,7 +69,7 @@ func without(nodes []state.NodeAddr, id string) []state.NodeAddr {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n state.NodeAddr) bool { return n.ID == id })
 }
 
-// ClientAddr returns the address of the node with an id in the node table, or "". It takes no lock.
+// ClientAddr returns the address of the node with the given ID, or "". It takes no lock.
 func ClientAddr(m *machine.Machine, id string) string {
 	for _, n := range m.Nodes() {
 		if n.ID == id && id != "" {

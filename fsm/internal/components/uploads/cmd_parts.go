@@ -181,11 +181,11 @@ func copiesOfUpload(st *state.State, becomesValue bool) (copies int64) {
 	return copies
 }
 
-// keptFrom returns the length from which a value stays in an upload of size bytes, instead of being copied. It keeps the whole upload in
-// memory, so it must be nearly all of it.
+// keptFrom returns the minimum length of a value that is stored in place, instead of being copied out of an upload of size bytes. Such a
+// value keeps the whole upload in memory, so it must be nearly all of it.
 func keptFrom(size int) int { return size / 16 * 15 }
 
-// longArgument returns an argument of at least least bytes that a command on data has, and the database of that command. It looks into
+// longArgument returns an argument of a command on data whose length is least or more, and that command's database. It looks into
 // transactions, but not into scripts, which could use an argument again after they have stored and changed it.
 func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte, least int) (*keyspace.Database, []byte) {
 	if items := machine.ItemHooksOf(spec).Items; items != nil {
@@ -208,8 +208,8 @@ func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte,
 }
 
 // mayRunUpload is like machine.Machine.CheckItem for the item that an upload contains. No node has checked that item before it got into the
-// log. All nodes get the same result, even if they run different versions. It does not call command.Spec.Check, because handlers check the
-// same.
+// log. All nodes get the same result, even if they run different versions. It does not call command.Spec.Check, because handlers repeat
+// those checks.
 func mayRunUpload(m *machine.Machine, spec *command.Spec, args [][]byte) bool {
 	h := machine.ItemHooksOf(spec)
 	if !m.State().Introduced(spec) || h.NeverInParts {

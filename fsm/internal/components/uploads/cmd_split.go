@@ -21,14 +21,14 @@ const (
 	partBytes = 1 << 20
 	// partOverhead is an upper bound for the bytes of such an item that are not data.
 	partOverhead = upload.MaxID + 128
-	// harmlessBytes is the size from which a script or a message counts as needing memory, because each node collects its parts.
+	// harmlessBytes is the size above which a script or a message counts as needing memory, because each node collects its parts.
 	harmlessBytes = 64 << 20
 )
 
 // An Upload makes the items to propose instead of a long one: first Parts, in order, and then Last.
 //
-// A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the whole and answers for it.
-// It must not be proposed again unless it is certain that it was not applied. If a part is missing, it applies nothing; see
+// A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the original item, and gets its
+// reply. It must not be proposed again unless it is certain that it was not applied. If a part is missing, it applies nothing; see
 // IsIncomplete. If it never comes, the parts are dropped after a minute, or by DropParts.
 type Upload struct {
 	id       string
@@ -137,8 +137,8 @@ func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []b
 	return u.Parts, u.Last(nil)
 }
 
-// ProposeInParts calls propose for each item of Split, in order. From call.LevelSizes on, the items need memory only if the whole does.
-// After an error it proposes DropParts if there are parts, and returns that first error.
+// ProposeInParts calls propose for each item of Split, in order. From call.LevelSizes on, the items need memory only if the original item
+// does. After an error it proposes DropParts if there are parts, and returns that first error.
 func ProposeInParts(m *machine.Machine, id string, whole []byte, limit int, propose func(item []byte) error) (err error) {
 	if len(whole) <= limit {
 		return propose(whole)

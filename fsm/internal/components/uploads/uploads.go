@@ -92,7 +92,7 @@ func (u *Uploads) set() *upload.Set { return setOf(u.machine.State()) }
 // Bytes returns the size of the parts of all items that have not run yet. It takes no lock.
 func (u *Uploads) Bytes() int64 { return u.bytes.Load() }
 
-// SetSpareMemory says how many more bytes the process may use. That changes no result.
+// SetSpareMemory says how many more bytes the process may use. This affects only how uploads are allocated, never a result.
 func (u *Uploads) SetSpareMemory(bytes int64) { u.spare.Store(bytes) }
 
 // wantsBallast reports whether the item that begins with a part will probably be copied, and there is plenty of memory.

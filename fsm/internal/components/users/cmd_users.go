@@ -22,7 +22,7 @@ const (
 // errUnknownRule is what versions below call.LevelRedis8 answer to a rule about databases.
 const errUnknownRule = "ERR Syntax error"
 
-// errUserName is the error for an invalid name of a user.
+// errUserName is the error for an invalid user name.
 var errUserName = errors.New("Usernames can't contain spaces or null characters")
 
 func userCommands() []*command.Spec {
@@ -58,7 +58,7 @@ func ReplaceUsers(users *acl.Users) []byte {
 	return logitem.Append(nil, 0, args)
 }
 
-// spendWords counts the work of converting words to rules. It must be called before that.
+// spendWords counts the work of converting words to rules. It must be called before the conversion.
 func spendWords(ctx *machine.Context, b []byte) {
 	if ctx.CountsAll() {
 		ctx.Spend(int64(acl.CountWords(b))*call.WorkStore + int64(len(b)/call.BytesPerUnit))
@@ -109,7 +109,7 @@ func setUserCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// identified returns u with its identity: that of the user whom it replaces, or else its first generation.
+// identified returns u with its identity: the identity of the user that it replaces, or else its first generation.
 //
 // Users that were created below call.LevelProduction keep the identity 0. So a retry has the same token as its first attempt, even if the
 // level has risen in between.

@@ -47,7 +47,7 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), logitem.Append(nil, db, args)})
 }
 
-// The arguments of Unblock: what the command is answered.
+// The arguments of Unblock: how the command is answered.
 const (
 	UnblockTimeout = "timeout" // the same as after its timeout
 	UnblockError   = "error"   // the error of CLIENT UNBLOCK … ERROR
@@ -66,11 +66,11 @@ func DropWaiting(node string, except uint64) []byte {
 	return machine.Item(nameDrop, node, strconv.FormatUint(except, 10))
 }
 
-// NodeAway returns the item that says that a node does not answer. The commands of its clients are not served until NodeReturned,
+// NodeAway returns the item that marks a node as unresponsive. The commands of its clients are not served until NodeReturned,
 // and end after ten seconds.
 func NodeAway(node string) []byte { return machine.Item(nameAway, node) }
 
-// NodeReturned returns the item with which a node says that it is there, in this incarnation. The clients of its other incarnations
+// NodeReturned returns the item with which a node announces that it is running, in this incarnation. The clients of its other incarnations
 // are gone, so their commands end.
 func NodeReturned(node string, incarnation uint64) []byte {
 	return machine.Item(nameReturn, node, strconv.FormatUint(incarnation, 10))
@@ -97,7 +97,7 @@ func checkBlocking(m *machine.Machine, args [][]byte) error {
 	return checkMayWait(m, m.Settings().Databases, args[2])
 }
 
-// checkMayWait returns an error unless an item is that of a command that may wait. Its database must be below databases.
+// checkMayWait returns an error unless an item contains a command that may wait. Its database must be below databases.
 func checkMayWait(m *machine.Machine, databases int, item []byte) error {
 	spec, _, _, err := m.Catalog().ReadItem(databases, item, nil)
 	if err == nil && !spec.Is(command.Blocking|command.Write) {

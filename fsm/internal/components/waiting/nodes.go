@@ -8,9 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A blocked command is served only while its client's node is known to be there. Otherwise it could take an element that nobody gets.
+// A blocked command is served only while its client's node is known to be running. Otherwise it could take an element that nobody gets.
 
-// markAway marks a node as away, or all nodes if node is empty. If this node is among them, it has to say that it is there.
+// markAway marks a node as away, or all nodes if node is empty. If this node is among them, it has to announce that it is running.
 func (w *Waiting) markAway(node string) {
 	w.blocked().MarkAway(node)
 	w.waiters.checkAway(w.blocked())

@@ -28,7 +28,7 @@ type tails struct {
 	byKey  map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in call.Reader.Keys
 	ready  blocked.Keys                  // keys that have changed
 	every  bool                          // ready contains all keys that clients wait for
-	budget int64                         // the work, in units, that the present entry may still spend on answering clients
+	budget int64                         // the work, in units, that the current entry may still spend on answering clients
 }
 
 func (l *tails) add(t *Tail) {
@@ -49,7 +49,7 @@ func (l *tails) add(t *Tail) {
 	}
 }
 
-// remove removes t, and reports whether it was there.
+// remove removes t, and reports whether it was waiting.
 func (l *tails) remove(t *Tail) bool {
 	i := slices.Index(l.all, t)
 	if i < 0 {

@@ -15,7 +15,7 @@ type Waiter struct {
 	Origin logitem.Origin
 	Out    reply.Sink
 	Wake   func() // called once, under the machine's lock, after the answer has been written, or Lost was set
-	// Lost is set if there will be no answer, because the log has ended the waiting, or because this node cannot know the answer. It
+	// Lost is set if there will be no answer, because an entry has ended the wait, or because this node cannot know the answer. It
 	// may be read after Leave.
 	Lost bool
 	// TimedOut is the command's timeout in ms if the command has timed out by the clock of the log, and 0 otherwise. It may be read
@@ -90,7 +90,7 @@ func (l *waiters) remove(w *Waiter) {
 	}
 }
 
-// sink returns the sink for the answer to an origin. It discards the answer if the client is not at this node.
+// sink returns the sink for the answer to an origin. It discards the answer if the client is not on this node.
 func (l *waiters) sink(o logitem.Origin) reply.Sink {
 	if w := l.byOrigin[o]; w != nil {
 		return w.Out
@@ -139,7 +139,7 @@ func (l *waiters) giveUp(w *Waiter) {
 	w.Wake()
 }
 
-// failMissed gives up a waiter if this node has missed the answer: it has received a snapshot instead of the entry
+// failMissed gives up on a waiter if this node has missed the answer: it has received a snapshot instead of the entry
 // in which the command was answered. applied is the index of the last entry that the state contains.
 func (l *waiters) failMissed(w *Waiter, applied uint64) {
 	if w.index != 0 && w.index <= applied && !w.blocked && !w.answered && !w.Lost {

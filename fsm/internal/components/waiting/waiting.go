@@ -4,13 +4,13 @@
 //
 //  1. The client's node registers a [Waiter], and proposes the command inside an item that names its origin ([Blocking]).
 //  2. All nodes run the command. If no key has anything for it, they add it to the blocked commands.
-//  3. When one of its keys changes, all nodes run it again after the present item. A timeout, or one of the items in cmd_blocking.go,
+//  3. When one of its keys changes, all nodes run it again after the current item. A timeout, or one of the items in cmd_blocking.go,
 //     also ends the wait.
 //  4. The client's node passes the reply to the Waiter. The other nodes discard it.
 //
 // A blocking command that is not inside such an item, as in a transaction, does not wait.
 //
-// A command that only reads needs no entry. It waits as a [Tail], of which only its own node knows.
+// A command that only reads needs no entry. It waits as a [Tail], which only its own node knows about.
 package waiting
 
 import (
@@ -93,7 +93,7 @@ func (w *Waiting) idle() bool {
 	return b.Len() == 0 && b.Ready.Len() == 0 && len(w.tails.all) == 0 && w.tails.ready.Len() == 0
 }
 
-// newTerm marks all nodes as away: in a new term it is not certain which nodes are there, until each of them says so. Before
+// newTerm marks all nodes as away: in a new term it is not certain which nodes are running, until each of them says so. Before
 // call.LevelFailover, all waiting commands end instead.
 func (w *Waiting) newTerm() {
 	if w.machine.State().Level >= call.LevelFailover {
@@ -111,7 +111,7 @@ func (w *Waiting) beginEntry() {
 	w.tails.budget = st.ReadWork()
 }
 
-// expire ends the commands whose timeout has passed, and lets those try again whose time has come.
+// expire ends the commands whose timeout has passed, and retries those whose retry time has come.
 func (w *Waiting) expire() {
 	st := w.machine.State()
 	for c := st.Blocked.Expired(st.Clock); c != nil; c = st.Blocked.Expired(st.Clock) {

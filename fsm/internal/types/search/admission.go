@@ -10,7 +10,7 @@ import (
 // A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write.
 // They stop the command by an estimate. catalog.Catalog.Update handles what the estimates miss.
 
-// affordWork stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
+// affordWork stops a write that names so many indexed keys that updating the indexes would probably exceed the limit of work.
 func affordWork(ctx *call.Context) {
 	if ctx.Spec.LastKey() > 0 {
 		return

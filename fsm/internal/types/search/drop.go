@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// deleteWork is the work after which deleteInSlots begins no other slot, in units: about 20 ms.
+// deleteWork is the work after which deleteInSlots starts no further slot, in units: about 20 ms.
 const deleteWork = 1_000_000
 
 func deletesKeys(args [][]byte) bool { return len(args) == 3 && command.IsWord(args[2], "DD") }

@@ -26,13 +26,13 @@ func errNoIndex(name []byte) string {
 	return "No such index " + call.Quoted(name[:min(len(name), longestAlias)])
 }
 
-// Errors after which the server repeats a query. Redis has neither these nor the following ones.
+// Errors after which the server retries a query. Redis has neither these nor the following ones.
 const (
 	ErrBuilding = "TRYAGAIN The index is being built, which needs free memory; FT.INFO shows the progress"
 	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
 )
 
-// errBuilding returns ErrBuilding. In a transaction or a script it has another code, because a client must not repeat the writes around it.
+// errBuilding returns ErrBuilding. In a transaction or a script it has another code, because a client must not retry the writes around it.
 func errBuilding(ctx *call.Context) string {
 	if isNested(ctx) {
 		return strings.Replace(ErrBuilding, "TRYAGAIN", "ERR", 1)

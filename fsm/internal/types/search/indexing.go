@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 )
 
-// roomWithoutLimit is by how many bytes the indexes may grow where no limit of the leader applies: when keys and fields expire, and when an
-// index is defined. A key that needs more is left to BuildIndexes.
+// roomWithoutLimit is the number of bytes by which the indexes may grow where no limit of the leader applies: when keys and fields expire,
+// and when an index is defined. A key that needs more is left to BuildIndexes.
 const roomWithoutLimit = 4 << 20
 
 // limits returns the limits of the feature level, for indexes that may grow by room bytes.
@@ -61,7 +61,7 @@ func advance(ctx *machine.Context, room int64, skip ...string) *catalog.Stall {
 // BeginBuilding takes the first step of a build, so that an index over a few keys is complete before the next command.
 func BeginBuilding(ctx *machine.Context) { advance(ctx, min(roomWithoutLimit, roomOfItem(ctx))) }
 
-// affordIndexing stops a write if updating the indexes would probably pass the limit on work or memory.
+// affordIndexing stops a write if updating the indexes would probably exceed the limit on work or memory.
 func affordIndexing(ctx *machine.Context) {
 	if !HasIndexes(ctx.State) || !ctx.Spec.IsWrite() || ctx.Spec.Is(command.Internal) {
 		return

@@ -92,7 +92,7 @@ func (r reader) handle(ctx *call.Context) {
 	case ctx.Scripted:
 		ctx.Out.Error(errScriptSpread)
 	default:
-		ctx.Out.Error(ErrChanging) // the client's node does not know yet that the cluster is spread
+		ctx.Out.Error(ErrChanging) // the client's node does not know yet that the cluster is sharded
 	}
 }
 

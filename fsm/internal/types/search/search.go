@@ -33,7 +33,7 @@ func replicated(specs []*command.Spec) []*command.Spec {
 	return specs
 }
 
-// send sends the present command to the replicas, in a form that Redis ignores.
+// send sends the current command to the replicas, in a form that Redis ignores.
 func send(ctx *call.Context, args ...[]byte) {
 	ctx.Send("PING", foreign.Wrap(ctx.Spec.Name, args...))
 }

@@ -3,12 +3,12 @@
 // An index is replicated state, and changes only while an entry is applied:
 //
 //  1. The machine reports each key that changes (KeyChanged), and calls Update before the next command runs.
-//  2. A new or altered index has a scan over the keys that exist. The leader proposes one Build after the other. Rule 1 holds meanwhile,
+//  2. A new or altered index has a scan over the keys that exist. The leader proposes one Build after another. Rule 1 holds meanwhile,
 //     and it does no harm to index a key twice. So the index is complete when the scan ends.
 //  3. Indexes also have the keys of hidden slots, which searches leave out. So giving or taking slots costs no indexing.
 //  4. A key for which there is no memory stays out of an index. The scan begins again, and does not pass the key until it fits.
 //
-// In a spread cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
+// In a sharded cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
 package catalog
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// MaxIndexes limits the number of indexes, and that of aliases. Each write compares its key with the prefixes of all indexes.
+// MaxIndexes limits the number of indexes, and the number of aliases. Each write compares its key with the prefixes of all indexes.
 const MaxIndexes = 1000
 
 // A Catalog is a set of indexes. The zero value is empty. It has one writer, or any number of readers.

@@ -91,7 +91,7 @@ func decodeIndex(r *wire.Reader) (*Index, error) {
 	return x, nil
 }
 
-// Adopt replaces the definitions and aliases by those of next, a result of Decode. An index that both have keeps its contents.
+// Adopt replaces the definitions and aliases with those of next, a result of Decode. An index that both have keeps its contents.
 func (c *Catalog) Adopt(next Catalog) {
 	for _, x := range next.indexes {
 		old := c.Named(x.Name())

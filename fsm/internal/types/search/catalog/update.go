@@ -34,7 +34,7 @@ func (s scan) willVisit(db *keyspace.Database, key []byte) bool {
 // Limits are the rules for a call of Update or Build. They must be the same on all nodes.
 type Limits struct {
 	Room int64 // bytes by which the indexes may grow
-	// CountsOverhead adds the work of comparing keys with prefixes, and of emptying indexes. Earlier feature levels count only a part of it.
+	// CountsOverhead adds the work of comparing keys with prefixes, and of emptying indexes. Earlier feature levels count only some of it.
 	CountsOverhead bool
 }
 
@@ -138,7 +138,7 @@ func (c *Catalog) Estimate(key []byte) (work int64) {
 // Building reports whether the index still lacks keys that existed before it was defined or altered.
 func (x *Index) Building() bool { return x.scan.running }
 
-// Progress returns which part of the scan is done. It is 1 only if the index is complete.
+// Progress returns what fraction of the scan is done. It is 1 only if the index is complete.
 func (x *Index) Progress(db *keyspace.Database) float64 {
 	if !x.Building() {
 		return 1
