@@ -132,8 +132,9 @@ func TestMissingLeaderIsLoggedOnce(t *testing.T) {
 		o := n.groups()[0].newOutages()
 		now := time.Now()
 		redistest.Eventually(t, "a leader", func() bool {
+			hasLeader := n.Status(0).LeaderID != "" // read first, so that the last Check sees the leader too
 			o.Check(now)
-			return n.Status(0).LeaderID != ""
+			return hasLeader
 		})
 		c.net.cut(n.Addr())
 		redistest.Eventually(t, "the leader to be missed", func() bool { return n.Status(0).LeaderID == "" })
