@@ -5,14 +5,17 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestProgressWait(t *testing.T) {
 	p := NewProgress(nil)
+	limited, stop := context.WithTimeout(t.Context(), 20*time.Second) // a lost wake-up must fail the test, not hang it
+	defer stop()
 	var all sync.WaitGroup
 	for i := range uint64(200) {
 		all.Go(func() {
-			if err := p.Wait(t.Context(), i); err != nil {
+			if err := p.Wait(limited, i); err != nil {
 				t.Error(err)
 			}
 			if p.Index() < i {
