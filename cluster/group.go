@@ -70,7 +70,7 @@ type group struct {
 
 	leadershipNotices chan bool // from Raft: whether this node leads
 
-	// What surrounds Raft. They are nil until open is called.
+	// The components around Raft. They are nil until open is called.
 	transport *transport.Transport
 	voter     *lease.Voter
 	election  *electionTimer

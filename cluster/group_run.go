@@ -57,7 +57,7 @@ func (g *group) watchLeadership() {
 	}
 }
 
-// watchLeader passes Raft's notices of a new leader on to notices, until the group stops.
+// watchLeader passes Raft's notices of a new leader on to the reporter and to State.LeaderChanged, until the group stops.
 func (g *group) watchLeader() {
 	changes := make(chan raft.Observation, 1) // if it is full, a notice is on its way already
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {

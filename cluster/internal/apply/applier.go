@@ -330,7 +330,8 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 // collectFrom is the size of the data, in bytes, above which unload runs the garbage collector.
 const collectFrom = 16 << 20
 
-// unload frees the memory of the Machine's old state. The leader's snapshot has replaced that state on disk already.
+// unload frees the memory of the Machine's old state, if the Machine is a cluster.Unloader. The leader's snapshot has replaced that state
+// on disk already.
 func (a *Applier) unload() {
 	m, ok := a.Machine.(interface{ Unload() })
 	if !ok {

@@ -66,7 +66,7 @@ func (a *Applier) yieldsToWrites() bool {
 
 var errSnapshotCancelled = errors.New("the snapshot was cancelled")
 
-// pacedUntilCancelled is paced for the snapshot that is being taken.
+// pacedUntilCancelled is like Paced, but the writer also fails once the current snapshot has been cancelled.
 func (a *Applier) pacedUntilCancelled(w io.Writer) io.Writer {
 	if cancelled := a.Snapshotter.CancelFlag(); cancelled != nil {
 		w = cancellableWriter{w, cancelled}

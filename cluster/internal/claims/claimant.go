@@ -24,8 +24,9 @@ import (
 // moveWarningAfter is how long a newcomer waits before it tells the operator why.
 const moveWarningAfter = 10 * time.Second
 
-// Claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
-// process is the member. claim and sendClaim may be called from any goroutine, and the other methods only from Search.Run.
+// Claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another process
+// is the member. claim and sendClaim may be called from any goroutine. Begin is called before Raft starts, and the other methods only from
+// Search.Run.
 type Claimant struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set

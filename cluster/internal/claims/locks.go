@@ -32,9 +32,9 @@ type Locks struct {
 	saving waitlock.Mutex // held while a lock ID is compared and saved
 }
 
-// tell presents this node's claim to the members that have not accepted it yet. It does not wait for the answers. A member that is down,
-// or whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
-// Search.Run may call tell.
+// tell presents this node's claim to the members that have not accepted it yet. It does not wait for the answers. A member that is down, or
+// whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
+// Search.Run may call it.
 func (l *Locks) tell() {
 	for _, member := range l.Members.All() {
 		if member.ID == l.Self.RaftID() {

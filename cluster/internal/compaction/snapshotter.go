@@ -91,14 +91,14 @@ type Attempts struct {
 	Running int       // attempts under way, or waiting for one that is
 	Began   time.Time // when the attempt under way began
 	Count   uint64    // successful attempts
-	Tried   bool      // an attempt has ended; failed and took are about the last one
+	Tried   bool      // an attempt has ended; Failed and Took describe the last one
 	Failed  bool
 	Took    time.Duration
 
 	Failures uint64 // attempts that have failed since the last successful one
 }
 
-// New returns the snapshotter and the SpaceMonitor of a group, which work together. It measures the disk once.
+// New returns the Snapshotter and the SpaceMonitor of a group, which work together. It measures the disk once.
 func New(c SnapshotterConfig, space SpaceConfig) (*Snapshotter, *SpaceMonitor) {
 	s := &Snapshotter{SnapshotterConfig: c, wake: make(chan struct{}, 1)}
 	s.space = &SpaceMonitor{SpaceConfig: space, snapshotter: s, wake: make(chan struct{}, 1)}
@@ -210,7 +210,7 @@ func (s *Snapshotter) due() bool {
 // Take takes a snapshot now, and records the attempt.
 func (s *Snapshotter) Take(ctx context.Context) error { return s.TakeUnless(ctx, new(atomic.Bool)) }
 
-// TakeUnless is take, but gives the snapshot up once cancelled is set. That does not count as a failure.
+// TakeUnless is like Take, but abandons the snapshot once cancelled is set. That does not count as a failure.
 func (s *Snapshotter) TakeUnless(ctx context.Context, cancelled *atomic.Bool) error {
 	began := time.Now()
 	s.updateHistory(func(h *Attempts) {

@@ -63,7 +63,7 @@ type ReplacerConfig struct {
 	CorrectAddress func()
 }
 
-// NewReplacer returns a replacer. It does nothing until run is called.
+// NewReplacer returns a Replacer. It does nothing until Run is called.
 func NewReplacer(c ReplacerConfig) *Replacer {
 	return &Replacer{ReplacerConfig: c, asked: map[raft.ServerID]time.Time{}}
 }

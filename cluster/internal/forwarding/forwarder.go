@@ -46,7 +46,7 @@ type Route struct {
 }
 
 // Forwarder sends the frames of a Submission to the leader, one at a time. Start sends the first copy of a request if there is a
-// connection. Everything else is left to wait: it dials, and sends further copies until an answer or this node's log tells the outcome.
+// connection. Everything else is left to Wait, which dials, and sends further copies until an answer or this node's log tells the outcome.
 //
 // The fields belong to the owner of the Submission. The link calls answered, which reads them, so they do not change while call is open.
 type Forwarder struct {
@@ -58,7 +58,7 @@ type Forwarder struct {
 	id, addr string // of the leader; empty if none is known
 	to       string // link.To(id, addr)
 
-	identified bool   // the frame is sent as a request. Otherwise wait sends it once
+	identified bool   // the frame is sent as a request. Otherwise Wait sends it once
 	frame      []byte // if not identified
 	request    proposal.Request
 	body       []byte       // of protocol.CallRequest
@@ -73,7 +73,7 @@ type sendResult struct {
 	err    error
 }
 
-// New returns an idle forwarder. It calls ready whenever wait has the outcome or has work to do.
+// New returns an idle forwarder. It calls ready whenever Wait has the outcome or has work to do.
 func New(ready func()) *Forwarder {
 	f := &Forwarder{ready: ready, results: make(chan sendResult, 1)}
 	f.onAnswer = f.answered
@@ -150,7 +150,7 @@ func (f *Forwarder) answered(b []byte, err error) {
 		r = sendResult{final: f.copies == 1, err: protocol.DecodeNotLeader(b)}
 	}
 	f.results <- r
-	// Ending the request here keeps the Machine away from the sinks, so wait does not block. If the Machine has them, the request calls
+	// Ending the request here keeps the Machine away from the sinks, so Wait does not block. If the Machine has them, the request calls
 	// ready afterwards.
 	if !r.final || f.request.TryEnd() {
 		f.ready()

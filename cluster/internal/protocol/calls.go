@@ -18,7 +18,7 @@ import (
 const (
 	CallStatus       byte = 1 // return the node's status; see NodeStatus
 	CallForward      byte = 2 // handle a frame on the leader; see Node.Forward
-	CallReadIndex    byte = 3 // return the leader's read index; see reads
+	CallReadIndex    byte = 3 // return the leader's read index; see package reads
 	CallMember       byte = 4 // a request about the caller's own membership; see join.Request
 	CallTimeoutNow   byte = 5 // stand for election, because the leader of a term transfers its leadership
 	CallProposeEmpty byte = 6 // propose an empty entry

@@ -65,7 +65,7 @@ func (p *Progress) Wait(ctx context.Context, index uint64) error {
 	p.mu.Lock()
 	p.waiters[w] = struct{}{}
 	p.waiting.Store(int32(len(p.waiters)))
-	// Advance stores the index before it loads waiting, so either advance sees the waiter, or this load sees the index.
+	// Advance stores the index before it loads waiting, so either Advance sees the waiter, or this load sees the index.
 	if p.applied.Load() >= index {
 		p.remove(w)
 		p.mu.Unlock()

@@ -46,8 +46,8 @@ func (s *State) SetRaft(r *raft.Raft) {
 // SetDown is called when Raft has shut down. It releases those who wait for a future; see AbandonOnShutdown.
 func (s *State) SetDown() { close(s.down) }
 
-// AwaitRaft waits until raft is set: Raft begins to apply entries a moment before NewRaft returns. It returns false if the group
-// stops.
+// AwaitRaft waits until SetRaft has been called, and returns false if ctx ends first. The applier needs it, because Raft begins to apply
+// entries a moment before NewRaft returns.
 func (s *State) AwaitRaft(ctx context.Context) bool {
 	select {
 	case <-s.ready:

@@ -139,7 +139,7 @@ func (l *Loads) noteResult(other raft.ServerID, err error, warning string) {
 	}
 }
 
-// ReplayPoll is how often replay measures how far the applier is. A shorter replay is not reported.
+// ReplayPoll is how often Replay measures the applier's progress. A shorter replay is not reported.
 const ReplayPoll = 100 * time.Millisecond
 
 // Replay reports the progress of replaying the log. from is the last index of the snapshot, and last is the last index of the log, both as

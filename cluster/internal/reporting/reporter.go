@@ -43,7 +43,7 @@ type ReporterConfig struct {
 // reporterQueue is how many lines may wait for the reporter. Further ones are dropped, so that Raft never waits.
 const reporterQueue = 256
 
-// NewReporter returns a reporter. It logs nothing until run is called.
+// NewReporter returns a Reporter. It logs nothing until Run is called.
 func NewReporter(c ReporterConfig) *Reporter {
 	return &Reporter{ReporterConfig: c, queue: make(chan func(), reporterQueue)}
 }

@@ -232,5 +232,5 @@ func (m *Members) WasRemoved() bool { return m.removed.Load() }
 // HasHadVote reports whether this node has been a voter at some time since it joined.
 func (m *Members) HasHadVote() bool { return m.hadVote.Load() }
 
-// IsSaving reports whether save is still writing node.json.
+// IsSaving reports whether Save is still writing node.json.
 func (m *Members) IsSaving() bool { return m.saving.Load() }

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 )
 
-// Names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated
-// state gets this address only after the member was added, and loses it when the member is removed. So names keeps a copy.
+// Names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated state
+// gets this address only after the member was added, and loses it when the member is removed. So Names keeps a copy.
 type Names struct {
 	Self    protocol.Self
 	Tasks   *tasks.Set
@@ -32,7 +32,7 @@ type Names struct {
 }
 
 const (
-	// nameTimeout is how long await waits for the address of a member, and namePause the time between two attempts.
+	// nameTimeout is how long Await waits for the address of a member, and namePause the time between two attempts.
 	nameTimeout = 2 * time.Second
 	namePause   = 20 * time.Millisecond
 )

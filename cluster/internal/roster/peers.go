@@ -24,7 +24,7 @@ const MaxStatusAge = 5 * protocol.StatusInterval
 type Peers struct {
 	PeersConfig
 
-	polling sync.Map // has the IDs of the members to which poll has a request on its way
+	polling sync.Map // has the IDs of the members to which Poll has a request in flight
 
 	mu       sync.Mutex
 	statuses map[string]PeerStatus

@@ -26,7 +26,7 @@ import (
 // skipRetryInterval is how long a node waits before it compares the lists again.
 const skipRetryInterval = 100 * time.Millisecond
 
-// Machine is what an Skipper reads of the state machine; see cluster.Machine.
+// Machine is the subset of the state machine that a Skipper reads; see cluster.Machine.
 type Machine interface {
 	Applied() (index, term uint64)
 	Skipped() []string

@@ -161,8 +161,9 @@ func (c *Clocks) allowSkip() { c.skipUntil.Store(int64(c.Elapsed() + skipPeriod)
 
 // Start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
 //
-// A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Then
-// start waits for the clocks of most voters of group 0, without which this node serves no client anyway, or for the end of the leadership.
+// A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Start
+// then waits until most voters of group 0 have reported their clocks, or the leadership ends. That costs no availability: without those
+// voters, this node serves no client anyway.
 func (c *Clocks) Start(g *Group, l *proposal.Leadership, newest int64) int64 {
 	root := c.Groups()
 	if len(root) == 0 {

@@ -56,7 +56,7 @@ func NewMonitor(c *Clocks, root *Group, names *roster.Names, tick time.Duration)
 // LastResult returns the result of the last comparison.
 func (m *Monitor) LastResult() Comparison { return *m.result.Load() }
 
-// TryBegin reserves the right to call compare. It returns false if another comparison is running.
+// TryBegin reserves the right to call Compare. It returns false if another comparison is running.
 func (m *Monitor) TryBegin() bool { return m.busy.CompareAndSwap(false, true) }
 
 // StartIfDue begins a comparison if one is due. It does not wait.
