@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// This file says where the members of a group are, and which process counts as each of them. Package fence has the protocol.
+// This file looks up the addresses of a group's members, and decides which process counts as each member. Package fence has the protocol.
 
 // addressOf returns the cluster address of a member of group 0. ok is false if none is known.
 func (n *Node) addressOf(id string) (addr string, ok bool) {
@@ -24,8 +24,8 @@ func (n *Node) addressOf(id string) (addr string, ok bool) {
 	return string(s.Address), ok && !roster.IsPlaceholder(s)
 }
 
-// recognizes reports whether this node takes part in the group, and knows no other address for a peer. A peer of an earlier version
-// does not name its address.
+// recognizes reports whether this node may talk to a peer: it must take part in the group, and must not know the peer under a different
+// address. A peer that runs an earlier version does not send its address.
 func (g *group) recognizes(p link.Peer) bool {
 	switch {
 	case seeded.Bug == seeded.CopiedMember:

@@ -51,7 +51,7 @@ func archivedEntry(e *raft.Log) archive.Entry {
 
 func (l *appliedLog) Skipped() []string { return l.machine.Skipped() }
 
-// Confirm returns the group's present time in ms since the epoch, and an index that covers all that was acknowledged until then.
+// Confirm returns the group's present time in ms since the epoch, and an index that covers everything acknowledged before that time.
 func (l *appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64, err error) {
 	timestamp = l.machine.Clock() + l.clockLag()
 	err = l.waitLinearizable(ctx)

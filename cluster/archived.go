@@ -15,8 +15,8 @@ import (
 // This file has what backups and the archive need: the newest snapshot, the entries that were applied, and a way to apply
 // them again.
 
-// OpenSnapshot opens a snapshot with everything that this node has applied before the call, and returns its size in bytes. It
-// takes one if the newest is too old. The reader holds only a file, and stays valid when newer snapshots are taken. If the file is
+// OpenSnapshot opens a snapshot with everything that this node has applied before the call, and returns its size in bytes. It takes a new
+// snapshot if the newest one is too old. The reader holds only a file, and stays valid when newer snapshots are taken. If the file is
 // damaged, it returns an error instead of the last bytes.
 func (n *Node) OpenSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 	g, err := n.group(number)

@@ -9,13 +9,13 @@ import (
 
 var errNoMember = errors.New("the node is not a member of the group")
 
-// Ask sends a request to the member with an id, and returns what Options.HandleAsk has returned there. It returns an error if that
+// Ask sends a request to the member with the given ID, and returns what Options.HandleAsk has returned there. It returns an error if that
 // node does not answer, has an earlier version, which does not know such requests, or refuses the request.
 func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) ([]byte, error) {
 	return n.ask(ctx, number, id, protocol.CallAsk, request)
 }
 
-// AskSlow is Ask in group 0, for a request whose answer may be large or take long. It does not delay the urgent messages.
+// AskSlow is like Ask in group 0, for a request whose answer may be large or take long. It does not delay the urgent messages.
 func (n *Node) AskSlow(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return n.ask(ctx, 0, id, protocol.CallAskSlow, request)
 }
@@ -32,7 +32,8 @@ func (n *Node) ask(ctx context.Context, number int, id string, kind byte, reques
 	return g.call(ctx, g.members.Locate(member), kind, request)
 }
 
-// handleAsk answers a request that another node has sent with Ask. Since that node is up, this one may connect to it again at once.
+// handleAsk answers a request that another node has sent with Ask. The request proves that the sender is up, so this node may dial it again
+// without a backoff.
 func (g *group) handleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
 	member, ok := g.members.Find(from)
 	if !ok || g.options.HandleAsk == nil {

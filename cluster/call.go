@@ -94,7 +94,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 }
 
-// ownStatus returns this node's status for the node with an id.
+// ownStatus returns this node's status for the node with the given ID.
 func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 	_, leader := g.state.Leader()
 	_, member := g.members.Find(caller)
@@ -104,7 +104,7 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 		logTime = g.node.clocks.LatestLogTime()
 	}
 	return &protocol.NodeStatus{
-		// The term has to be read first: what is said about the log may be newer than the term, but never older.
+		// The term has to be read first: the fields about the log may be newer than the term, but never older.
 		Term:           g.state.Raft().CurrentTerm(),
 		LastIndex:      g.state.Raft().LastIndex(),
 		Applied:        g.progress.Index(),
@@ -165,7 +165,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 	return []byte{protocol.ReplyInLog}, nil // without an answer, or if another copy of the request was taken
 }
 
-// handleForward handles a frame that another node has sent to this one, which it takes for the leader.
+// handleForward handles a frame that another node has sent to this one, because it believes that this node is the leader.
 func (g *group) handleForward(ctx context.Context, from string, frame []byte) []byte {
 	if g.state.Leadership() == nil || g.options.HandleForward == nil {
 		return g.state.NotLeaderReply()
@@ -173,7 +173,7 @@ func (g *group) handleForward(ctx context.Context, from string, frame []byte) []
 	return append([]byte{protocol.ReplyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
 }
 
-// newestCommit returns which entries are committed, if this node leads, and a zero Commit otherwise.
+// newestCommit returns the newest committed entry if this node leads, and a zero Commit otherwise.
 func (g *group) newestCommit() transport.Commit {
 	l := g.state.Leadership()
 	if l == nil || l.Term() == 0 {

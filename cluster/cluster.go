@@ -1,8 +1,8 @@
 // Package cluster replicates opaque entries over the nodes of a cluster with hashicorp/raft, and applies them in the same order
 // to each node's Machine.
 //
-// A Node is this process's share of a cluster. It has groups, and each group is a Raft log with its Machine. A group is made of
-// components, most of which have a package below internal. wiring.go creates them, and gives each one only what it uses.
+// A Node is one process in a cluster. It hosts groups, and each group is a Raft log with its Machine. A group is made of components, most
+// of which have a package below internal. wiring.go creates them, and gives each one only what it uses.
 //
 // Writes and reads:
 //
@@ -67,8 +67,8 @@ type Machine interface {
 	// sinks[i] is the sink that Propose or Forward was given with item i on this node, if the session still waits; otherwise it is nil.
 	// items and sinks are valid only during the call. A panic stops the node.
 	//
-	// Apply returns how many items it has applied: at least one, unless there are none. An entry whose items cost too much
-	// together ends early, at the same item on every node. The node that has proposed the entry proposes the other items again.
+	// Apply returns how many items it has applied: at least one, unless there are none. An entry whose items cost too much together ends
+	// early, at the same item on every node. The node that proposed the entry then proposes the remaining items again.
 	Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) (applied int)
 	// Advance moves the applied index to an entry that does not concern the Machine.
 	Advance(index, term uint64)
@@ -76,7 +76,7 @@ type Machine interface {
 	Applied() (index, term uint64)
 	// Clock returns the last timestamp, or 0 if there was none.
 	Clock() int64
-	// Due returns when the Machine wants an entry even if nobody proposes one, as a timestamp; 0 means never.
+	// Due returns the timestamp at which the Machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64
 	// FeatureLevels returns the current feature level, and the newest one that this Machine can apply; see level.go.
 	FeatureLevels() (current, newest uint64)
@@ -84,8 +84,8 @@ type Machine interface {
 	Skip(index, term uint64, name string)
 	// Skipped returns the names of the entries that were skipped. It returns at once, even while an entry is being applied.
 	Skipped() []string
-	// Snapshot freezes the state. write writes the frozen state; it is called once at most, and may run while entries are
-	// applied. release is called exactly once, whether or not write was.
+	// Snapshot freezes the state. The function write writes the frozen state. It is called at most once, and may run while entries are
+	// applied. The function release is called exactly once, whether or not write was called.
 	Snapshot() (write func(io.Writer) error, release func(), err error)
 	// Restore replaces the state, with its index, term and clock, with the bytes that a Snapshot has written.
 	Restore(io.Reader) error

@@ -15,15 +15,16 @@ import (
 type GroupOptions struct {
 	// Number is from 1 to 65535.
 	Number int
-	// Create makes this node create the group's log, with itself as the only voter, if it has no directory of the group. A directory
-	// that has never held stores, as an attempt to join leaves it, counts as none. The caller must be sure that no node has such a log.
+	// Create makes this node create the group's log, with itself as the only voter, unless it has a directory for the group. A directory
+	// that has never held stores, such as one left by a failed join, does not count. The caller must be sure that no node has such a log.
 	Create bool
 	// Members returns the ids of the nodes to ask when this node joins or recovers, or has no leader. Their addresses come from group 0.
 	// It is called from any goroutine until the group has stopped, and must not wait.
 	Members func() []string
 	// Admit is called on the leader before a node joins. After an error that node asks again. nil admits every member of group 0.
 	Admit func(id string) error
-	// Machine is the state of the group. It must be new: nothing was applied to it, and no earlier OpenGroup has had it.
+	// Machine is the state of the group. It must be new: nothing has been applied to it, and it has not been passed to an earlier
+	// OpenGroup.
 	Machine Machine
 	// DataBytes, NeedsSpace and InitialItems do for this group what the same fields of Options do for group 0. Each may be nil.
 	DataBytes    func() int64
@@ -132,7 +133,8 @@ func (b *groupBase) enter(ctx context.Context, create bool) error {
 		if err := b.joiner.Recover(ctx); join.Permanent(err) == nil {
 			return err
 		}
-		// The leader does not take this node back, for example because it has removed it. Joining takes the same safe steps.
+		// The leader refuses the recovery, for example because this node was removed. Joining is just as safe, because it takes the same
+		// steps.
 		err := b.dir.Save(func(id *datadir.Identity) { id.ClusterID, id.Loss, id.Members = "", nil, nil })
 		if err != nil {
 			return err
@@ -157,7 +159,7 @@ func (b *groupBase) create() error {
 
 // DropGroup stops a data group on this node, if it is open, and deletes its directory. It cancels an OpenGroup of the same number.
 // Proposals that are in flight may get an unknown outcome. DropGroup does not change the group's membership: to the other members, this
-// node has lost its directory. After a crash the directory is whole or gone.
+// node has lost its directory. After a crash the directory is either complete or gone.
 func (n *Node) DropGroup(number int) error {
 	return n.closeGroup(number, func() error { return n.dir.DropGroup(number) })
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file has what is different about the membership of a data group. Its members are nodes of group 0, which knows their addresses.
+// This file covers how the membership of a data group differs from that of group 0. Its members are nodes of group 0, which knows their
+// addresses.
 
 var errNoLeaderFound = errors.New("no member of the group that answers knows a leader")
 
-// findLeader asks the nodes of GroupOptions.Members, and returns the link address of the one that is the leader in the newest term.
+// findLeader asks the nodes of GroupOptions.Members, and returns the link address of the leader with the newest term.
 func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 	if b.memberIDs == nil {
 		return "", errNoLeaderFound

@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestSkippedEntryOfDataGroup: a panic in a data group ends the node. The name of the entry, with the number of the group, lets it go on.
+// TestSkippedEntryOfDataGroup: a panic in a data group stops the node. The name of the entry, with the number of the group, lets it go on.
 func TestSkippedEntryOfDataGroup(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 1, nil)

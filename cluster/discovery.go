@@ -26,7 +26,7 @@ const (
 	// roundPause is the pause between two rounds of requests to all addresses, and roundTimeout limits a round.
 	roundPause   = 100 * time.Millisecond
 	roundTimeout = 2 * time.Second
-	// While a node waits, it logs a new reason at most once in waitNotice, and a warning once in waitWarning.
+	// While a node waits, it logs a new reason at most once per waitNotice, and a warning once per waitWarning.
 	waitNotice  = 5 * time.Second
 	waitWarning = time.Minute
 )
@@ -129,7 +129,8 @@ func (n *Node) discoverMember(ctx context.Context) (string, error) {
 	return "", errors.Join(failures...)
 }
 
-// foundOrJoin makes this node, which belongs to no cluster, a member of the one that exists, or the first member of a new one.
+// foundOrJoin joins the existing cluster, or creates a new one with this node as its first member. The node must not belong to a cluster
+// yet.
 func (n *Node) foundOrJoin(ctx context.Context) error {
 	if err := n.saveToken(); err != nil {
 		return err
@@ -189,13 +190,13 @@ func (n *Node) saveToken() error {
 	})
 }
 
-// AwaitVoters waits until this node has its vote. A node that has taken part in the founding also waits until the cluster has
-// Discovery.Expect voters. Any other node must not: its cluster may serve clients already, and would stop if a waiting node led it.
-// AwaitVoters returns at once without Options.Discovery, or if such a wait has succeeded at an earlier start. It returns an error
-// if ctx ends.
+// AwaitVoters waits until this node has its vote. A node that helped to bootstrap the cluster also waits until the cluster has
+// Discovery.Expect voters. Other nodes must not wait for that: their cluster may serve clients already, and would stop if a waiting node
+// led it. AwaitVoters returns at once without Options.Discovery, or if such a wait succeeded in an earlier run. It returns an error if ctx
+// ends.
 //
 // Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been created would be on
-// one disk only. And a program that replaces one node after the other must not stop the next one before this one has its vote.
+// one disk only. Also, a program that replaces the nodes one by one must not stop the next one before this one has its vote.
 func (n *Node) AwaitVoters(ctx context.Context) error {
 	g, err := n.group(0)
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {

@@ -15,9 +15,9 @@ import (
 
 // This file decides when a follower stands for election.
 //
-// Raft checks the leader's silence at a random time every one to two heartbeat timeouts, so it may take three of them to notice.
-// Here it is made to check when the leader has been silent for the heartbeat timeout and a short random time. The random time
-// lets one of the voters be first. Package transport makes the others vote for it, although their own timers have not fired yet.
+// Raft checks the leader's silence at a random time every one to two heartbeat timeouts, so it may take three of them to notice. This file
+// makes Raft check as soon as the leader has been silent for the heartbeat timeout plus a short random delay. The delay lets one voter
+// start before the others. Package transport makes the others vote for it, although their own timers have not fired yet.
 
 // jitterShare limits the random time to a third of the heartbeat timeout.
 const jitterShare = 3

@@ -17,7 +17,7 @@ func (e *restartNeeded) Unwrap() error { return e.cause }
 // StartAgain returns true.
 func (e *restartNeeded) StartAgain() bool { return true }
 
-// AtOnce reports whether the node may be restarted at once, however briefly it has run, because the error cannot come back.
+// AtOnce reports whether the error cannot recur, so that the node may be restarted at once, even if it has only just started.
 func (e *restartNeeded) AtOnce() bool { return e.immediately }
 
 var errTransferStuck = errors.New("raft never ends a transfer of the leadership")

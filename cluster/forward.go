@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// Forward sends a frame with several items to the leader of a group. sinks has one sink for each item, or is nil if nobody needs the
-// replies.
+// Forward sends a frame to the leader of a group. items is the number of items in the frame. sinks has one sink for each item, or is nil if
+// nobody needs the replies.
 //
 // Normally Forward returns what Options.HandleForward has returned at the leader. If the answer is lost or late, this node may
 // learn from its own log that the items were applied (cluster/proposal/request.go). Then the answer is nil, index is that of the
@@ -27,8 +27,8 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 	return s.Wait(ctx)
 }
 
-// ForwardTo sends a frame to the member of group 0 with an id, which is taken for the leader of a group. This node need not be a member
-// of that group. ForwardTo returns what Options.HandleForward has returned there.
+// ForwardTo sends a frame to the member of group 0 with the given ID, which the caller believes to be the leader of a group. This node need
+// not be a member of that group. ForwardTo returns what Options.HandleForward has returned there.
 //
 // An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name a better node. The frame does
 // not identify a request, so after an error with Unknown() the outcome stays unknown, and the frame must not be sent again.

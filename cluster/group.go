@@ -34,7 +34,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// groupBase is what a group has on this node before its Raft runs.
+// groupBase holds the state of a group that exists before its Raft runs.
 type groupBase struct {
 	node   *Node
 	number int
@@ -170,7 +170,7 @@ func (g *group) initialItems() [][]byte {
 }
 
 // discardState stops this node, and makes its next start discard the group's state and fetch the leader's. storesCreated is the newest
-// Identity.StoresCreated of this node that another node knows, or 0.
+// value of this node's Identity.StoresCreated that another node has seen, or 0.
 func (g *group) discardState(why string, storesCreated int64) {
 	if _, err := g.dir.RecordLoss(why, storesCreated); err != nil {
 		g.fatal(fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err))

@@ -35,14 +35,15 @@ func (g *group) ping(at raft.ServerAddress) error {
 	return err
 }
 
-// recallMember tells the node at the address of a member, which has another id, that this node leads a cluster with that member.
+// recallMember is called when a node with a different ID answers at a member's address. It tells that node that a running cluster, led by
+// this node, has a member there.
 func (g *group) recallMember(ctx context.Context, member raft.Server) {
 	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
 	_, _ = g.call(ctx, link.To("", g.members.Address(member)), protocol.CallRecall, notice)   // it is sent again a second later
 }
 
-// mayVoteWith reports whether a vote may pass between this node and another. It exchanges positions first if that has not been
-// done since this node's start.
+// mayVoteWith reports whether this node and another may request or grant each other's votes. It exchanges positions first, unless they have
+// done so since this node started.
 func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 	if g.positions.Exchanged(string(id)) {
 		return !g.transport.Silenced()

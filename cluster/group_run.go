@@ -120,8 +120,8 @@ func (g *group) stop() error {
 	return errors.Join(err, g.stores.Close())
 }
 
-// drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.
-// A node that no longer sends anything does not wait.
+// drain waits until no proposal, change or transfer is in flight, but not longer than d. Once Raft stops, it may never report their
+// results. A node that no longer sends anything does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
 	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.HasInFlight() }

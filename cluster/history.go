@@ -29,7 +29,7 @@ const (
 	HistoryFile = undo.AppliedFile
 	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
 	HistoryDelay = compaction.SpaceInterval + 400*time.Millisecond
-	// HistoryCurrentDelay is how far History.Current is behind the time in the log, at most, on such a node.
+	// HistoryCurrentDelay is the most by which History.Current lags behind the time in the log on such a node.
 	HistoryCurrentDelay = protocol.StatusInterval + compaction.SpaceInterval + time.Second
 )
 

@@ -66,7 +66,7 @@ func (h *hostedGroups) publish(groups []*group) {
 	h.running.Store(r)
 }
 
-// add makes a group known whose Raft has started.
+// add publishes a group whose Raft has started.
 func (h *hostedGroups) add(g *group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -119,8 +119,8 @@ func (h *hostedGroups) lastVote(number int, started time.Time) time.Time {
 	return started
 }
 
-// begin waits until no other change of a group is under way, and begins one. With a cause, it cancels the other change. The returned
-// context ends when this change is cancelled. The caller must call end.
+// begin waits until no other change of a group is under way, and begins one. If cause is not nil, it cancels the other change instead of
+// just waiting for it. The returned context ends when this change is cancelled. The caller must call end.
 func (h *hostedGroups) begin(ctx context.Context, number int, cause error) (context.Context, *groupChange, error) {
 	for {
 		h.mu.Lock()

@@ -15,8 +15,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
-// newJoiner returns what makes this node a member of the group, and lets it recover. find returns the address of a member. started is the
-// last time at which this node may have voted in the group.
+// newJoiner returns the client with which this node joins the group, or recovers in it. find returns the address of a member. started is
+// the last time at which this node may have voted in the group.
 func (b *groupBase) newJoiner(find func(context.Context) (string, error), started time.Time) *join.Client {
 	n, number := b.node, b.number
 	level := b.options.newestLevel()

@@ -15,11 +15,11 @@ import (
 
 // This file raises the feature level.
 //
-// A rolling upgrade replaces the nodes one after the other, so for a while two versions apply the same log. They must do the same
-// with it. So what a new version does differently in Apply depends on the feature level, a number in the replicated state:
+// A rolling upgrade replaces the nodes one after the other, so for a while two versions apply the same log. They must do the same with it.
+// So any change that a new version makes to Apply is gated by the feature level, a number in the replicated state:
 //
-//  1. Each node says, in its answer to protocol.CallStatus, which feature level its Machine can apply at most. A version that says nothing
-//     knows level 0.
+//  1. Each node says, in its answer to protocol.CallStatus, the highest feature level that its Machine can apply. A version that says
+//     nothing knows level 0.
 //  2. When every member, voter or not, has told the leader within roster.MaxStatusAge that it knows a higher level than the current one,
 //     the leader proposes an entry that raises the level.
 //  3. Each node changes its behaviour when it applies that entry.
@@ -28,7 +28,7 @@ import (
 //
 // A member that is down keeps the level where it is, until the member returns with the new version or is removed.
 
-// levelRequests is the feature level from which nodes know requests (proposal.Request) and entries that name their term.
+// levelRequests is the feature level from which nodes support requests (proposal.Request) and entries that name their term.
 const levelRequests = 3
 
 // knowsRequests reports whether m has reached levelRequests.
@@ -88,8 +88,7 @@ func (r *levelRaiser) propose(ctx context.Context, level uint64) error {
 	return err
 }
 
-// commonLevel returns the highest feature level that all other members know, or 0 if the status of one is older than
-// roster.MaxStatusAge.
+// commonLevel returns the highest feature level that all other members know, or 0 if any member's status is older than roster.MaxStatusAge.
 func (r *levelRaiser) commonLevel(now time.Time) uint64 {
 	common := ^uint64(0)
 	for _, member := range r.members.All() {

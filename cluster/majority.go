@@ -3,7 +3,7 @@ package cluster
 import "github.com/redraftdb/redraft/cluster/internal/quorum"
 
 type (
-	// Voter is a voter of a group. Name is what errors call it.
+	// Voter is a voter of a group. Name identifies it in error messages.
 	Voter = quorum.Voter
 	// VoterState is what a voter's answer has shown. Only VoterCurrent counts toward a majority.
 	VoterState = quorum.VoterState
@@ -18,8 +18,8 @@ const (
 	VoterCurrent  = quorum.VoterCurrent  // it is up, has its data, and has caught up
 )
 
-// CheckMajority returns nil if a majority of a group's voters is current, not counting the node whose ID is without. That node need not be
-// a voter, and without may be empty. voters is empty if no leader has named them; that is an error too.
+// CheckMajority returns nil if a majority of a group's voters is current, not counting one node, whose ID is in the argument without. That
+// node need not be a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is an error too.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {

@@ -30,7 +30,7 @@ func (n *Node) Members(number int) []Member {
 	return out
 }
 
-// AddMember makes the node with an id at a cluster address a member without a vote; Promote gives it one. AddMember does nothing if
+// AddMember makes the node with the given ID at a cluster address a member without a vote; Promote gives it one. AddMember does nothing if
 // the node is a member at that address already. Only the leader can do it.
 func (n *Node) AddMember(ctx context.Context, number int, id, addr string) error {
 	g, err := n.group(number)
@@ -82,7 +82,7 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 // for f, so it must not wait for a client or for another node.
 // If ctx ends before f can begin, BetweenSnapshots returns that error.
 //
-// f gets a function that wraps a writer, so that it pauses while clients write, like the writer of a snapshot.
+// The argument of f wraps a writer so that it pauses while clients are writing, as the writer of a snapshot does.
 func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced func(io.Writer) io.Writer) error) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -108,8 +108,8 @@ func (n *Node) TakeSnapshot(ctx context.Context, number int) error {
 	return g.snapshotter.Take(ctx)
 }
 
-// TakeSnapshotUnless is TakeSnapshot, but it stops writing and returns an error once cancelled is set. The last snapshot and the log then
-// stay as they are.
+// TakeSnapshotUnless is like TakeSnapshot, but it stops writing and returns an error once cancelled is set. The last snapshot and the log
+// then stay as they are.
 func (n *Node) TakeSnapshotUnless(ctx context.Context, number int, cancelled *atomic.Bool) error {
 	g, err := n.group(number)
 	if err != nil {

@@ -22,9 +22,9 @@ import (
 
 // This file keeps a node from creating a cluster at the address of a member of a running one. Package recall has the protocol.
 //
-// An empty node that a leader claims records the members and the id of its member in node.json. Then it joins them, even after a crash.
-// Any other node stays unready until it is stopped. It does not continue when the calls stop, because the other cluster may only be in an
-// election, or cut off.
+// If a leader claims an empty node, that node records the members and the ID of the claimed member in node.json. Then it joins them, even
+// after a crash. Any other node stays unready until it is stopped. It stays unready even if the leader stops contacting it, because the
+// other cluster may just be holding an election, or be cut off.
 
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
@@ -45,8 +45,8 @@ func (n *Node) mustListenFirst(data *FirstData) bool {
 	return !n.options.joins() && !isRecalled(id) && !hasStores
 }
 
-// beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. The node has the id of
-// its own cluster by then, so no connection of another cluster outlasts the wait.
+// beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. By then the node has
+// its own cluster ID, so no connection from another cluster survives the wait.
 func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: protocol.CallRecall, PingKind: protocol.CallStatus,
 		Wait: n.options.FirstWait, Ask: n.verifyLeader})
@@ -162,8 +162,9 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 // memberCallPause is the pause before each connection of callMembersMeanwhile.
 const memberCallPause = 100 * time.Millisecond
 
-// callMembersMeanwhile connects to each other member in node.json, until that succeeds or stop is called. It is for a member that cannot
-// start Raft yet, because it waits for the node in Options.Join. If that node was emptied, it learns that an election may follow.
+// callMembersMeanwhile connects to every other member in node.json, until that succeeds or stop is called. It is for a member that cannot
+// start Raft yet, because it waits for the node in Options.Join. If that node has lost its directory, the connection tells it that an
+// election may follow.
 func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var calls sync.WaitGroup
@@ -187,7 +188,7 @@ func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	}
 }
 
-// prepareStores creates a cluster from data or from what is left in the directory, if this start is to do that.
+// prepareStores creates a cluster from data, or from what is left in the directory, if the options ask for that.
 func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
 	root := n.rootBase()
 	if err := root.saveSkipEntries(); err != nil {

@@ -24,9 +24,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// Node is this process's presence in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds
-// data groups. A method that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero
-// value. The methods may be called from any goroutine until Close or Abort.
+// Node is one process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds data groups. A method
+// that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero value. The methods may be
+// called from any goroutine until Close or Abort.
 type Node struct {
 	options         Options
 	id              string
@@ -74,7 +74,7 @@ func (n *Node) storageOptions() storage.Options {
 	}
 }
 
-// startupVoteDelay returns how long a lease may last that this node has granted before its start.
+// startupVoteDelay returns the longest duration of a lease that this node may have granted before it started.
 func (n *Node) startupVoteDelay() time.Duration {
 	return time.Duration(n.dir.Identity().LeaseMS) * time.Millisecond
 }
@@ -108,8 +108,8 @@ func (n *Node) setAddr(addr string) {
 	}
 }
 
-// advertise returns the address for other nodes, or an empty string for the one that will be bound. A node that listens on all
-// addresses, without Options.Advertise, gives the loopback address.
+// advertise returns the address for other nodes, or an empty string to use the address that the listener binds. A node that listens on all
+// addresses, and has no Options.Advertise, advertises the loopback address.
 func (n *Node) advertise() string {
 	if n.options.Advertise != "" {
 		return n.options.Advertise

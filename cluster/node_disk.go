@@ -2,12 +2,11 @@ package cluster
 
 import "github.com/redraftdb/redraft/cluster/internal/undo"
 
-// trailingDefault is how many bytes of the log stay behind a snapshot, for followers that lag, unless KeepLog sets another
-// number.
+// trailingDefault is how many bytes of the log are kept before a snapshot's index, for followers that lag. KeepLog changes it.
 const trailingDefault = 64 << 20
 
-// KeepLog sets about how many bytes of each group's log stay behind a snapshot, for nodes that come back. If twice the size of
-// the snapshot is more, that much stays. LimitLog and a disk that is filling up may leave less.
+// KeepLog sets roughly how many bytes of each group's log are kept after a snapshot has covered them, for nodes that come back. At least
+// twice the size of the snapshot is kept. LimitLog and a disk that is filling up may leave less.
 func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 
 // DiskStatus says how much space a group has on this node's disk, in bytes.
@@ -18,8 +17,8 @@ type DiskStatus struct {
 	Total int64
 	// MaxLog is about how large the log may get.
 	MaxLog int64
-	// Refuses says that this node leads and refuses writes that need space. Short lists the ids of the voters that have none to
-	// spare: on a leader all that it knows of, on another node only itself.
+	// Refuses says that this node leads and refuses writes that need space. Short lists the IDs of the voters that have no space to spare.
+	// A leader lists all that it knows of, and any other node lists only itself.
 	Refuses bool
 	Short   []string
 }
@@ -47,8 +46,8 @@ func (n *Node) DisksFull(number int) bool {
 	return err == nil && g.admission.Refuses()
 }
 
-// LimitLog limits the logs on this node's disk to about so many bytes together. 0 removes the limit: then KeepLog and
-// Options.SnapshotBytes decide how large each log gets.
+// LimitLog limits the logs on this node's disk to roughly the given total size. 0 removes the limit: then KeepLog and Options.SnapshotBytes
+// decide how large each log gets.
 func (n *Node) LimitLog(bytes int64) {
 	n.maxLog.Store(bytes)
 	for _, g := range n.groups() {
@@ -59,7 +58,7 @@ func (n *Node) LimitLog(bytes int64) {
 // UndoStatus says what this node keeps to undo flushes. It does not wait.
 func (n *Node) UndoStatus() UndoStatus { return n.undo.Status() }
 
-// openUndo opens the node's files for undo. It removes them if the stores may need their space to open.
+// openUndo opens the node's files for undo. It removes them if the disk is so full that the stores might not open otherwise.
 func (n *Node) openUndo() *undo.Store {
 	o := undo.Options{Disk: n.options.Disk, DataDir: n.dir.Path(), Limits: n.options.UndoLimits, Now: n.options.WallClock, Log: n.log}
 	if o.Limits == nil {

@@ -7,19 +7,19 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// FindLeader returns the id and the term of a node that says that it leads a group. It asks the nodes with the ids, each once. The first
-// should be the likely leader, because the others are asked only if it says no or is slow to answer. id is empty if none leads.
+// FindLeader returns the id and the term of a node that says that it leads a group. It asks each node in ids once. The first should be the
+// likely leader, because the others are asked only if it does not lead or is slow to answer. The returned ID is empty if no node leads.
 func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id string, term uint64) {
 	return n.poller.FindLeader(ctx, number, ids)
 }
 
-// CheckWithout returns nil as soon as a group proves to have a majority without the node with an id. Otherwise it returns the error of
-// CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
+// CheckWithout returns nil as soon as a group is shown to have a majority without the node with the given ID. Otherwise it returns the
+// error of CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
 func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	return n.poller.CheckWithout(ctx, number, ids, id)
 }
 
-// callNode makes a call to a group on the member of group 0 with an id, which may be this node.
+// callNode makes a call to a group on the member of group 0 with the given ID, which may be this node.
 func (n *Node) callNode(ctx context.Context, number int, id string, kind byte, body []byte) ([]byte, error) {
 	if id == n.id {
 		return n.handleCall(ctx, id, kind, number, body)
@@ -31,7 +31,7 @@ func (n *Node) callNode(ctx context.Context, number int, id string, kind byte, b
 	return n.calls.Call(ctx, link.To(id, addr), kind, number, body)
 }
 
-// nameOf returns the name of the member of group 0 with an id.
+// nameOf returns the name of the member of group 0 with the given ID.
 func (n *Node) nameOf(id string) string {
 	root, err := n.group(0)
 	if err != nil {

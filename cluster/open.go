@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// idlePause is how long the library waits at least before it sends a follower a message without entries. It waits at most twice as long.
+// idlePause is the minimum time that the library waits before it sends a follower a message without entries. The maximum is twice that.
 // Package transport tells followers of new commits sooner, and sends these messages itself once the leader is idle.
 const idlePause = 50 * time.Millisecond
 

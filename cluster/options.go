@@ -25,7 +25,7 @@ import (
 type Options struct {
 	// Dir is the data directory. It is created if it does not exist. Only one process at a time can use it.
 	Dir string
-	// Disk changes the files in Dir. The zero value uses the operating system's files.
+	// Disk is used for all changes to the files in Dir. The zero value uses the operating system's files.
 	Disk fileutil.Disk
 	// NodeID is the id of this node, which never changes. If it is empty, it is read from Dir, or a random one is made.
 	NodeID string
@@ -34,7 +34,7 @@ type Options struct {
 	Listen, Advertise string
 	// ListenNetwork is "tcp4" or "tcp6" to restrict a wildcard address in Listen to one family. Empty means "tcp", which opens both.
 	ListenNetwork string
-	// Network has the cluster port, and makes all connections to other nodes. nil means TCP.
+	// Network opens the cluster port, and makes all connections to other nodes. nil means TCP.
 	Network Network
 	// ClientAddr is this node's address for clients. The other nodes are told.
 	ClientAddr string
@@ -64,14 +64,14 @@ type Options struct {
 	// MaxLogBytes is about how large the logs of all groups may get on this node's disk. LimitLog changes it. 0: SnapshotBytes and
 	// KeepLog decide.
 	MaxLogBytes int64
-	// DataBytes returns about how large the Machine's next snapshot would be at most, in bytes. nil: it is taken to be as large
-	// as the last one and the log since then.
+	// DataBytes returns an approximate upper bound for the size of the Machine's next snapshot, in bytes. If it is nil, the size is assumed
+	// to be that of the last snapshot plus the log since then.
 	DataBytes func() int64
-	// DataLimit returns up to which result of DataBytes this node has memory for a group; 0 for no limit. The leader learns that once a
+	// DataLimit returns the largest DataBytes of a group for which this node has memory, or 0 for no limit. The leader learns that once a
 	// second; see Node.DataLimit. It must not wait. nil: there is no limit.
 	DataLimit func(group int) int64
-	// VerifySnapshot reads a snapshot that another node has sent to its end, and returns an error if it is damaged. It does not
-	// change the Machine. nil: such snapshots are not verified.
+	// VerifySnapshot reads all of a snapshot that another node has sent, and returns an error if it is damaged. It does not change the
+	// Machine. nil: such snapshots are not verified.
 	VerifySnapshot func(io.Reader) error
 	// NeedsSpace reports whether an item may make the Machine's snapshots larger. Small proposals whose items do not, such as
 	// deletes, are accepted even when the disks are nearly full. nil: no item does.
@@ -82,14 +82,14 @@ type Options struct {
 	// LeaseTimeout is the duration of the leases that this node requests and grants, see package lease. 0 means 300 ms. It is
 	// never more than HeartbeatTimeout. A leader whose LeaseTimeout is longer than a voter's gets no lease from that voter.
 	LeaseTimeout time.Duration
-	// LeaseClock returns the time since some moment in the past, for leases and for WaitFresh. It must never go back, and must go on while
-	// the machine sleeps. A node in a bubble of testing/synctest needs one that follows package time.
+	// LeaseClock returns the time since some moment in the past, for leases and for WaitFresh. It must never go back, and must keep running
+	// while the computer sleeps. A node in a bubble of testing/synctest needs one that follows package time.
 	//
-	// nil means lease.BootTime. On a system where that may not count sleep, the node grants leases but holds none, and WaitFresh is
-	// WaitLinearizable.
+	// nil means lease.BootTime. On a system where that may not count sleep, the node grants leases but holds none, and WaitFresh behaves
+	// like WaitLinearizable.
 	LeaseClock func() time.Duration
-	// CommitTimeout is how long after a commit the leader tells the followers that have not learned of it with later entries. 0 means
-	// 4 ms.
+	// CommitTimeout is how long the leader waits after a commit before it notifies the followers, unless later entries have told them by
+	// then. 0 means 4 ms.
 	CommitTimeout time.Duration
 	// Join returns the cluster address of a member of the cluster to join. Without Join, a node with an empty Dir creates a
 	// cluster of its own. If Dir belongs to a cluster already, Join is used to check that it is the same one. If it is not, and
@@ -101,19 +101,20 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
-	// FirstWait is how long a node that creates a cluster first listens for the leader of another one that has a member at its address.
-	// If there is one, an empty node joins it, and for any other node Open waits until its context ends. 0: the node does not listen.
+	// FirstWait is how long a node listens, before it creates a cluster, for the leader of a running cluster that has a member at its
+	// address. If such a leader appears, an empty node joins its cluster. On any other node, Open blocks until its context ends. 0: the
+	// node does not listen.
 	FirstWait time.Duration
-	// JoinSettings are sent to the leader when this node joins. There CheckJoinSettings gets them, or nil from an earlier version. Its error
-	// refuses the node for good, before it becomes a member. Both may be nil.
+	// JoinSettings are sent to the leader when this node joins. The leader passes them to its CheckJoinSettings, which gets nil if the node
+	// runs an earlier version. An error rejects the node permanently, before it becomes a member. Both may be nil.
 	JoinSettings      []byte
 	CheckJoinSettings func(settings []byte) error
-	// Admit is called on the leader before a node with an address for clients joins. After an error that node asks again. It may be nil.
+	// Admit is called on the leader before a node joins, with that node's client address. After an error, the node retries. It may be nil.
 	Admit func(ctx context.Context, clientAddr string) error
 	// MayRemove is called on the leader before it removes a member that is gone (Discovery), or that withdraws. After an error the member
 	// stays for now. It may be nil.
 	MayRemove func(id string) error
-	// IsStandby reports whether a member without a vote is replaced like a voter (Discovery). It must not block. nil: none is.
+	// IsStandby reports whether a member without a vote is replaced like a voter (Discovery). It must not block. nil means false.
 	IsStandby func(id string) bool
 	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
 	WantsVote func() bool
@@ -178,25 +179,25 @@ type Options struct {
 	// OnCommit is called when this node has applied an entry that it has proposed itself. took is the time since the first item of the
 	// entry was proposed, and bytes is the size of the entry. OnCommit must not block. It may be nil.
 	OnCommit func(took time.Duration, items, bytes int)
-	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
-	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
+	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status shows
+	// it and before older ones are removed. It must not change the content. Calls never overlap. It may be nil.
 	OnSnapshot func(path string)
 	// OnLoad is called when the Machine begins to load a snapshot, or to replay the log after the start. OnReceive is called when the
 	// leader begins to send a snapshot. The meter counts bytes. ended is called when the work is over. Both may be nil.
 	OnLoad, OnReceive func(*meter.Meter) (ended func())
-	// SavedKeys returns how many keys the Machine has written to the snapshot that it is writing, and how many that will have. nil: the
-	// log does not say how far a snapshot is.
+	// SavedKeys returns how many keys the Machine has written to the current snapshot, and the total that it will write. nil: the progress
+	// of snapshots is not logged.
 	SavedKeys func() (done, total int64)
-	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
-	// usual, while the disk has space. nil: there is no archive.
+	// Archive copies entries from the log; see Node.AppliedLog. Entries that it has not copied yet stay in the log for longer than usual,
+	// while the disk has space. nil: there is no archive.
 	Archive Archive
 	// OpenArchive returns the archive of a data group that is being opened. Archive covers only group 0. OpenArchive must not wait.
 	// nil: data groups have no archive.
 	OpenArchive func(group int, applied archive.Log) GroupArchive
 	// UndoLimits returns how much the node keeps to undo flushes; see FlushReporter. nil: it keeps nothing.
 	UndoLimits func() UndoLimits
-	// IsSpread reports whether data groups may have data. Then no group's time skips forward, since all groups must keep the same time.
-	// It must not block. nil: they have none.
+	// IsSpread reports whether data groups may have data. Then no group's time skips forward, since all groups must keep the same time. It
+	// must not block. nil means false.
 	IsSpread func() bool
 	// WallClock returns the time of the wall clock, which the timestamps of a leader approach. nil means time.Now.
 	WallClock func() time.Time
@@ -390,12 +391,12 @@ type Start struct {
 // FirstData is the data with which a cluster starts.
 type FirstData struct {
 	Origin Origin
-	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log goes
-	// on after the index and the term that the Machine has then. Load should return soon after ctx has ended.
+	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log continues from
+	// the index and the term that the Machine has when Load returns. Load should return soon after ctx has ended.
 	Load func(ctx context.Context) error
 }
 
-// Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
+// Archive is the view of an archive that log compaction needs. Its methods may be called from any goroutine.
 type Archive interface {
 	// Archived returns the index of the last entry that the archive no longer needs from the log. It must not wait.
 	Archived() uint64

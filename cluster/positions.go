@@ -24,7 +24,7 @@ type positionsGroup struct {
 	discardState func(why string, storesCreated int64)
 }
 
-// State returns how far this node is.
+// State returns this node's position in the log.
 func (g *positionsGroup) State() rollback.State {
 	state := rollback.State{
 		StoresCreated: g.dir.Identity().StoresCreated,

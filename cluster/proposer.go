@@ -54,7 +54,7 @@ func (g *proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFutu
 // NamesTerms reports whether the feature level has entries that name their term.
 func (g *proposalGroup) NamesTerms() bool { return knowsRequests(g.machine) }
 
-// Due returns when the Machine wants an entry even if nobody proposes one.
+// Due returns the timestamp at which the Machine needs an entry even if nobody proposes one.
 func (g *proposalGroup) Due() int64 { return g.machine.Due() }
 
 // Clock returns the Machine's clock.

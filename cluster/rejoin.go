@@ -14,8 +14,8 @@ import (
 // A node with Options.Discovery that was removed from its cluster joins it again by itself:
 //
 //  1. While it has no leader, it asks the leader whether it was removed.
-//  2. The leader says yes only if it has committed an entry after the removal. A removal that is not committed may be undone. Then
-//     the node would be a voter that has given up what it had acknowledged.
+//  2. The leader says yes only if it has committed an entry after the removal. A removal that is not committed may be undone. The node
+//     would then be a voter that has discarded entries that it acknowledged.
 //  3. The node records the answer in node.json, and starts again.
 //  4. It saves a new identity with founding.State.Met set, and joins. Joining moves its old stores aside.
 

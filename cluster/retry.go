@@ -17,14 +17,14 @@ func (n *Node) LeaderChanged(number int) <-chan struct{} {
 	return g.state.LeaderChanged()
 }
 
-// The pauses of AwaitRetry. A new leader takes requests only some ms after the others have learned of it.
+// The pauses of AwaitRetry. A new leader accepts requests only a few ms after the others have learned of it.
 const (
 	shortestRetryPause = 5 * time.Millisecond
 	longestRetryPause  = 100 * time.Millisecond
 )
 
-// AwaitRetry returns when it makes sense to send a request again that no leader has taken: when this node learns of another
-// leader, or after a pause that grows with the number of attempts. It returns an error if ctx ends before.
+// AwaitRetry waits until it makes sense to retry a request that no leader has accepted. It returns when this node learns of another leader,
+// or after a pause that grows with the number of attempts. It returns an error if ctx ends first.
 func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	g, err := n.group(number)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// longRoundTrip is the shortest round trip at which entries, and queries for reads, are sent while earlier ones are in flight. Below it
-// they would cost more CPU time than they save in waiting. See docs/internals/decisions/batching.md.
+// longRoundTrip is the shortest round trip at which entries, and queries for reads, are sent while earlier ones are in flight. With a
+// shorter round trip, that would cost more CPU time than it saves in latency. See docs/internals/decisions/batching.md.
 const longRoundTrip = 3 * time.Millisecond
 
 // adaptToRoundTrip tells the components of a group whether the round trip is long. Housekeeping calls it. Only speed depends on the result.

@@ -17,10 +17,10 @@ import (
 // This file creates a new cluster from the data of one node. That is the only way forward when a majority of the voters is gone for
 // good, or has lost what it had acknowledged.
 //
-// Nobody can tell then what was acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries after it,
-// in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, and those that only
-// the lost nodes had. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a
-// new id, so that the nodes of the old cluster do not talk to it.
+// In that case nobody can tell which writes were acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries
+// after it, in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, and those that only
+// the lost nodes had. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a new id,
+// so that the nodes of the old cluster do not talk to it.
 
 // forceNewCluster creates a new cluster if Options.ForceNewCluster names this node's cluster. A crash may interrupt its steps
 // anywhere:
@@ -103,8 +103,8 @@ func (n *Node) salvage(from, to string) (last uint64, err error) {
 	return left.Last, n.replay(to, left, func(a *apply.Applier) raft.FSM { return a })
 }
 
-// replay applies what is left to the Machine, and takes a snapshot of it with this node as the only member. dir has the stores for
-// that. wrap returns the applier, or one that takes no snapshot.
+// replay applies the salvaged snapshot and entries to the Machine. Then it writes a new snapshot to the stores in dir, with this node as
+// the only member. wrap returns either the applier itself, or a wrapper that takes no snapshot.
 func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*apply.Applier) raft.FSM) (err error) {
 	g := newGroup(n.rootBase())
 	defer g.tasks.Cancel()

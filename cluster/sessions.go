@@ -5,9 +5,9 @@ import (
 	"net"
 )
 
-// DialSession opens a byte stream to Options.HandleSession of the member of group 0 with an id. Both nodes are authenticated, and the
-// stream uses TLS if the cluster port does. ctx limits only the dial. The caller closes the stream. After an error the other node has
-// not been handed a stream, or one without any bytes.
+// DialSession opens a byte stream to Options.HandleSession of the member of group 0 with the given ID. Both nodes are authenticated, and
+// the stream uses TLS if the cluster port does. ctx limits only the dial. The caller closes the stream. After an error, the other node's
+// handler has received either no stream or an empty one.
 func (n *Node) DialSession(ctx context.Context, id string) (net.Conn, error) {
 	g, err := n.group(0)
 	if err != nil {

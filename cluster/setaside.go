@@ -21,7 +21,7 @@ import (
 // This file keeps and reads the copy of a data group that has lost its majority for good. As in salvage.go, what can be read may lack
 // acknowledged writes, and may have writes that were never acknowledged.
 
-// SetGroupAside is DropGroup, except that it renames the directory instead of deleting it.
+// SetGroupAside is like DropGroup, except that it renames the directory instead of deleting it.
 func (n *Node) SetGroupAside(number int) error {
 	return n.closeGroup(number, func() error {
 		path, err := n.dir.SetGroupAside(number)
@@ -33,7 +33,7 @@ func (n *Node) SetGroupAside(number int) error {
 	})
 }
 
-// A KeptCopy describes what can be read of a data group's directory that was moved aside.
+// A KeptCopy describes the readable data in a data group's directory that was moved aside.
 type KeptCopy struct {
 	Path       string // of the stores; empty if there is no copy
 	Term, Last uint64 // of the last entry

@@ -33,11 +33,11 @@ func (e *otherCluster) Error() string {
 // Unwrap returns the error of Check.
 func (e *otherCluster) Unwrap() error { return e.cause }
 
-// maxEmptySnapshot is the size in bytes up to which a snapshot may be one of a Machine that holds nothing.
+// maxEmptySnapshot is the largest size in bytes that the snapshot of an empty Machine can have.
 const maxEmptySnapshot = 1 << 20
 
-// giveUpCluster has this node join another cluster, if it is the only member of its own, and that one holds nothing. refusal is the
-// error that says that the node belongs to another cluster.
+// giveUpCluster lets this node join another cluster, provided that it is the only member of its own cluster, which holds no data. refusal
+// is the error that says that the node belongs to another cluster.
 //
 // The record in node.json that the node belongs to its cluster is removed first. After a crash, the node joins as one with an empty
 // directory. The Machine has been used to find out that there is nothing in it, so the node has to restart.
@@ -103,8 +103,8 @@ func (n *Node) contents() (string, error) {
 	return held, err
 }
 
-// examine calls use with what can be read of the group's files in the directory from. They are not changed. use may create stores in
-// dir, which has the newest snapshot, and is removed afterwards.
+// examine salvages the group's files in the directory from, without changing them, and passes the result to the function use. That function
+// may create stores in dir, a temporary directory that holds the newest snapshot.
 func (n *Node) examine(from string, use func(dir string, left *storage.Salvaged) error) error {
 	dir := n.dir.Stores() + ".examined"
 	defer func() { _ = n.options.Disk.RemoveAll(dir) }()

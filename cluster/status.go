@@ -17,7 +17,7 @@ type Status struct {
 	Role string
 	// Voter says that this node has a vote, and Removed that it is no longer a member.
 	Voter, Removed bool
-	// Joining says that this node is new, and has not got its first vote yet. A node that was demoted does not ask for a vote again.
+	// Joining says that this node is new, and has not become a voter yet. A node that was demoted does not ask for a vote again.
 	Joining bool
 	// Moving says that this node has a new address, which no leader of the group has confirmed yet.
 	Moving bool
@@ -37,22 +37,22 @@ type Status struct {
 	Last, Commit, Applied uint64
 	// LastTerm is the term of the entry at Last. Of two logs, the one with the higher LastTerm is newer, whatever their lengths.
 	LastTerm uint64
-	// First is the first index of the log. What is before it is only in the snapshot.
+	// First is the first index of the log. Earlier entries exist only in the snapshot.
 	First uint64
 	// Snapshot is the index of the newest snapshot on disk, or 0 if there is none. SnapshotBytes is its size, and SnapshotAt when
 	// it was complete. It was taken here, or sent by a leader.
 	Snapshot      uint64
 	SnapshotBytes int64
 	SnapshotAt    time.Time
-	// SnapshotBegan is when the snapshot that is being taken was begun; zero if none is being taken.
+	// SnapshotBegan is when the current snapshot was started, or zero if no snapshot is in progress.
 	SnapshotBegan time.Time
-	// SnapshotFailed says whether the last attempt to take one failed, and SnapshotTook how long it took: -1 if there was none
-	// since the start.
+	// SnapshotFailed says whether the last attempt to take a snapshot failed. SnapshotTook is how long that attempt took, or -1 if there
+	// has been no attempt since the start.
 	SnapshotFailed bool
 	SnapshotTook   time.Duration
 	// SnapshotFailures is how many attempts have failed since the last one that succeeded.
 	SnapshotFailures uint64
-	// Snapshots is how many were taken here since the start.
+	// Snapshots is the number of snapshots that this node has taken since it started.
 	Snapshots uint64
 	// SinceEntries and SinceBytes say how much was applied since the last snapshot.
 	SinceEntries uint64
@@ -74,15 +74,16 @@ type Peer struct {
 	Client string
 	// SentinelPort is its Options.SentinelPort.
 	SentinelPort int
-	// Replica says that it was started with Options.Replica, and must not be promoted. It is set only for group 0, and only if Known is.
+	// Replica says that it was started with Options.Replica, and must not be promoted. It is set only for group 0, and only if Known is
+	// true.
 	Replica bool
 	// Known says whether there is a status, and Age how long ago it was requested.
 	Known bool
 	Age   time.Duration
 	// Silent is set if this node leads, and the member has not answered for Options.HeartbeatTimeout.
 	Silent bool
-	// Down is Silent if this node leads and the member has answered since the election. Otherwise it is also set if the last request for the
-	// member's status has failed.
+	// Down equals Silent if this node leads and the member has answered since the election. In all other cases, Down is also set if the
+	// last request for the member's status has failed.
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64

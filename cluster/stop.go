@@ -11,7 +11,7 @@ import (
 
 // Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.
 //
-// Close ends the node's goroutines, closes its files, and unlocks its directory last. So it waits for callbacks that are running, and for
+// Close stops the node's goroutines, closes its files, and unlocks its directory last. So it waits for callbacks that are running, and for
 // a write to a disk that hangs. It may be called more than once, and after Options.Fatal.
 func (n *Node) Close(ctx context.Context) error {
 	var transfers sync.WaitGroup
@@ -22,8 +22,8 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.stop()
 }
 
-// Abort stops the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It frees
-// all that Close frees. It may be called more than once, during Close, and after Options.Fatal.
+// Abort stops the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It releases
+// the same resources as Close. It may be called more than once, during Close, and after Options.Fatal.
 func (n *Node) Abort() {
 	if err := n.abort(); err != nil {
 		n.log.Warn("the stores could not be closed", "error", err)

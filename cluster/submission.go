@@ -23,9 +23,9 @@ type Submission struct {
 
 // NewSubmission returns a Submission without a request.
 //
-// ready is called at least once after each start, when Wait has the outcome or has work to do: to follow a remainder, to dial, to send
-// again, or to wait for disk space. It may also be called too early or after Wait. It runs on any goroutine, possibly within the start and
-// under locks of the node, so it must be short and call nothing of this package. It may be nil. If the leader is silent, ready may
+// ready is called at least once after each start, when Wait can return the outcome or has work to do: to follow a remainder, to dial, to
+// send again, or to wait for disk space. It may also be called too early or after Wait. It runs on any goroutine, possibly within the start
+// and under locks of the node, so it must be short and call nothing of this package. It may be nil. If the leader is silent, ready may
 // never be called, so the owner needs a timer.
 func (n *Node) NewSubmission(ready func()) *Submission {
 	if ready == nil {

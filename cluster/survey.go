@@ -34,12 +34,12 @@ type Survey struct {
 // Survivor is a member in a Survey.
 type Survivor struct {
 	Member
-	// Intact says that the node answers, and has lost nothing as far as it knows. Otherwise Problem says what is wrong. Undecided says
-	// that the node runs, and that it is not known how much it has. For a node of an older version, both are true.
+	// Intact says that the node answers, and has lost nothing as far as it knows. Otherwise Problem says what is wrong. Undecided says that
+	// the node is running, but how much data it has is unknown. For a node of an older version, both are true.
 	Intact, Undecided bool
 	Problem           string
-	// LastTerm and Last are the term and the index of the last entry that can be read. They are 0 if they are not known. Of two
-	// nodes, the one with the higher LastTerm has more, and with equal ones that with the higher Last.
+	// LastTerm and Last are the term and the index of the last entry that can be read. They are 0 if they are not known. Of two nodes, the
+	// one with the higher LastTerm has more data. If the terms are equal, the higher Last decides.
 	LastTerm, Last uint64
 
 	members []datadir.Member // as the node knows them
@@ -59,7 +59,7 @@ func (s *Survey) HasMajority() bool {
 	return intact > voters/2
 }
 
-// Compare returns a positive number if s has more than other, and a negative one if it has less.
+// Compare returns a positive number if s has more data than other, and a negative number if it has less.
 func (s *Survivor) Compare(other *Survivor) int {
 	return cmp.Or(cmp.Compare(s.LastTerm, other.LastTerm), cmp.Compare(s.Last, other.Last))
 }
@@ -67,8 +67,8 @@ func (s *Survivor) Compare(other *Survivor) int {
 // errNoCluster follows "directory PATH".
 var errNoCluster = errors.New("does not belong to a cluster: choose the right --dir")
 
-// TakeSurvey reads how much the node in Options.Dir has, and asks the other members. If they have moved, Options.Join has to name one
-// that runs. The node must not run. Its data is not changed.
+// TakeSurvey finds out how much data the node in Options.Dir has, and asks the other members the same. If they have moved, Options.Join has
+// to name a running member. The node itself must be stopped. Its data is not changed.
 func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	if there, err := fileutil.Exists(o.Dir); err != nil || !there { // newNode would create it
 		return nil, errors.Join(err, fmt.Errorf("directory %s %w", o.Dir, errNoCluster))
@@ -146,7 +146,7 @@ func (n *Node) surveyContact(ctx context.Context, found map[string]*Survivor) {
 	}
 }
 
-// surveyOthers asks the members that the nodes in found name, those that they name in turn, and so on. It adds them to found.
+// surveyOthers asks every member that a node in found lists, and adds it to found. It repeats that until no new members turn up.
 func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 	tried := map[datadir.Member]bool{}
 	for {
@@ -180,7 +180,7 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 	}
 }
 
-// surveyOwn reads how much this node has. It returns Survey.Reached.
+// surveyOwn finds out how much data this node has. It returns Survey.Reached.
 func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err error) {
 	from := n.dir.Stores()
 	if id.Loss != nil {
@@ -248,7 +248,7 @@ func mayBeIntact(err error) bool {
 	}
 }
 
-// survey asks another member how much it has.
+// survey asks another member how much data it has.
 func (n *Node) survey(ctx context.Context, s *Survivor) {
 	ctx, cancel := context.WithTimeout(ctx, claims.SearchTimeout)
 	defer cancel()

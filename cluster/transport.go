@@ -28,8 +28,8 @@ func (l notifyingLog) GetLog(index uint64, e *raft.Log) error { return l.GetLogO
 
 var errLacksConfirmed = errors.New("a node cannot lead before it has the entry with which this one has joined")
 
-// StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. If this node has
-// elected itself in an old membership, that is the first entry of its term, and the error makes it a follower again.
+// StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. That happens if
+// this node has elected itself in an old membership: the first entry of its term is refused, and the error makes it a follower again.
 func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 	confirmed := l.dir.Identity().Confirmed
 	if len(entries) > 0 && entries[0].Index <= confirmed.Index && entries[0].Term > confirmed.Term {

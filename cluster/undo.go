@@ -23,7 +23,7 @@ import (
 // This file connects a node to package undo, which keeps what is needed to go back to just before a flush.
 
 type (
-	// UndoLimits say how long a node keeps what undoes a flush, and in which share of the disk.
+	// UndoLimits say how long a node keeps the files needed to undo a flush, and what share of the disk they may take.
 	UndoLimits = undo.Limits
 	// UndoStatus says how many flushes a node can undo, and how much space that takes.
 	UndoStatus = undo.Status
@@ -32,7 +32,7 @@ type (
 // A FlushReporter is a Machine with items that destroy so much that an operator may want to undo them. Such an item is called a flush.
 type FlushReporter interface {
 	// LastFlush is called after each Apply. It returns the position of the entry's first flush, and a description for the log, which is
-	// also stored as JSON. That is nil if the entry had no flush.
+	// also stored as JSON. The description is nil if the entry had no flush.
 	LastFlush() (item int, flush fmt.Stringer)
 }
 
@@ -110,7 +110,8 @@ func (u *groupUndo) publish() {
 		Skipped: u.appliedLog.Skipped()}, current)
 }
 
-// currentAt returns a time in the log at which the leader had applied no more than this node has now. It returns zero if this node lags.
+// currentAt returns a time in the log up to which this node is current: it has applied everything that the leader had applied by then. It
+// returns zero if this node lags.
 func (u *groupUndo) currentAt() time.Time {
 	if l := u.state.Leadership(); l != nil && l.Term() != 0 {
 		return u.confirmedAt(l)

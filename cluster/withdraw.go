@@ -36,7 +36,7 @@ func (n *Node) Withdraw(ctx context.Context) {
 	n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Withdrawn = true })
 }
 
-// forgetWithdrawn takes the directory back to the time before the join, if node.json has the record of step 4.
+// forgetWithdrawn resets the directory to its state before the join, if node.json has the record of step 4.
 func forgetWithdrawn(dir *datadir.Dir) error {
 	if !dir.Identity().Withdrawn {
 		return nil

@@ -97,9 +97,9 @@ func (f File) open() (*os.File, *decoder, error) {
 	return file, d, nil
 }
 
-// PruneOn removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so it
-// is removed only if its modification time precedes before. No entry after index may have been applied at that time. It returns the
-// number of files that it has removed.
+// PruneOn removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so
+// it is removed only if it was last modified before the given time. The caller must choose a time at which no entry after index had been
+// applied. It returns the number of files that it has removed.
 func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, before time.Time) (removed int, err error) {
 	files, err := List(dir)
 	if err != nil {

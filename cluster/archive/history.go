@@ -18,10 +18,10 @@ type history struct {
 
 // checkHistory returns an error if the log, which has the entries from first to last, contradicts the files that resume has found.
 //
-// That happens if all nodes start from old copies of their directories. The cluster keeps its id, and uses indexes a second time.
-// If the Writer went on where the archive ends, a restore would apply new entries to old ones, and reach a state that never existed.
+// That happens if all nodes start from old copies of their directories. The cluster keeps its id, and uses indexes a second time. If the
+// Writer continued where the archive ends, a restore would apply new entries to old ones, and reach a state that never existed.
 //
-// One entry is enough to tell, because each command has a timestamp and a random seed. An entry that cannot be read proves nothing.
+// Comparing one entry is enough, because each command has a timestamp and a random seed. An entry that cannot be read proves nothing.
 func (w *Writer) checkHistory(first, last uint64) error {
 	own := w.past.disputed // the log may have lost it since
 	if own.Index == 0 {

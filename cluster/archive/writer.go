@@ -61,7 +61,7 @@ type Writer struct {
 	past  history
 }
 
-// NewWriter returns a Writer for the node with an id. dir is the directory of the cluster's archive. Run creates it if necessary.
+// NewWriter returns a Writer for the node with the given ID. dir is the directory of the cluster's archive. Run creates it if necessary.
 func NewWriter(dir, cluster, node string, applied Log, log *slog.Logger) *Writer {
 	w := &Writer{dir: dir, cluster: cluster, node: node, applied: applied, log: log, flushes: make(chan chan struct{}, 1)}
 	w.status.Store(new(Status))
@@ -210,7 +210,7 @@ func (w *Writer) nextReadable(last uint64) uint64 {
 	return index
 }
 
-// leaveGap goes on with the entry at next, because the log does not have those before it. cause may be nil.
+// leaveGap skips to the entry at next, because the log no longer has the entries before it. cause may be nil.
 func (w *Writer) leaveGap(next uint64, cause error) error {
 	if err := w.completeFile(); err != nil {
 		return err
@@ -226,10 +226,10 @@ func (w *Writer) leaveGap(next uint64, cause error) error {
 	return nil
 }
 
-// resume finds out where to go on, at the start and after an error. oldest is the first entry of the log.
+// resume finds out where to continue, at the start and after an error. oldest is the first entry of the log.
 //
-// It goes on with the first entry that the complete files lack and the log has. It ignores entries before the first file: they may have
-// been pruned. If the files end before the log begins, copyApplied finds the gap.
+// It continues with the first entry that is in the log, but not in the complete files. It ignores entries before the first file: they may
+// have been pruned. If the files end before the log begins, copyApplied finds the gap.
 func (w *Writer) resume(oldest uint64) error {
 	files, err := w.prepareDir()
 	if err != nil {

@@ -20,8 +20,8 @@
 // It is not enough to compare the snapshot's index with the commit index. A follower that has 200 entries, and knows that 100 of
 // them are committed, would lose 50 to a snapshot at 150.
 //
-// Without rule 2, a follower may never catch up. A leader that was told "I have that snapshot" continues behind it. If the
-// follower's log begins later, the library does not find the entry in front of those that are sent, and refuses them forever.
+// Without rule 2, a follower may never catch up. A leader that was told "I have that snapshot" continues after it. If the follower's log
+// begins later, the library does not find the entry that precedes the new ones, and refuses them forever.
 //
 // Package storage enforces rule 3, and the type Storage the other two.
 package committed
@@ -39,7 +39,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// Options are what a Storage needs. All of them are required, except for SnapshotInProgress and the two mistakes.
+// Options are what a Storage needs. All of them are required, except for SnapshotInProgress and the two seeded bugs.
 type Options struct {
 	Log       *storage.Log
 	Snapshots *snapshots.Store

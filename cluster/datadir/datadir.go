@@ -1,5 +1,5 @@
-// Package datadir is the data directory of a node: its lock, its identity in node.json, and the directories of its groups. It does
-// not know what is in the latter.
+// Package datadir is the data directory of a node: its lock, its identity in node.json, and the directories of its groups. It does not know
+// what the groups' directories contain.
 //
 //	LOCK              locked by the process that uses the directory
 //	node.json         the identity of the node
@@ -229,7 +229,7 @@ func (d *Dir) Save(change func(*Identity)) error {
 	return nil
 }
 
-// SaveWithUndo is Save. undo puts back what node.json had before, or removes the file if there was none.
+// SaveWithUndo is like Save, and also returns a function that restores what node.json had before, or removes the file if there was none.
 func (d *Dir) SaveWithUndo(change func(*Identity)) (undo func() error, err error) {
 	before := d.Identity()
 	path := filepath.Join(d.path, identityFile)
@@ -246,7 +246,7 @@ func (d *Dir) SaveWithUndo(change func(*Identity)) (undo func() error, err error
 	return undo, d.Save(change)
 }
 
-// TrySave is Save for a change that the next start makes again after an error, which is only logged.
+// TrySave is like Save, but only logs an error. It is for changes that the next start would make again.
 func (d *Dir) TrySave(log *slog.Logger, change func(*Identity)) {
 	if err := d.Save(change); err != nil {
 		log.Warn("node.json cannot be written", "error", err)

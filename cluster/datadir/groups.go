@@ -20,9 +20,9 @@ const (
 	groupPrefix = "group-"
 	// groupStores is the name of the stores in the directory of a data group.
 	groupStores = "raft"
-	// droppedMark ends the name of a directory that is being deleted.
+	// droppedMark is the suffix of the name of a directory that is being deleted.
 	droppedMark = ".dropped"
-	// foreignMark and the time end the name of a directory that another cluster or another node has left.
+	// foreignMark, followed by the time, is appended to the name of a directory that another cluster or another node has left.
 	foreignMark = ".foreign-"
 )
 

@@ -27,21 +27,22 @@ type Identity struct {
 	Place Place `json:"place,omitzero"`
 	// Bootstrapping says that the node has created a cluster, and has not written the first entry of its log yet.
 	Bootstrapping bool `json:"founding,omitempty"`
-	// Joining says that the node is joining, or has joined and does not have the vote yet that it wants.
+	// Joining says that the node is joining, or has joined and is still waiting to become a voter.
 	Joining bool `json:"joining,omitempty"`
 	// Founding is the state of package founding, on a node with bootstrap-expect. It is set at the first start, and cleared when the node
 	// has a vote and the cluster has the expected number of voters. The JSON name "founding" belongs to Bootstrapping.
 	Founding founding.State `json:"discovery,omitzero"`
 	// Removed says that the leader has confirmed the removal of this node. With bootstrap-expect, it joins as a new member at its next start.
 	Removed bool `json:"removed,omitempty"`
-	// Withdrawn says that the leader has undone the join of this node. Its next start begins as with an empty directory.
+	// Withdrawn says that the leader has undone the join of this node. At its next start, the node behaves as if its directory were empty.
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	// Unused says that the node has created its cluster from data, and has not yet made sure that no other cluster runs with a member at
 	// its address.
 	Unused bool `json:"unused,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`
-	// AheadUntil is set while the time in the logs is ahead of the clocks. It is when that time will be right, in ms since the epoch.
+	// AheadUntil is set while the time in the logs is ahead of the clocks. It is the moment at which the two will agree again, in ms since
+	// the epoch.
 	AheadUntil int64 `json:"ahead_until,omitempty"`
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
 	// goes back, so that an old copy of the directory can be told from new stores.
@@ -51,8 +52,8 @@ type Identity struct {
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`
-	// Members are the members that this node knew last. Without a ClusterID, they are those of a cluster whose leader has called this
-	// node, and which it has to join. The slice is never changed, only replaced.
+	// Members are the members that this node knew last. Without a ClusterID, they are the members of a cluster whose leader has contacted
+	// this node, and which it has to join. The slice is never changed, only replaced.
 	Members []Member `json:"members,omitempty"`
 	// Loss is set while the node is in recovery. It is never changed, only replaced.
 	Loss *Loss `json:"loss,omitempty"`

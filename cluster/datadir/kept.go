@@ -32,8 +32,8 @@ func (d *Dir) freeName(base string) string {
 	}
 }
 
-// RecordLoss records in node.json that the stores of a group have lost something, unless a loss is recorded already. It returns
-// the record. storesCreated is the newest Identity.StoresCreated of this node that another node knows, or 0.
+// RecordLoss records in node.json that the stores of a group have lost something, unless a loss is recorded already. It returns the record.
+// storesCreated is the newest value of this node's Identity.StoresCreated that another node has seen, or 0.
 func (d *Dir) RecordLoss(what string, storesCreated int64) (*Loss, error) {
 	err := d.Save(func(id *Identity) {
 		id.StoresCreated = max(id.StoresCreated, storesCreated)

@@ -18,8 +18,8 @@ type Place struct {
 	// Lock is the result of Dir.LockID when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
 	// directory.
 	Lock string `json:"lock,omitempty"`
-	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. While it is not empty, the node has
-	// to ask for its place at any address. The slice is never changed, only replaced.
+	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. While it is not empty, the node
+	// needs a leader's confirmation, whichever address it starts at. The slice is never changed, only replaced.
 	Tried []string `json:"tried,omitempty"`
 	// AcceptedAt is the address in Tried at which a node without a leader has accepted this one.
 	AcceptedAt string `json:"accepted_at,omitempty"`
@@ -51,8 +51,8 @@ func (d *Dir) LockID() string {
 	return fmt.Sprintf("%s/%d/%d/%x", strings.TrimSpace(string(boot)), file.Dev, file.Ino, sum[:8])
 }
 
-// Vacated returns the addresses at which this very directory has run. No process uses it there any longer, because this one holds its
-// lock. A copy of it may have run there since, which only other nodes can know. The result is nil if the directory may be a copy.
+// Vacated returns the addresses at which this same directory has run. No process still uses it there, because this process holds its lock.
+// A copy of it may have run there since, which only other nodes can know. The result is nil if the directory may be a copy.
 func (d *Dir) Vacated() []string {
 	id := d.Identity()
 	same := id.Place.Lock != "" && id.Place.Lock == d.LockID()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// abandonedMark and the time end the name of the directory of a group that the cluster has given up.
+// abandonedMark, followed by the time, is appended to the name of the directory of a group that the cluster has given up.
 const abandonedMark = ".abandoned-"
 
 // asidePath returns a new path for the directory of a data group that is moved aside. mark says why.

@@ -37,7 +37,7 @@ func (a *Admission) Proposed(size int) { a.proposed.Add(int64(size)) }
 // ProposedBytes returns the size of all entries that this node has proposed since its start.
 func (a *Admission) ProposedBytes() int64 { return a.proposed.Load() }
 
-// HasRoom reports whether there is space for a proposal of size bytes behind the queued bytes of others.
+// HasRoom reports whether there is space for a proposal of size bytes, in addition to the bytes that are already queued.
 func (a *Admission) HasRoom(queued, size int, items [][]byte) bool {
 	l := a.limits.Load()
 	if l == nil { // a new leader has to measure first; if another node leads, the proposer refuses the proposal

@@ -14,9 +14,9 @@ const (
 	SmallProposal = 256 << 10
 )
 
-// Voter says how much a leader may propose before a voter has no space left. The figures count all bytes that the leader has
-// proposed since its start, not only those that are still to come. So they hold however late they arrive: what was proposed in
-// the meantime counts against them.
+// Voter says how much a leader may propose before a voter has no space left. The figures count all bytes that the leader has proposed since
+// its start, not only those that are still to come. So they remain valid even if they arrive late: whatever was proposed in the meantime
+// counts against them.
 type Voter struct {
 	ID                     string
 	Spare, SpareForDeletes int64
@@ -25,8 +25,8 @@ type Voter struct {
 // Limits say how much a leader may propose before a majority of the voters has no space left. Like the figures of Voter, they
 // count all bytes since the leader's start.
 //
-// A write needs only a majority. One of three disks may fill up and stop its node, but then no other may. So the voters are ranked by free
-// space, and the last one needed for a majority sets the limit: with three voters, the second.
+// A write needs only a majority. One of three disks may fill up and stop its node, but a second one must not. So the voters are ranked by
+// free space, and the last one needed for a majority sets the limit: with three voters, the second.
 type Limits struct {
 	// Spare is the limit for all proposals, and SpareForDeletes the one for small proposals that do not make the data larger.
 	Spare, SpareForDeletes int64
@@ -60,9 +60,9 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	return l
 }
 
-// Follow decides whether proposals are refused, given the limits before these; nil if there were none. Refusing begins when
-// there has been no space for Patience, or when timedOut says that a proposal has waited that long. It ends when more than
-// enough bytes may be proposed again.
+// Follow decides whether proposals are refused, given the previous limits, which may be nil. Refusing begins when there has been no space
+// for Patience, or when timedOut says that a proposal has waited that long. It ends when the bytes that may be proposed exceed the argument
+// enough.
 func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, timedOut bool) {
 	if before == nil {
 		before = &Limits{}
@@ -79,10 +79,10 @@ func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, t
 	l.Refusing = stillShort || fullForLong
 }
 
-// Allow reports whether there is space for a proposal of size bytes after which total bytes would have been proposed. needsSpace
-// reports whether the proposal may make the data larger.
+// Allow reports whether there is space for a proposal of size bytes. total is the number of bytes proposed so far, including this proposal.
+// needsSpace reports whether the proposal may make the data larger.
 //
-// A proposal that may do so never uses the reserve, not even before such proposals are refused. Otherwise a fast writer would use
+// A proposal that may grow the data never uses the reserve, not even before such proposals are refused. Otherwise a fast writer would use
 // it up within Patience, and there would be no room for the snapshot that frees space.
 func (l *Limits) Allow(total, size int64, needsSpace func() bool) bool {
 	if total <= l.Spare {

@@ -2,11 +2,11 @@ package diskspace
 
 import "time"
 
-// calm is how long a stage has to be over before that is worth a line in the log.
+// calm is how long a stage must have been over before its end is logged.
 const calm = 10 * time.Second
 
-// Stage is one of the things that a node does while space is short. It finds out when the log should say that the stage begins
-// and ends. Space that comes and goes with each snapshot does not count as a change.
+// Stage is one of the measures that a node takes while space is short. It decides when the log should say that the stage begins and ends.
+// Space that comes and goes with each snapshot does not count as a change.
 type Stage struct {
 	on   bool
 	last time.Time // when it was on

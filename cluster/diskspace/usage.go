@@ -14,8 +14,8 @@ import "encoding/binary"
 
 // Usage is how much space a node has, in bytes.
 type Usage struct {
-	// Free is the free space of the file system, without what only root may use, and Total its size. Total is 0 if the file
-	// system does not say.
+	// Free is the free space of the file system, excluding the space reserved for root, and Total its size. Total is 0 if the file system
+	// does not say.
 	Free, Total int64
 	// Snapshot is what the next snapshot needs, or the rest of the one that is being written.
 	Snapshot int64

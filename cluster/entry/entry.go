@@ -50,8 +50,8 @@ type Head struct {
 	Sources []Source
 }
 
-// A Source says that consecutive items of an entry were forwarded by another node, as part of one request. That node knows by it what has
-// become of the request.
+// A Source says that consecutive items of an entry were forwarded by another node, as part of one request. It tells that node the outcome
+// of the request.
 type Source struct {
 	// Incarnation and Request identify the request: a random number that the node has drawn at its start, and a counter.
 	Incarnation, Request uint64

@@ -28,7 +28,7 @@ const (
 const (
 	key  = "event" // of the attribute
 	kept = 100     // events in a Journal
-	// keptFlushes is how many of them may be flushes. Clients can cause any number of these, which must not displace the others.
+	// keptFlushes is how many of the kept events may be flushes. Clients can cause any number of these, which must not displace the others.
 	keptFlushes = 40
 )
 
@@ -36,7 +36,7 @@ const (
 // level of the line has to be info or higher.
 func (k Kind) Attr() slog.Attr { return slog.String(key, string(k)) }
 
-// Subject returns what a message calls the group with a number: "the cluster" for group 0, which all nodes are in, and "group N" otherwise.
+// Subject returns the name of a group for use in messages: "the cluster" for group 0, which all nodes are in, and "group N" otherwise.
 func Subject(group int) string {
 	if group == 0 {
 		return "the cluster"

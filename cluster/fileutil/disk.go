@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// Disk changes files through an FS. The zero value changes the operating system's files. It is an FS itself, and adds MkdirAll, RemoveAll,
+// Disk modifies files through an FS. The zero value uses the operating system's files. It is an FS itself, and adds MkdirAll, RemoveAll,
 // Truncate and WriteFile.
 type Disk struct{ fs FS }
 

@@ -1,9 +1,9 @@
 // Package founding decides which of several empty nodes creates a cluster, and when. All nodes have the same configuration: the
 // number N of nodes to expect, and names under which they find each other.
 //
-// The package has no clock, no network and no disk. A node works in rounds: it asks every address for its Report, passes the
-// answers to Step, and saves the new State. Only then does its own Report show the new State. cluster/discovery.go runs the rounds.
-// A request changes nothing, so it may arrive late or twice. An answer counts only in the round that has asked for it.
+// The package has no clock, no network and no disk. A node works in rounds: it asks every address for its Report, passes the answers to
+// Step, and saves the new State. Only then does its own Report show the new State. cluster/discovery.go runs the rounds. A request changes
+// nothing, so it may arrive late or twice. An answer counts only in the round that requested it.
 //
 // # The steps
 //

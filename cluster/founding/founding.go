@@ -14,7 +14,7 @@ type State struct {
 	Attempts uint64 `json:"attempts,omitempty"`
 	// Promise is the only attempt in which the node takes part, or zero.
 	Promise Promise `json:"promise,omitzero"`
-	// Met says that the node knows of a cluster. It never takes part in a founding again.
+	// Met says that the node knows of a cluster. It never helps to bootstrap a cluster again.
 	Met bool `json:"met,omitempty"`
 }
 
@@ -36,7 +36,7 @@ type Report struct {
 	Leads       bool `json:"leads,omitempty"`
 	// State is what the node has saved.
 	State
-	// Expect is the number of nodes that it expects, or 0 if it takes no part in a founding.
+	// Expect is the number of nodes that it expects, or 0 if it does not take part in bootstrapping a cluster.
 	Expect int `json:"expect,omitempty"`
 	// Seen is Decision.Seen of its last round.
 	Seen []string `json:"seen,omitempty"`

@@ -5,7 +5,7 @@
 // This package is the side of the node that asks the leader, before it starts Raft. The leader's side is enrollment.Requests.
 // docs/damaged-node.md and docs/recovery.md are for operators.
 //
-// Raft relies on each voter to keep what it has acknowledged. A voter that has lost it, and votes all the same, loses writes:
+// Raft relies on each voter to keep what it has acknowledged. If a voter loses that data and still votes, acknowledged writes can be lost:
 //
 //	Leader L and follower F have a write, and the third node does not. F restarts with an empty log. L crashes. F and the third
 //	node elect a leader that does not have the write.
@@ -16,8 +16,8 @@
 //     crash it begins here again, and an older version refuses the directory. In the other order, a crash could leave a directory
 //     that looks as if its node had just joined.
 //  2. It does not start Raft. So it neither votes, nor acknowledges entries, nor grants leases.
-//  3. It asks the leader. The leader then proposes an entry, and answers when the entry has been applied, with its term T. This
-//     node cannot have acknowledged the entry, so a majority without it has.
+//  3. It asks the leader. The leader then proposes an entry, and answers when the entry has been applied, with its term T. This node cannot
+//     have acknowledged the entry, so a majority that excludes this node has it.
 //  4. It creates new stores: an empty log, the term T, and a vote for that leader in T. Without the vote it could vote for a
 //     second leader in T.
 //  5. It removes the record from node.json, notes the term and the index of the entry there, and starts Raft.
@@ -46,8 +46,8 @@
 //   - Two nodes that have lost something cannot confirm each other, because neither runs Raft. The one that finishes first keeps
 //     what it acknowledges from then on, and may be in M for the other. But it may have forgotten a vote that it gave just before
 //     it stopped. So each node first waits until an election with such a vote must be over (waitOutElection).
-//   - A majority of an earlier membership need not have a node in common with M. Removed nodes may still have such a membership, and
-//     D passes through all of them while it catches up. In the first one it may be the only voter. Step 6 keeps D out of these
-//     majorities. It refuses no rightful leader, because e is committed.
+//   - A majority of an earlier membership need not have a node in common with M. Removed nodes may still have such a membership, and D
+//     passes through all of them while it catches up. In the first one it may be the only voter. Step 6 keeps D out of these majorities. It
+//     never rejects a legitimate leader, because e is committed.
 //   - A node without a vote is in no majority. It takes the same steps.
 package join

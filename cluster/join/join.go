@@ -22,13 +22,13 @@ type Client struct {
 	// NodeID is the id of this node. IDGiven says that an operator has chosen it, so it may belong to an existing member.
 	NodeID  string
 	IDGiven bool
-	// Addr returns this node's cluster address. It is not called before Join, Check, Recover or NewRequest is.
+	// Addr returns this node's cluster address. It is not called until Join, Check, Recover or NewRequest needs it.
 	Addr func() string
 	// ClientAddr is this node's address for clients.
 	ClientAddr string
 	// Level is the newest feature level that this node can apply.
 	Level uint64
-	// Settings are bytes by which the leader may refuse this node when it joins. They may be nil.
+	// Settings are opaque bytes that the leader checks when this node joins. They may be nil.
 	Settings []byte
 	// HeartbeatTimeout, ElectionTimeout and LeaseTimeout are this node's timeouts.
 	HeartbeatTimeout, ElectionTimeout, LeaseTimeout time.Duration
@@ -158,8 +158,8 @@ func (c *Client) SendCheck(ctx context.Context) error {
 	return err
 }
 
-// permanentJoinError is Permanent for a node with an empty directory. For it, another process with its id is a permanent error
-// too.
+// permanentJoinError is like Permanent, for a node with an empty directory. For such a node, another process with the same ID is a
+// permanent error too.
 func (c *Client) permanentJoinError(err error) error {
 	var failed *link.Error
 	if errors.Is(err, link.ErrSameID) && errors.As(err, &failed) {

@@ -66,7 +66,7 @@ type Response struct {
 	ClusterID string `json:"cluster_id"`
 	// Leader is set if the node does not lead: the request has to be sent to that node.
 	Leader *Leader `json:"leader,omitempty"`
-	// Refused is why the request was refused. Permanent says that it is of no use to ask again.
+	// Refused is why the request was refused. Permanent says that retrying is pointless.
 	Refused   string `json:"refused,omitempty"`
 	Permanent bool   `json:"final,omitempty"`
 	// Voter says that the node has a vote now.

@@ -34,8 +34,7 @@ const (
 // that they cannot elect one.
 const recoveryLeaderTimeouts = 10
 
-// Recover returns when this node may start Raft. If there is no sign that its directory has lost something, that is at
-// once.
+// Recover returns when this node may start Raft. It returns at once if there is no sign that the directory has lost data.
 func (c *Client) Recover(ctx context.Context) error {
 	loss, err := c.DetectLoss()
 	if err != nil || loss == nil {

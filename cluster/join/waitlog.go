@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// joinPatience is how long a node may wait for its cluster before that is a warning. Nodes may be started in any order.
+	// joinPatience is how long a node may wait for its cluster before it logs a warning. Nodes may be started in any order.
 	joinPatience = 30 * time.Second
 	// warnEvery is the time between two warnings about the same wait.
 	warnEvery = time.Minute
@@ -27,7 +27,7 @@ func newWaitLog(now time.Time, patience time.Duration) *waitLog {
 	return &waitLog{reasons: map[string]bool{}, nextWarning: now.Add(patience)}
 }
 
-// note records a failure. due says that it has to be logged, and warning that the time for a warning has come.
+// note records a failure. due says that it has to be logged, and warning says that it is time for a warning.
 func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
 	reason := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "") // ports and durations change
 	if !w.reasons[reason] && len(w.reasons) < maxReasons {

@@ -21,5 +21,6 @@ func BootTime() time.Duration {
 
 // CountsSleep reports whether BootTime is known to go on while the machine sleeps. That is so on Linux.
 //
-// If it is not, no Holder may run on BootTime. A Voter may: a clock that stands still only makes its grants and its startup delay longer.
+// If it returns false, a Holder must not use BootTime. A Voter may use it: a clock that stands still only makes its grants and its startup
+// delay longer.
 func CountsSleep() bool { return countsSleep }

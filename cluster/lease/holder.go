@@ -71,7 +71,7 @@ type Holder struct {
 	paused int        // how many Pauses have not been resumed
 }
 
-// NewHolder returns a Holder for the node with an id, which requests leases of a duration.
+// NewHolder returns a Holder for the node with the given ID, which requests leases of a duration.
 func NewHolder(group Group, id string, duration time.Duration) *Holder {
 	return &Holder{group: group, id: id, duration: duration, Now: BootTime, wake: make(chan struct{}, 1)}
 }
@@ -166,8 +166,8 @@ func (h *Holder) renew(ctx context.Context) {
 	}
 }
 
-// collectGrants sends a request to all voters at once, and reports whether need of them have granted it. It returns as soon
-// as it knows. The other requests go on: they renew the grants of their voters.
+// collectGrants sends a request to all voters at once, and reports whether the required number of them, need, has granted it. It returns as
+// soon as it knows. The other requests go on: they renew the grants of their voters.
 func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Request, need int) bool {
 	grants := make(chan bool, len(voters))
 	body := request.encode(opRequest)
@@ -193,7 +193,7 @@ func (h *Holder) requestGeneration() (generation uint64, ok bool) {
 	return h.generation.Load(), h.paused == 0
 }
 
-// set makes fresh the current lease, unless there was a Pause since it was requested.
+// set stores fresh as the current lease, unless there was a Pause since it was requested.
 func (h *Holder) set(fresh *held) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

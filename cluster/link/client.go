@@ -16,8 +16,8 @@ import (
 // Call sends a request to a node and returns the answer of its Options.Handle. to is the node's address, or what To has returned.
 // The caller may reuse body when Call has returned. Calls may overtake each other.
 //
-// The error is an *Error with one of the outcomes ErrNotSent, ErrRemote and ErrUnknown. A call whose ctx ends has the outcome
-// ErrNotSent or ErrUnknown, depending on how far it came.
+// The error is an *Error with one of the outcomes ErrNotSent, ErrRemote and ErrUnknown. A call whose ctx ends has the outcome ErrNotSent or
+// ErrUnknown, depending on how far it got.
 func (l *Link) Call(ctx context.Context, to string, kind byte, group int, body []byte) ([]byte, error) {
 	_, addr, _ := splitTo(to)
 	if err := l.checkRequest(group, body); err != nil {
@@ -260,7 +260,7 @@ func (c *clientConn) fill(dst []byte) []byte {
 	return dst
 }
 
-// maySend reports whether the limits allow to send the first call in the queue. The caller holds mu.
+// maySend reports whether the limits allow sending the first call in the queue. The caller holds mu.
 func (c *clientConn) maySend() bool {
 	if c.queue.head == nil || len(c.inFlight) >= maxInFlight {
 		return false

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// To returns an address for Call, and for streams, that stands for the node with an id at addr. If another node answers there, the
+// To returns an address for Call, and for streams, that stands for the node with the given ID at addr. If another node answers there, the
 // Link refuses it. With an empty id, any node may answer. For a plain address, Options.ExpectedID decides.
 func To(id, addr string) string { return id + "@" + addr }
 

@@ -133,8 +133,8 @@ func (hs *handshakes) count() int {
 
 func (s *source) oldest() *handshake { return s.handshakes.Front().Value.(*handshake) }
 
-// sourceHeap implements heap.Interface. The source with the most connections comes first, and among equal ones that with
-// the oldest connection.
+// sourceHeap implements heap.Interface. The source with the most connections comes first, and ties go to the source with the oldest
+// connection.
 type sourceHeap []*source
 
 func (h sourceHeap) Len() int { return len(h) }

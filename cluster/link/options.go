@@ -39,7 +39,7 @@ type Options struct {
 	// goroutine and owns body. ctx ends with the connection or the Link; Handle must then return, because Close waits for it.
 	// If Handle returns an error, the peer gets its text as an ErrRemote.
 	Handle func(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error)
-	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer has proved nothing yet. It must return soon.
+	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer is not authenticated yet. It must return soon.
 	OnHello func(from net.Addr, clusterID, nodeID string)
 	// HandleSession serves a stream that the node with the id from has opened with DialSession. The stream is closed when it returns.
 	// Close closes the stream, and waits for it to return. nil refuses all such streams.

@@ -14,7 +14,7 @@ func (l *Link) RoundTrip(to string) time.Duration {
 	return c.fastest.get()
 }
 
-// minimumPeriod is how long a recentMinimum remembers a time at least.
+// minimumPeriod is the minimum time for which a recentMinimum remembers a measurement.
 const minimumPeriod = 10 * time.Second
 
 // recentMinimum is the shortest of the times that were measured in the current period and in the one before.

@@ -60,7 +60,7 @@ func (c *conn) abandon() {
 	_ = c.in.change(&c.in.reader, c.in.abandonReader)
 }
 
-// resetIfAbandoned resets the connection if data of this end have reached a host that no longer knows it.
+// resetIfAbandoned resets the connection if data from this end has reached a host that no longer knows it.
 func (c *conn) resetIfAbandoned() {
 	if c.out.isRejected() {
 		c.reset()

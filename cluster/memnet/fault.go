@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Fault disturbs what one host sends to another. As with TCP, the data of a connection stay in order, and none are lost from its middle.
+// Fault disturbs what one host sends to another. As with TCP, the data of a connection stays in order, and nothing is lost from the middle.
 // A fault in both directions is two Faults.
 type Fault struct {
 	// From and To name the sender and the receiver. An empty name stands for every host. No fault affects a connection that was
@@ -21,7 +21,7 @@ type Fault struct {
 	// MaxWrite is Cut for writes of more than this many bytes, and for the data behind them, as on a path with a small MTU. 0 means
 	// no limit.
 	MaxWrite int
-	// Stall holds data back. They arrive as soon as the fault ends. Dials succeed.
+	// Stall holds data back. It arrives as soon as the fault ends. Dials succeed.
 	Stall bool
 	// Refuse makes dials between the two hosts fail at once. Open connections go on; see Network.Reset.
 	Refuse bool
@@ -144,7 +144,7 @@ const (
 	keepAliveTime       = 15 * time.Second
 )
 
-// nextRetransmission returns when data that were lost at a time are sent again, not before now.
+// nextRetransmission returns when data that was lost at the given time is sent again. The result is never before now.
 func nextRetransmission(lost, now time.Time) time.Time {
 	for pause := firstRetransmission; lost.Before(now); pause = min(2*pause, maxRetransmission) {
 		lost = lost.Add(pause)

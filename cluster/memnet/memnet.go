@@ -30,7 +30,7 @@ const (
 // Network connects its listeners with those who dial them. Its methods may be called from any goroutine. The zero value is a
 // network without latency.
 type Network struct {
-	// Latency is how long a dial takes, and how long data take to arrive. Without it, simulated time would stand still while a client
+	// Latency is how long a dial takes, and how long data takes to arrive. Without it, simulated time would stand still while a client
 	// sends one request after another. It must not be changed once the Network is in use.
 	Latency time.Duration
 

@@ -167,7 +167,7 @@ func withFlippedBit(b []byte, text string) []byte {
 	return b
 }
 
-// send puts data on their way. As with TCP, the first data for a closed reader are lost without an error. The caller holds mu.
+// send puts data in transit. As with TCP, the first data for a closed reader is lost without an error. The caller holds mu.
 func (p *pipe) send(b []byte) {
 	switch {
 	case len(b) == 0:
@@ -260,7 +260,7 @@ func (p *pipe) discard() {
 	p.inTransit = nil
 }
 
-// abandonWriter drops the data that have not arrived. The reader finds out by its keep-alive probes.
+// abandonWriter drops the data that has not arrived. The reader finds out by its keep-alive probes.
 func (p *pipe) abandonWriter() {
 	p.deliver()
 	p.buffer.Truncate(p.arrived)

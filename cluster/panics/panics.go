@@ -4,7 +4,8 @@
 //
 //  1. Each goroutine that a node starts runs a result of Guard, or defers Catch.
 //  2. Each method that a goroutine of a library calls defers Catch.
-//  3. What others wait for happens in a deferred call, or through Reply. Otherwise the node could not stop after a panic.
+//  3. Anything that other goroutines wait for must happen in a deferred call, or through Reply. Otherwise the node could not stop after a
+//     panic.
 package panics
 
 import (

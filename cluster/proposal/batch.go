@@ -52,7 +52,7 @@ type Batch struct {
 	rest
 }
 
-// rest says what has become of the items of a batch whose entry was applied.
+// rest records the fate of the items of a batch whose entry was applied.
 type rest struct {
 	// applied is the number of items that were applied. If the entry ended in the middle of a proposal, remainder carries the
 	// rest of that proposal: the items from applied up to remainderEnd. following carries the proposals behind it. Either may

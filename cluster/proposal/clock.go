@@ -23,7 +23,7 @@ type clock struct {
 	elapsed time.Duration // the monotonic time of that timestamp, since the clock was started
 }
 
-// slewShare is the share of the passing time by which timestamps lean towards the wall clocks: one tenth.
+// slewShare sets how fast timestamps lean towards the wall clocks: by one tenth of the elapsed time.
 const slewShare = clocks.SlewShare
 
 func newClock(base int64) *clock {

@@ -8,10 +8,10 @@ import "time"
 // Without it, sessions that write all the time split into two groups: one group's proposals are in the entry on its way while
 // the other's wait for the next entry, and each entry carries one of the groups.
 //
-// The delay ends once the number of waiting proposals reaches the number of writers in the last entry, and lasts at most a quarter of
-// the time that the last entry took. Behind an entry with many proposals it may last that whole time, because answering them takes about
-// as long. If far fewer come, the clients do not write all the time, and the next entries are sent without a delay. A single writer is
-// never delayed.
+// The delay ends once the number of waiting proposals reaches the number of writers in the last entry, and lasts at most a quarter of the
+// time that the last entry took. After an entry with many proposals it may last that whole time, because answering them takes about as
+// long. If far fewer proposals arrive, the clients are not writing continuously, and the next entries are sent without a delay. A single
+// writer is never delayed.
 type batchDelay struct {
 	expected int       // proposals in the last entry, and those that waited when it was finished
 	deadline time.Time // when the delay ends at the latest
@@ -27,8 +27,7 @@ const (
 	maxNextSkip   = 64
 )
 
-// entryDone records that an entry with a number of proposals was finished at now, in the time that it took, while others were
-// in the queue.
+// entryDone records that an entry was finished: how many proposals it had, how long it took, and how many others were in the queue.
 func (d *batchDelay) entryDone(proposals, queue int, took time.Duration, now time.Time) {
 	d.expected = proposals + queue
 	if proposals < manyProposals {

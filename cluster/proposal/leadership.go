@@ -31,13 +31,13 @@ type Leadership struct {
 	last atomic.Pointer[Reading] // the last timestamp
 }
 
-// Reading is a timestamp in ms since the epoch, and the moment at which it was true.
+// Reading is a timestamp in ms since the epoch, and the moment at which it was current.
 type Reading struct {
 	Timestamp int64
 	At        time.Time
 }
 
-// Now returns the timestamp that is true now: the reading's timestamp plus the time that has passed since.
+// Now returns the current timestamp: the reading's timestamp plus the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
 // Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it leans towards the time of clocks.
@@ -156,7 +156,7 @@ func (l *Leadership) nextEntry(due, last int64) int64 {
 	return due
 }
 
-// tickInterval is how long a tick that changed nothing is not repeated, in ms.
+// tickInterval is the time in ms before a tick that changed nothing is repeated.
 const tickInterval = 10
 
 // tickDue reports whether an empty entry is due, so that the machine's clock moves on although nobody writes. due is when the

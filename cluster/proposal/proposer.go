@@ -50,13 +50,13 @@ type Group interface {
 	Apply(data []byte, timeout time.Duration) raft.ApplyFuture
 	// NamesTerms reports whether all nodes know entries with a Term.
 	NamesTerms() bool
-	// Due returns when the machine wants an entry even if nobody proposes one, as a timestamp in ms; 0 means never.
+	// Due returns the timestamp, in ms, at which the machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64
 	// Clock returns the machine's clock, as a timestamp in ms.
 	Clock() int64
-	// Fatal ends the node because of an error.
+	// Fatal stops the node because of an error.
 	Fatal(err error)
-	// TransferStuck ends the node because Raft refuses all entries, for a transfer of the leadership that never ends.
+	// TransferStuck stops the node because Raft refuses all entries, for a transfer of the leadership that never ends.
 	TransferStuck()
 }
 
@@ -174,7 +174,7 @@ func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
 		b.sources = append(b.sources, entry.Source{Incarnation: r.id.Incarnation, Request: r.id.Number, First: at, Count: len(items)})
 	}
 	p.queuedBytes += size
-	// Behind other proposals, this one is news to Run only if it ends the delay.
+	// If other proposals are queued already, Run needs to be woken only if this one ends the delay.
 	queued := p.queuedProposalsLocked()
 	isFirst := queued == 1 && !p.delay.waiting
 	endsDelay := p.delay.waiting && p.delay.enough(queued)

@@ -13,13 +13,13 @@ import (
 //   - The rest of the proposal that was cut in two goes to the end of the queue. So a long pipeline of expensive
 //     commands does not hold everybody else up.
 //   - The proposals behind that one go to the front of the queue.
-//   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent
-//     since. So is a whole proposal behind the end, if a later entry is in flight already.
+//   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent since. An
+//     abandoned proposal that comes wholly after the cut is dropped too, if a later entry is already in flight.
 //
 // The commands of a session keep their order, because a session waits for its proposal before it makes another.
 
-// Finish ends a batch that the applier has taken: the entry was applied at index, in term, as far as its first applied items.
-// The other items are proposed again.
+// Finish ends a batch that the applier has taken: the entry was applied at index, in term, but only as many items as the argument applied
+// says. The other items are proposed again.
 func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 	if b.firstOf != nil {
 		b.firstOf.setTerm(term)

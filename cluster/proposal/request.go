@@ -59,8 +59,8 @@ const (
 	// receivedKept is how many numbers are remembered. Older requests are refused, so it has to be more than a node sends within the
 	// time that a request may take on its way.
 	receivedKept = 1 << 18
-	// incarnationsKept is how many incarnations a leader remembers requests. With more, it forgets the one that has been silent for
-	// longest.
+	// incarnationsKept is the number of incarnations whose requests a leader remembers. Beyond that, it forgets the incarnation that has
+	// been silent for longest.
 	incarnationsKept = 100
 )
 
@@ -341,7 +341,7 @@ func (l *Requests) SetUnknown(sources []entry.Source) {
 	}
 }
 
-// SetAllUnknown gives all requests an unknown outcome, unless they have one or the leader answers them.
+// SetAllUnknown gives all requests an unknown outcome, unless they already have an outcome or the leader answers them.
 func (l *Requests) SetAllUnknown() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

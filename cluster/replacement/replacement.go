@@ -24,8 +24,8 @@
 // N is 3, and A, B and C are the voters.
 //
 //   - Without rule 2: C is replaced by D, and B by E. Two of five voters are dead, and the next failure stops the cluster.
-//   - Without the timeout of rule 1: C restarts while D is added, and has to fetch all data again. That D has the address of C
-//     proves nothing: C may come back with another one.
+//   - Without the timeout of rule 1: C restarts while D is added, and has to fetch all data again. It proves nothing that D has taken C's
+//     address, because C may come back with another address.
 //   - Without the condition of rule 3: C is switched off for an hour, and removed. When it comes back, A fails before C has its vote
 //     again. B and C would have been a majority.
 //   - If rule 3 needed a candidate: five nodes are scaled down to three. Two of five voters are dead forever.
@@ -66,7 +66,7 @@ func (p Policy) MayPromote(members []Member) bool {
 	return voters < p.Voters || !silent
 }
 
-// Remove returns the member that is to be removed now. Of several, it is the one that has been silent for longest.
+// Remove returns the member to remove now. If several qualify, it picks the one that has been silent for longest.
 func (p Policy) Remove(members []Member) (gone Member, ok bool) {
 	count := 0
 	for _, m := range members {

@@ -1,5 +1,5 @@
-// Package rollback notices a node whose directory was replaced with an old copy, for example from a backup. Nothing in the copy shows
-// that it is old, so the other nodes have to know how far the node was.
+// Package rollback notices a node whose directory was replaced with an old copy, for example from a backup. Nothing in the copy shows that
+// it is old, so the other nodes have to remember how far the node had got.
 //
 // Without that, acknowledged writes are lost. Nodes A and B have acknowledged a write, and C has not received it. B is stopped
 // and started on a copy from before the write. Then A crashes. B and C elect a leader that does not have the write.
@@ -7,10 +7,10 @@
 // A node's position is its applied index and its term. Both are on its disk, and neither ever goes back (docs/internals/consensus.md,
 // rules 6 and 9).
 //
-//  1. Every second the leader exchanges positions with each member: each tells the other all positions that it knows. So every
-//     node knows the position of every other, at most about two seconds old.
-//  2. A node that is told a position of its own that it does not reach has lost something. It notes that in node.json and stops.
-//     The next start recovers it, as after any other loss of data.
+//  1. Every second the leader exchanges positions with each member: each tells the other all positions that it knows. So every node knows
+//     the position of every other node, with a delay of about two seconds at most.
+//  2. If a node is told a position of its own that is ahead of where it is now, it has lost data. It notes that in node.json and stops. The
+//     next start recovers it, as after any other loss of data.
 //  3. After its start, a node exchanges positions with another node before the first vote passes between the two, in either
 //     direction. In the example, C knows B's position and tells it before they vote.
 //
@@ -31,7 +31,7 @@ var ErrOldVersion = errors.New("the node knows no positions")
 
 // Group is the group that a Detector watches, on this node.
 type Group interface {
-	// State returns how far this node is.
+	// State returns this node's position in the log.
 	State() State
 	// Members returns the ids of the members.
 	Members() []string
@@ -49,14 +49,14 @@ type State struct {
 	Last, Applied uint64
 	// Term is its current term.
 	Term uint64
-	// StoresCreated is when its stores were created, in ns since the epoch. With new stores it may rightly be less far than
+	// StoresCreated is when its stores were created, in ns since the epoch. With new stores, its position may legitimately be lower than
 	// before.
 	StoresCreated int64
 	// Addr is its cluster address, or empty until a leader has confirmed that.
 	Addr string
 }
 
-// position says how far a node was. The JSON is part of the protocol.
+// position records how far a node had got. The JSON is part of the protocol.
 type position struct {
 	ID            string `json:"id"`
 	Applied       uint64 `json:"applied"`
@@ -68,7 +68,7 @@ type position struct {
 // Detector has the newest known position of each node, and notices when this node has fallen behind its own. Its methods may be
 // called from any goroutine.
 type Detector struct {
-	// IgnoreLoss is a mistake that a build with the tag seededbug can make: this node never notices that it has lost something.
+	// IgnoreLoss switches on a seeded bug, in builds with the tag seededbug: this node never notices that it has lost something.
 	IgnoreLoss bool
 
 	id    string // of this node
@@ -79,12 +79,12 @@ type Detector struct {
 	exchanged map[string]bool // the nodes that have told this one their positions, since its start
 }
 
-// New returns the Detector of the node with an id.
+// New returns the Detector of the node with the given ID.
 func New(id string, g Group) *Detector {
 	return &Detector{id: id, group: g, known: map[string]position{}, exchanged: map[string]bool{}}
 }
 
-// Exchanged reports whether a node has told its positions since this node's start.
+// Exchanged reports whether a node has sent its positions since this node started.
 func (d *Detector) Exchanged(id string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -139,8 +139,7 @@ func (d *Detector) encode() []byte {
 	return b
 }
 
-// add adds the positions that another node has sent. If they show that this node has lost something, it ends the node and returns
-// false.
+// add adds the positions that another node has sent. If they show that this node has lost something, it stops the node and returns false.
 func (d *Detector) add(from string, positions []byte) (bool, error) {
 	var others []position
 	if err := json.Unmarshal(positions, &others); err != nil {
@@ -195,7 +194,7 @@ func (d *Detector) merge(others []position) {
 	}
 }
 
-// markExchanged records that a node has told its positions.
+// markExchanged records that a node has sent its positions.
 func (d *Detector) markExchanged(id string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -116,9 +116,8 @@ func checkBoltLog(path string, ignoreDamage bool) (log wal.Extent, err error) {
 	return log, nil
 }
 
-// openDamagedBoltLog opens a log of the kind boltdb for reading, and returns its last index. The log is nil if there is no
-// file. It is also nil if the file's structure is damaged, for the library would not survive that; why says what is wrong
-// then.
+// openDamagedBoltLog opens a log of the kind boltdb for reading, and returns its last index. The log is nil if there is no file. It is also
+// nil if the file's structure is damaged, because the library would crash on it. In that case the result why says what is wrong.
 func openDamagedBoltLog(path string) (log *readOnlyBoltLog, last uint64, why string, err error) {
 	_, err = boltfile.Read(path, func(bucket string, key, _ []byte) error {
 		if bucket == boltLogBucket && len(key) == 8 {

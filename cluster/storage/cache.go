@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Bounds of an entryCache, which keeps what stays within both, and the newest entry, however large it is.
+// Bounds of an entryCache. It stays within both, except that it always keeps the newest entry, however large that is.
 const (
 	maxCached      = 512
 	maxCachedBytes = 8 << 20
@@ -54,8 +54,8 @@ func (c *entryCache) add(entries []*raft.Log) {
 	}
 }
 
-// trim removes all entries but the newest if none was added since the last call. Who still needs an old entry by then reads it from the
-// disk. The newest is needed for each message between the nodes.
+// trim removes all entries but the newest if none was added since the last call. Anyone who still needs an old entry reads it from disk.
+// The newest entry is needed for each message between the nodes.
 func (c *entryCache) trim() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -49,8 +49,8 @@ func (c *closable) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. Close waits for reads,
-// so a closed file can only mean that the entry was removed. It is not a failure of the disk.
+// GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. Close waits for reads, so
+// a closed file can only mean that the entry was removed. It is not a disk failure.
 func (c *closable) GetLog(index uint64, e *raft.Log) error {
 	return c.use(func(b Backend) error {
 		if err := b.GetLog(index, e); !errors.Is(err, fs.ErrClosed) {

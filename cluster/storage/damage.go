@@ -12,9 +12,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
 
-// FindDamage looks for signs that the stores of the group in dir hold less than this node has acknowledged. It reads the log
-// and the newest snapshot from end to end, and changes nothing. It is called before any of the stores is opened, for a node
-// whose stores were made.
+// FindDamage looks for signs that the stores of the group in dir hold less than this node has acknowledged. It reads the log and the newest
+// snapshot from end to end, and changes nothing. It must be called before any store is opened, and only if the stores have been created.
 //
 // It returns nil if there are no signs. An error is one of reading, such as a missing permission, and says nothing about damage.
 // docs/internals/consensus.md lists what is noticed.

@@ -8,11 +8,10 @@ import (
 
 var errWriteFailed = errors.New("a write to this disk has failed before")
 
-// failStop guards the writes of a store. After a write has failed it refuses all others, and reports the failure, which ends
-// the node. That may take a moment. Until then the library, which tries again, must not be told that an entry behind a
-// lost one is on disk.
+// failStop guards the writes of a store. After a write has failed it refuses all others, and reports the failure, which stops the node.
+// That may take a moment. Until then the library, which tries again, must not be told that an entry after a lost one is on disk.
 //
-// It also knows for how long a write has been hanging. Housekeeping asks for that, and ends the node if it is too long.
+// It also knows for how long a write has been hanging. Housekeeping asks for that, and stops the node if it is too long.
 type failStop struct {
 	fatal func(error)
 

@@ -29,9 +29,9 @@ type Backend interface {
 
 // Log is the log of a group. It implements raft.LogStore, between raft and the log on disk:
 //
-//   - A write that fails ends the node, see failStop: the library would only step down and try again.
+//   - A write that fails stops the node, see failStop: the library would only step down and try again.
 //   - An entry over maxEntry is refused.
-//   - An entry that cannot be read from the disk ends the node, see GetLog.
+//   - An entry that cannot be read from the disk stops the node, see GetLog.
 //   - Recent entries are kept in memory: the library reads each entry back once for every follower, and once more to apply
 //     it on a follower.
 //   - A leader's commands are written asynchronously, see asyncWrites.
@@ -127,9 +127,9 @@ func (l *Log) IsMonotonic() bool { return true }
 
 // GetLog reads an entry. The entry's bytes are shared and must not be changed.
 //
-// An entry that cannot be read, or has a wrong checksum, ends the node, and the next start finds the damage. Until then
-// GetLog returns a command without bytes, which is neither applied nor sent; see entry.IsUnreadable. An error would make the
-// library panic. Entries in memory are not verified: they were checked when they came from the leader, or were made here.
+// An entry that cannot be read, or has a wrong checksum, stops the node, and the next start finds the damage. Until then GetLog returns a
+// command without bytes, which is neither applied nor sent; see entry.IsUnreadable. An error would make the library panic. Entries in
+// memory are not verified: they were checked when they came from the leader, or were made here.
 func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if index > l.async.durable.Load() {
 		if l.async.leads() && l.cache.get(index, e) {
@@ -252,7 +252,7 @@ func (l *Log) Close() error {
 	return l.backend.Close()
 }
 
-// unreadableEntry ends a node whose disk has damaged an entry.
+// unreadableEntry stops a node whose disk has damaged an entry.
 type unreadableEntry struct {
 	index uint64
 	why   error
@@ -264,5 +264,5 @@ func (e *unreadableEntry) Error() string {
 
 func (e *unreadableEntry) Unwrap() error { return e.why }
 
-// StartAgain reports that another start of the node mends the fault: it finds the damage.
+// StartAgain reports that restarting the node fixes the fault, because the next start finds the damage.
 func (e *unreadableEntry) StartAgain() bool { return true }

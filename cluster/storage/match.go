@@ -11,8 +11,8 @@ import (
 //  3. The machine loads it.
 //  4. The log is emptied, in one transaction of the backend.
 //
-// After a crash between 2 and 4 the library would start with a log that does not connect with the snapshot, and would then refuse
-// the entry behind the snapshot. So a Log does step 4, if need be, when it is opened.
+// After a crash between 2 and 4 the library would start with a log that does not connect with the snapshot, and would then refuse the entry
+// after the snapshot. So a Log takes step 4, if necessary, when it is opened.
 
 // matchSnapshot empties a log that does not connect with the newest snapshot: one that ends before it, or has another entry
 // at its index. All that such a log holds is either in the snapshot or was never committed.

@@ -18,8 +18,8 @@ func readEntry(log entry.Reader, index uint64, e *raft.Log, ignoreDamage bool) e
 	return entry.Check(e)
 }
 
-// ReadCommitted reads an entry that is committed and on disk. Unlike GetLog, it returns an error for a damaged entry, and does not
-// end the node: an entry that a snapshot covers may be damaged without harm. The entry's bytes are shared and must not be changed.
+// ReadCommitted reads an entry that is committed and on disk. Unlike GetLog, it returns an error for a damaged entry, and does not stop the
+// node: an entry that a snapshot covers may be damaged without harm. The entry's bytes are shared and must not be changed.
 func (l *Log) ReadCommitted(index uint64, e *raft.Log) error {
 	if l.cache.get(index, e) {
 		return nil

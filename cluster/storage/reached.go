@@ -23,8 +23,8 @@ const (
 	reachedInterval = time.Second
 )
 
-// reachedMark records on disk how far the log has reached. Entries missing at the end of a log look like a batch that a crash
-// has torn; the mark tells that they were there, unless they were written in the last second.
+// reachedMark records on disk how far the log has reached. Entries missing at the end of a log look like a batch that a crash has torn; the
+// mark proves that they existed, unless they were written in the last second.
 //
 // An index is on disk before it is noted, and the mark is lowered before the log is. So the log never ends before the mark,
 // whenever a crash comes. A reachedMark without a file, such as the zero value, does nothing.
@@ -38,8 +38,7 @@ type reachedMark struct {
 	written uint64
 }
 
-// openReached opens the mark of the log in dir, whose last entry is last. If there is no room for a new mark, the log goes
-// without.
+// openReached opens the mark of the log in dir, whose last entry is last. If there is no room for a new mark, the log works without one.
 func openReached(disk fileutil.Disk, dir string, last uint64) (*reachedMark, error) {
 	path := filepath.Join(dir, reachedFile)
 	file, err := disk.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
@@ -55,8 +54,8 @@ func openReached(disk fileutil.Disk, dir string, last uint64) (*reachedMark, err
 	return r, disk.Sync(dir)
 }
 
-// note notes an index that is on disk. It does not wait for the mark to be written. If that fails, the old mark stays, which
-// is as true.
+// note notes an index that is on disk. It does not wait for the mark to be written. If that fails, the old mark stays, and is still
+// correct.
 func (r *reachedMark) note(index uint64) {
 	r.index.Store(index)
 	if r.timed.CompareAndSwap(false, true) {

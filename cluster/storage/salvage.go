@@ -33,8 +33,8 @@ type Salvaged struct {
 
 var _ Backend = (*Salvaged)(nil)
 
-// Salvage reads what is left of the stores of a group in the directory from, and changes none of it. It gives the directory
-// to, which has no snapshots yet, the newest one that can be read. The caller must close the result.
+// Salvage reads what is left of the stores of a group in the directory from, and changes none of it. It links the newest readable snapshot
+// into the target directory, which must have no snapshots yet. The caller must close the result.
 func Salvage(from, to string, o Options) (*Salvaged, error) {
 	s := &Salvaged{options: o}
 	var err error
@@ -113,8 +113,8 @@ func (s *Salvaged) open(dir string) (end uint64, err error) {
 	return log.Last, nil
 }
 
-// Log returns a Log with the entries, for code that asks one which entries are durable and what their terms are. Nothing may
-// be written to it, and it must not be closed.
+// Log returns a Log with the entries, for code that needs to know which entries are durable and what their terms are. Nothing may be
+// written to it, and it must not be closed.
 func (s *Salvaged) Log() *Log {
 	l := &Log{backend: s, guard: newFailStop(s.options.Fatal), ignoreDamage: s.options.BugIgnoreLogDamage, reached: &reachedMark{}}
 	l.async.leads = func() bool { return false }

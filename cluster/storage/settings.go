@@ -24,8 +24,8 @@ const (
 // settings is a small bolt database of names and values, in the format of raft-boltdb. Bolt has no checksums for its content, so
 // each write adds one over everything.
 //
-// A version of redraft without checksums leaves an old checksum behind. Its transaction number tells: it is not that of the
-// file's last transaction.
+// A version of redraft without checksums leaves an old checksum behind. That can be detected, because its transaction number differs from
+// the file's last transaction.
 type settings struct {
 	db   *bbolt.DB
 	disk fileutil.Disk

@@ -10,7 +10,7 @@ import (
 // where the log, or the disk, is small.
 const (
 	minSegment = 1 << 20
-	// segmentsPerLog and segmentsPerDisk are how many segments a bounded log and a disk have at least.
+	// segmentsPerLog and segmentsPerDisk are the minimum numbers of segments in a bounded log and on a disk.
 	segmentsPerLog  = 8
 	segmentsPerDisk = 32
 )
@@ -28,9 +28,9 @@ func SegmentBytes(limit, total int64) int64 {
 	return max(size, minSegment)
 }
 
-// FirstToKeep returns the index of the first entry to keep, so that the log takes at most the given number of bytes on disk. 0 means
-// that all may stay. Entries after the one at index snapshot always have to. With the kind WAL the index is the first of a
-// segment, because removing a part of one frees nothing.
+// FirstToKeep returns the index of the first entry to keep, so that the log takes at most the given number of bytes on disk. 0 means that
+// all entries may stay. Entries after the snapshot's index always stay. With the kind WAL the index is the first of a segment, because
+// removing a part of one frees nothing.
 func (l *Log) FirstToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	if l.kind == BoltDB {
 		return l.FirstEntryToKeep(bytes, snapshot)
@@ -55,7 +55,7 @@ func firstSegmentToKeep(segments []wal.Segment, bytes int64, snapshot uint64) ui
 // entryOverhead is about how many bytes an entry takes on disk beside its data.
 const entryOverhead = 64
 
-// FirstEntryToKeep is FirstToKeep by the sizes of the entries, also with the kind WAL. It reads the log back from the end.
+// FirstEntryToKeep is like FirstToKeep, but uses the sizes of the entries, even with the kind WAL. It reads the log backwards from the end.
 func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	first, err := l.FirstIndex()
 	if err != nil {

@@ -22,9 +22,9 @@ const (
 
 // Stable keeps a group's term and vote in a bolt file. It implements raft.StableStore.
 //
-// The library writes a vote as two settings, the term and then the candidate. A crash in between would leave the old
-// candidate under the new term, a vote that was never cast. So the term is held back until the candidate comes, and both are
-// written as one value. Until then both read as they were. A write that fails ends the node, see failStop.
+// The library writes a vote as two settings, the term and then the candidate. A crash in between would leave the old candidate under the
+// new term, a vote that was never cast. So the term is held back until the candidate comes, and both are written as one value. Until then
+// both read as they were. A write that fails stops the node, see failStop.
 type Stable struct {
 	settings *settings
 	guard    *failStop

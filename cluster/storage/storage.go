@@ -13,19 +13,19 @@
 //
 // # What is durable when
 //
-// Term and vote are on disk when [Stable] returns, and entries when [Log].StoreLogs returns. There is one exception: a leader's
-// commands are written asynchronously, beside the disks of the followers; see asyncWrites.
+// Term and vote are on disk when [Stable] returns, and entries when [Log].StoreLogs returns. There is one exception: a leader's commands
+// are written asynchronously, while the followers write them too; see asyncWrites.
 //
 // # What is fatal
 //
-// A write that fails ends the node, and so does one that hangs; see failStop. After a failed write nobody knows what the disk
-// holds. A later one might succeed and prove nothing.
+// A write that fails stops the node, and so does one that hangs; see failStop. After a failed write nobody knows what the disk holds. A
+// later one might succeed and prove nothing.
 //
 // # Damage
 //
-// A node must not vote as if it had what it has lost. So before anything is opened, [FindDamage] reads all files, and reports
-// what a crash alone cannot have caused. While the node runs, each entry is verified when it is read from the disk. [Salvage]
-// reads what is left of damaged files.
+// A node that has lost data must not vote as if it still had that data. So before anything is opened, [FindDamage] reads all files, and
+// reports what a crash alone cannot have caused. While the node runs, each entry is verified when it is read from the disk. [Salvage] reads
+// what is left of damaged files.
 package storage
 
 import (
@@ -60,10 +60,10 @@ type Options struct {
 	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
 	Log  *slog.Logger
-	// Fatal is called with each failure after which the node has to end.
+	// Fatal is called with each failure after which the node has to stop.
 	Fatal func(error)
 
-	// Leads reports whether this node leads others. Raft's main loop, which alone begins and ends that, gets a certain answer.
+	// Leads reports whether this node leads others. Only Raft's main loop changes that, so the answer is reliable there.
 	Leads func() bool
 	// NewestSnapshot describes the newest snapshot. Without it an empty log takes any entry.
 	NewestSnapshot func() snapshots.Info
@@ -78,7 +78,7 @@ type Options struct {
 	WrapFiles func(types.VFS) types.VFS
 	WrapLog   func(Backend) Backend
 
-	// Bugs to make on purpose in builds with the tag seededbug; see cluster/internal/seeded.
+	// Seeded bugs, for builds with the tag seededbug; see cluster/internal/seeded.
 	BugIgnoreLogDamage, BugIgnoreSnapshotDamage, BugKeepUnconnectedLog bool
 }
 

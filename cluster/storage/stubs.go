@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hashicorp/raft counts entries and not bytes. It reads a whole entry to learn its term, and 128 entries for a message that takes four of
-// 1 MiB. Its main loop reads all that is committed at once, while votes wait. So for a large entry that is not in memory it gets a stub,
-// which has only the index and the term. Whoever sends or applies a stub calls Fill. A stub counts as entry.IsUnreadable, so it cannot
-// pass for the entry by mistake.
+// hashicorp/raft counts entries and not bytes. It reads a whole entry to learn its term, and it reads 128 entries for a message that has
+// room for only four entries of 1 MiB. Its main loop reads all that is committed at once, while votes wait. So for a large entry that is
+// not in memory it gets a stub, which has only the index and the term. Whoever sends or applies a stub calls Fill. A stub counts as
+// entry.IsUnreadable, so it cannot be mistaken for the entry.
 
 // stubBytes is the size from which an entry has a stub.
 const stubBytes = 32 << 10

@@ -12,11 +12,11 @@ import (
 // it answers no vote request. So further entries wait here instead, before that queue is full.
 const (
 	maxBacklog   = 64 // batches
-	backlogEvery = 16 // messages between two looks at the queue, which are expensive. A message adds two batches at most, as a rule
+	backlogEvery = 16 // messages between two checks of the queue, which are expensive. A message usually adds at most two batches
 	backlogPoll  = time.Millisecond
 )
 
-// backlog decides when to look at the queue of the state machine.
+// backlog decides when to check the queue of the state machine.
 type backlog struct {
 	unchecked atomic.Int32 // messages since the queue was last short
 }

@@ -30,14 +30,14 @@ type installer struct {
 // install handles a snapshot that a leader sends:
 //
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
-//  2. A snapshot of an older term is refused. One whose state the node has is answered with success: a leader that gets an error
-//     sends it again forever. Neither reaches raft, whose main loop would wait for all of the data.
-//  3. No other snapshot is made here in the meantime: Restore would corrupt it, and the library would take the older for the
+//  2. A snapshot of an older term is refused. A snapshot whose state the node already has is answered with success, because after an error
+//     the leader would resend it forever. Neither kind reaches raft, whose main loop would wait for all of the data.
+//  3. No other snapshot is made here in the meantime: Restore would corrupt it, and the library would mistake the older snapshot for the
 //     newest.
 //  4. raft installs the snapshot. Entries may have arrived since step 2, so the snapshot store checks once more, on raft's main
 //     loop, before it changes anything. If the leader falls silent, raft is told that the data has ended; see snapshotReader.
-//  5. If the snapshot has replaced entries behind its own index, raft still believes that the log ends where it did. Only a
-//     restart of the node corrects that.
+//  5. If the snapshot has replaced entries after its own index, raft still believes that the log ends where it did. Only a restart of the
+//     node corrects that.
 func (in *installer) install(rpc raft.RPC) {
 	request := rpc.Command.(*raft.InstallSnapshotRequest)
 	if !in.follow(request) {
@@ -86,7 +86,7 @@ func (in *installer) installByRaft(rpc raft.RPC) (a raft.RPCResponse, diverged b
 	return a, diverged
 }
 
-// isUseless reports whether raft need not see a snapshot. If in doubt, raft has to.
+// isUseless reports whether a snapshot can be discarded without passing it to raft. If in doubt, it returns false.
 func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
 	if in.raft() == nil {
 		return false
@@ -115,8 +115,8 @@ func (in *installer) isRoutine(heartbeat *raft.AppendEntriesRequest) bool {
 	return id != "" && string(id) == string(heartbeat.ID) && string(addr) == string(heartbeat.Addr)
 }
 
-// follow makes raft a follower of the leader that sends a snapshot, by a heartbeat of that leader. Otherwise a candidate would
-// stay one during the installation. It returns false if the Transport is closed.
+// follow makes raft a follower of the leader that sends a snapshot, by passing it a heartbeat from that leader. Otherwise a candidate would
+// remain a candidate during the installation. It returns false if the Transport is closed.
 func (in *installer) follow(request *raft.InstallSnapshotRequest) bool {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}
 	if in.isRoutine(heartbeat) {

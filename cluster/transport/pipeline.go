@@ -15,8 +15,8 @@ import (
 // no answer can come.
 const pipelineTimeout = messageTimeout + time.Second
 
-// How many messages of a pipeline may be without an answer. A follower syncs its disk for each message. With a small window, a slow one
-// gets many entries in each, and keeps up. A distant one needs room for the entries of a round trip, and for the messages about their
+// How many messages in a pipeline may be unanswered. A follower syncs its disk for each message. With a small window, a slow follower gets
+// many entries per message, and keeps up. A distant follower needs room for the entries of a round trip, and for the messages about their
 // commits.
 const (
 	nearWindow    = 2

@@ -29,8 +29,8 @@ func (s *sender) prepare(args *raft.AppendEntriesRequest) (err error) {
 	return nil
 }
 
-// limit reduces a message to maxAppendBytes, but at least one entry, and the commit index in it to the last of its entries and to
-// what is durable on this node. raft looks at the message afterwards to see how far it went, and sends the rest next.
+// limit cuts a message down to maxAppendBytes, but keeps at least one entry. It also caps the commit index at the message's last entry, and
+// at the last durable entry of this node. raft checks afterwards which entries the message held, and sends the rest next.
 func limit(args *raft.AppendEntriesRequest, durable uint64) {
 	bytes := 0
 	for i, e := range args.Entries {

@@ -74,9 +74,9 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
 
-// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached, and gives up
-// like pollPeer. After each failure raft doubles its pause, up to ten seconds, in which a node that has returned gets nothing. With this
-// wait, an outage is only one failure.
+// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached, and gives up like
+// pollPeer. After each failure raft doubles its backoff, up to ten seconds, and a node that comes back meanwhile gets nothing. With this
+// wait, a whole outage counts as one failure.
 func (s *sender) waitForPeer(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
 	return s.pollPeer(id, target, term, func() bool { return s.options.Reach(s.options.Locate(id, target)) == nil })
 }

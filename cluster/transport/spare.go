@@ -17,12 +17,13 @@ import (
 // The followers that have made the newest commit are not spare, so a majority always gets new entries at once. If one of them stalls, a
 // spare follower answers first after one pause, and takes its place. To raft, a pause is a delay of the network.
 //
-// docs/internals/decisions/spare-followers.md has the gain and the price.
+// docs/internals/decisions/spare-followers.md describes the benefit and the cost.
 
 const (
 	// maxSparePause is the pause, unless that is more than half of Options.CommitDelay.
 	maxSparePause = 2 * time.Millisecond
-	// maxSpareEntries is the number of entries in a message from which no pause follows. It is below the library's limit for a message.
+	// maxSpareEntries is the number of entries at which a message is no longer followed by a pause. It is below the library's limit for a
+	// message.
 	maxSpareEntries = 64
 	// expediteFor is how long a call of Expedite lasts.
 	expediteFor = time.Second

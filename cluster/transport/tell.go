@@ -40,8 +40,8 @@ func (s *sender) tellCommits() {
 	}
 }
 
-// tellCommitsNow sends the commit index to the followers that do not know the one at which the timer was set. Under load there are no such
-// followers: the entries have told them.
+// tellCommitsNow sends the commit index to the followers that are still behind teller.due. Under load there are no such followers, because
+// later entries have carried the commit index.
 func (s *sender) tellCommitsNow() {
 	s.teller.mu.Lock()
 	due := s.teller.due

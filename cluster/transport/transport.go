@@ -19,19 +19,19 @@
 //     call with its term (HandleTimeoutNow).
 //   - A vote is requested only when this node's lease grant to another leader has ended. A pre-vote that was refused is requested
 //     again.
-//   - After Silence, nothing more is sent. A node that cannot go on, for example because of its disk, does so, so that the
-//     others elect another leader.
+//   - After Silence, nothing more is sent. A node calls Silence when it cannot continue, for example because its disk has failed, so that
+//     the others elect another leader.
 //
 // Incoming messages:
 //
-//   - A heartbeat, also the first of a term, is answered at once, without raft's main loop. So a follower that is busy with its disk or a
-//     snapshot does not make its leader step down. The library's own fast path is not used: it changes raft's state outside of
-//     the main loop.
+//   - A heartbeat, even the first of a term, is answered at once, without raft's main loop. So a follower that is busy with its disk or a
+//     snapshot does not make its leader step down. The library's own fast path is not used: it changes raft's state outside of the main
+//     loop.
 //   - Entries wait while the state machine is far behind, so that raft's main loop stays free for votes (receiveLater).
 //   - Entries with a wrong checksum are refused, and the leader sends them again.
-//   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for long, raft
-//     does not refuse the vote because of it (ignoreSilentLeader). Nor does it refuse the vote because this node does not know yet
-//     that the candidate has one (ignoreMembership).
+//   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for long, raft does not
+//     refuse the vote because of it (ignoreSilentLeader). Nor does it refuse the vote because this node does not know yet that the
+//     candidate is a voter (ignoreMembership).
 //   - A commit index that came with the answer to a call is passed on to raft (Learn).
 //   - Entries of a leader whose log has branched off from this node's are refused (branchGuard).
 //   - What this node has, and knows to be committed, is neither compared nor replaced (Storage.SkipCommitted).
@@ -52,7 +52,7 @@ import (
 )
 
 const (
-	// messageTimeout is the deadline of a message. One that carries a snapshot has this time for each quarter of a MiB.
+	// messageTimeout is the deadline of a message. A message that carries a snapshot gets this much time per 256 KiB.
 	messageTimeout = 10 * time.Second
 	// maxIdleStreams is the number of idle streams to a node that are kept.
 	maxIdleStreams = 3
@@ -86,7 +86,7 @@ type Options struct {
 	Raft    func() *raft.Raft
 	Storage Storage
 	Voter   *lease.Voter
-	// ConfirmedTerm and ConfirmedIndex are those of a committed entry that this node may lack, or 0. A candidate without it gets no vote.
+	// ConfirmedTerm and ConfirmedIndex identify a committed entry that this node may lack, or 0. A candidate without it gets no vote.
 	ConfirmedTerm, ConfirmedIndex uint64
 	// Confirmed, if not nil, returns these two instead. It is for a node that may learn of a later entry while it runs.
 	Confirmed func() (term, index uint64)
@@ -101,8 +101,8 @@ type Options struct {
 	Reach func(at raft.ServerAddress) error
 	// IsStarting reports whether a message or Reach has failed because the other node runs, and has not started its Raft yet.
 	IsStarting func(error) bool
-	// ExchangePositions reports whether a vote may pass between this node and another. Since the start, both must have told each
-	// other how far the members were, see package rollback. It does that if need be, and may wait for the other node.
+	// ExchangePositions reports whether this node and another may request or grant each other's votes. They must first have exchanged the
+	// members' positions; see package rollback. It makes that exchange if necessary, and may wait for the other node.
 	ExchangePositions func(raft.ServerID, raft.ServerAddress) bool
 	// PositionsExchanged reports whether that was done, so that ExchangePositions does not wait.
 	PositionsExchanged func(id string) bool
@@ -113,7 +113,7 @@ type Options struct {
 
 	// Observer is told about each snapshot that is sent or received. It must not be nil.
 	Observer SnapshotObserver
-	// Name returns what the log calls the node with an id.
+	// Name returns the name that log lines use for a node.
 	Name       func(id string) string
 	Log        *slog.Logger
 	LibraryLog hclog.Logger
@@ -127,8 +127,8 @@ type Storage interface {
 	DurableIndex() uint64
 	// CheckEntries returns an error if an entry has a wrong checksum.
 	CheckEntries([]*raft.Log) error
-	// SkipCommitted changes a message so that it begins behind the entries that this node knows to be committed, if raft could
-	// not compare its beginning with the log.
+	// SkipCommitted changes a message so that it begins after the entries that this node knows to be committed, if raft could not compare
+	// its beginning with the log.
 	SkipCommitted(*raft.AppendEntriesRequest)
 	// HasSnapshot reports whether the node has the state after the entry at index, which has that term. An error means that this
 	// is unknown.
@@ -220,7 +220,7 @@ func (t *Transport) Close() error {
 	return err
 }
 
-// Silence has the Transport stop sending, for good.
+// Silence makes the Transport stop sending, permanently.
 func (t *Transport) Silence() { t.endpoint.silenced.Store(true) }
 
 // Silenced reports whether Silence was called.
@@ -270,9 +270,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	return t.elector.requestVote(id, target, args, resp)
 }
 
-// RequestPreVote asks whether a vote would be granted. A refusal is not final: the other node may be bound by a lease grant for a
-// little longer, or may have heard the leader a little later than this one. So the request is repeated while it is still of use,
-// but not for longer than the shortest time that raft waits for the answer.
+// RequestPreVote asks whether a vote would be granted. A refusal is not final: the other node may be bound by a lease grant for a little
+// longer, or may have heard the leader a little later than this one. So the request is retried while it is still useful, but not for longer
+// than the shortest time that raft waits for the answer.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
 	return t.elector.requestPreVote(id, target, args, resp)
@@ -284,8 +284,8 @@ func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 	return t.elector.timeoutNow(id, target, args, resp)
 }
 
-// HandleTimeoutNow has this node stand for election at once, because the leader of term has asked for that. It returns
-// ErrTermOver if the term has changed.
+// HandleTimeoutNow makes this node stand for election at once, because the leader of term has asked for that. It returns ErrTermOver if the
+// term has changed.
 func (t *Transport) HandleTimeoutNow(term uint64) error {
 	return t.elector.handleTimeoutNow(term)
 }
@@ -305,7 +305,7 @@ func (t *Transport) CampaignDelay(patience time.Duration) time.Duration {
 // SetDistant says whether the round trip to the followers is long, so that more messages have to be in flight.
 func (t *Transport) SetDistant(distant bool) { t.sender.pipelines.distant.Store(distant) }
 
-// CloseStuckPipelines closes the pipelines in which a message waits in vain. It must be called regularly.
+// CloseStuckPipelines closes the pipelines in which a message has waited too long to be sent. It must be called regularly.
 func (t *Transport) CloseStuckPipelines() { t.sender.pipelines.closeStuck(pipelineTimeout) }
 
 // LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there

@@ -86,9 +86,9 @@ func (e *elector) exchangePositions(id raft.ServerID, addr raft.ServerAddress) b
 	return e.raft() != nil && e.options.ExchangePositions(id, addr)
 }
 
-// ignoreSilentLeader changes a vote request so that raft does not refuse it because of a leader that this node has not heard for
-// most of the heartbeat timeout. raft would refuse all candidates until its own timer has noticed the silence, which takes up to
-// three heartbeat timeouts.
+// ignoreSilentLeader changes a vote request so that raft does not refuse it because of a leader that this node has not heard from for most
+// of the heartbeat timeout. raft would refuse all candidates until its own timer has noticed the silence, which takes up to three heartbeat
+// timeouts.
 //
 // A vote request gets the flag of a leadership transfer. A pre-vote request has no such flag, and gets the leader's address as
 // its sender. raft uses both only to find out whether it has another leader. It checks terms, logs and members as always.
@@ -107,9 +107,9 @@ func (e *elector) ignoreSilentLeader(request any) {
 	}
 }
 
-// ignoreMembership changes a vote request so that raft does not refuse it because the candidate is not a voter in the membership
-// that this node knows. The candidate may have got its vote with an entry that this node lacks. If the leader has crashed since, nobody
-// else might win: this node lacks entries, or a majority.
+// ignoreMembership changes a vote request so that raft does not refuse it because the candidate is not a voter in the membership that this
+// node knows. The candidate may have got its vote with an entry that this node lacks. If the leader has crashed since, it may be the only
+// candidate that can win, because this node lacks either entries or a majority.
 //
 // A candidate that has lost its vote, and does not know it, is refused all the same: it lacks the entry that says so.
 //
@@ -235,14 +235,14 @@ func (e *elector) grantLease(request lease.Request) bool {
 	return true
 }
 
-// noteLeader notes that this node has heard its leader.
+// noteLeader records that this node has heard from its leader.
 func (e *elector) noteLeader() { e.leaderHeard.Store(int64(time.Since(e.began))) }
 
 // noteCandidate notes that another node stands for election, so that this one need not.
 func (e *elector) noteCandidate() { e.candidateSeen.Store(int64(time.Since(e.began))) }
 
-// leaderSilence returns how long this node has not heard its leader. The time starts anew when it votes, and when it starts:
-// in both cases a leader may be about to come.
+// leaderSilence returns the time since this node last heard from its leader. Voting and starting both reset that time, because in both
+// cases a leader may be about to appear.
 func (e *elector) leaderSilence() time.Duration {
 	heard := time.Duration(e.leaderHeard.Load())
 	if r := e.raft(); r != nil {
@@ -268,7 +268,7 @@ func (e *elector) timeoutNow(id raft.ServerID, target raft.ServerAddress, _ *raf
 	defer panics.Catch(e.options.Fatal, &err)
 	r := e.raft()
 	term := r.CurrentTerm()
-	// If the term is the same before and after the look at the state, this node led in that term.
+	// If the term is the same before and after the state is read, this node led in that term.
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
 		return raft.ErrNotLeader
 	}

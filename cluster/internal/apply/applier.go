@@ -42,8 +42,8 @@ type Machine interface {
 // Applier is the Machine as Raft sees it. Raft never calls it concurrently: at first from the goroutine that starts Raft, and later from
 // its FSM goroutine.
 //
-// The Machine keeps the applied index, because the library has no usable one: its AppliedIndex says what was sent here,
-// its no-ops never arrive here, and Restore is not told an index. The index moves with commands and with changes of the
+// The Machine keeps the applied index, because the library has no usable one: its AppliedIndex covers entries that are only queued for the
+// Applier, its no-ops never reach the Applier, and Restore is not given an index. The index moves with commands and with changes of the
 // membership, and is part of the Machine's snapshots.
 type Applier struct {
 	Machine     Machine
@@ -310,7 +310,8 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	}
 	about := snapshotMeta(source)
 	if err := a.Loads.Load(about, source, a.Machine.Restore); err != nil {
-		// The store compares the checksum only at the end. Unless it notices the damage, the snapshot counts as one of another version.
+		// The store compares the checksum only at the end. So read the rest. Otherwise a damaged snapshot would be mistaken for one from
+		// another version.
 		_, _ = io.Copy(io.Discard, source)
 		return err
 	}

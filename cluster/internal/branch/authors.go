@@ -76,7 +76,8 @@ func (g *Guard) has(p position) bool {
 	return e != nil && e.Term == p.term
 }
 
-// lookBack is the most entries that lastCommand reads. Raft's own entries rarely follow each other, but nothing limits their number.
+// lookBack is the most entries that lastCommand reads. Raft rarely writes several of its own entries in a row, but nothing limits their
+// number.
 const lookBack = 16
 
 // lastCommand returns the last command up to an index. If the log has no such command within lookBack entries, it returns the author in

@@ -6,8 +6,8 @@
 //	other entries from 11 on. Then the copy of C starts.
 //
 // Raft repairs C only if its entries from 11 on have other terms than the leader's, and C has neither applied them nor put them in a
-// snapshot. Otherwise C would keep its own entries, add the leader's later ones, and serve different data. So a follower checks three
-// rules before Raft sees a message. None can fail in a cluster whose nodes have forgotten nothing.
+// snapshot. Otherwise C would keep its own entries, add the leader's later ones, and serve different data. So a follower checks three rules
+// before Raft sees a message. None of these checks can fail in a cluster whose nodes have forgotten nothing.
 //
 //  1. The leader of the current term has every committed entry. So within the committed prefix (see package committed), its entries have
 //     the same terms as the follower's.

@@ -60,8 +60,8 @@ func New(o Options) *Guard {
 	return g
 }
 
-// AddMark adds to a message which command is the last one before its entries. It uses the field Leader, which Raft does not read if the
-// header has an address. So nodes of earlier versions ignore the mark.
+// AddMark adds a mark to a message, which identifies the last command before its entries. It uses the field Leader, which Raft does not
+// read if the header has an address. So nodes of earlier versions ignore the mark.
 func (g *Guard) AddMark(message *raft.AppendEntriesRequest) {
 	m := g.lastCommand(message.PrevLogEntry)
 	if m.isKnown() && g.options.Term() == message.Term { // in a later term, the log may have been replaced

@@ -74,8 +74,8 @@ func (c *Claimant) Begin() error {
 	return nil
 }
 
-// becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its
-// old address, it would otherwise be taken for a fenced original.
+// becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its old
+// address, it would otherwise be mistaken for a fenced original.
 func (c *Claimant) becomeNewcomer() error {
 	c.Gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
@@ -133,8 +133,8 @@ func (c *Claimant) advance(found []finding) {
 	}
 }
 
-// lookForOriginal stops a newcomer if its original answers where another node lists it. No leader can tell the newcomer that if the
-// original itself leads, because two processes with one ID do not talk to each other.
+// lookForOriginal stops a newcomer if its original answers at the address that another node lists for it. No leader can tell the newcomer
+// that if the original itself leads, because two processes with one ID do not talk to each other.
 func (c *Claimant) lookForOriginal(members []datadir.Member) {
 	for _, m := range members {
 		if m.ID == c.Self.ID && m.Addr != c.Self.Addr && HasOriginalAt(c.Tasks.Context(), c.Link, m.Addr) {
@@ -143,7 +143,7 @@ func (c *Claimant) lookForOriginal(members []datadir.Member) {
 	}
 }
 
-// followVerdicts stops a newcomer or opens its gate, as nodes without a leader have decided.
+// followVerdicts stops a newcomer or opens its gate, depending on the verdicts of nodes that have no leader.
 func (c *Claimant) followVerdicts(found []finding) {
 	accepted := false
 	for _, f := range found {
@@ -222,8 +222,8 @@ func (c *Claimant) stopAsCopy(original string) {
 	}
 }
 
-// giveWay acts on the verdicts about an address that was confirmed once. It believes only the members that it recognizes, because the
-// nodes of a copied cluster would reject this node too.
+// giveWay acts on the verdicts about this node's address, which a leader has confirmed in the past. It trusts only the members that it
+// recognizes, because the nodes of a copied cluster would reject this node too.
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
 func (c *Claimant) giveWay(found []finding) {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// leaderlessTimeouts is how many election timeouts a node must have had no leader before it accepts a new address by itself.
+	// leaderlessTimeouts is the number of election timeouts that a node must be without a leader before it accepts a new address by itself.
 	// An ordinary election is over by then.
 	leaderlessTimeouts = 4
 	// claimMemory is how long the claim of a possible copy counts.
@@ -82,7 +82,7 @@ func (c *Judge) setLeaderReported(reported bool) {
 	c.leaderReported = reported
 }
 
-// decide decides whether a process counts as the member with an ID, and updates the gate. It may wait for other nodes.
+// decide decides whether a process counts as the member with the given ID, and updates the gate. It may wait for other nodes.
 func (c *Judge) decide(ctx context.Context, id string, claim fence.Claim) fence.Verdict {
 	member, ok := c.Members.Find(id)
 	if !ok || id == c.Self.ID {
@@ -162,7 +162,8 @@ func (c *Judge) facts(member raft.Server) fence.Case {
 	return facts
 }
 
-// ProbeIncumbent finds out what answers at the address of a member, whose place a process wants. claimed is that process's address.
+// ProbeIncumbent finds out what answers at a member's current address, when another process claims to be that member. claimed is the
+// address of that other process.
 func (c *Judge) ProbeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
 	addr := c.Members.Address(member)
 	if addr == roster.PlaceholderAddr(member) || seeded.Bug == seeded.CopiedMember {

@@ -15,11 +15,11 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// lockKeyPrefix and the ID of another member are the key of that member's lock ID in the group's stable store.
+// lockKeyPrefix, followed by a member's ID, is the key under which the group's stable store keeps that member's lock ID.
 const lockKeyPrefix = "redraft-lock-"
 
-// Locks tells the other members of a group with which directory this node runs, and remembers what they tell. A directory is named by
-// its datadir.Dir.LockID. Package fence says why that is needed.
+// Locks tells the other members of a group which directory this node is using, and remembers theirs. A directory is named by its
+// datadir.Dir.LockID. Package fence says why that is needed.
 type Locks struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set
@@ -76,7 +76,7 @@ func (l *Locks) record(id, lock string) {
 }
 
 // recordIfUnknown saves the lock ID from another member's answer. A node that was emptied needs that, because the others tell it their IDs
-// only once. An answer replaces no ID, because it may arrive after the claim of the member's next process.
+// only once. An answer never replaces a known ID, because it may arrive after the claim of the member's next process.
 func (l *Locks) recordIfUnknown(id, lock string) {
 	l.saving.Lock()
 	defer l.saving.Unlock()

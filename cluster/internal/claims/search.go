@@ -229,7 +229,7 @@ func (s *Search) ask(ctx context.Context, addr string) *finding {
 	return f
 }
 
-// Answer judges the claim of the node with an ID, and adds the verdict and what this node knows to response.
+// Answer judges the claim of the node with the given ID, and adds the verdict and what this node knows to response.
 func (s *Search) Answer(ctx context.Context, id string, claim fence.Claim, response *protocol.MemberResponse) {
 	response.Verdict = s.Judge.decide(ctx, id, claim)
 	if member, ok := s.Members.Find(id); ok && response.Verdict == fence.Duplicate {

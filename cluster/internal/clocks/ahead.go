@@ -1,10 +1,11 @@
 package clocks
 
-// SlewShare is the share of the passing time by which the time of a log approaches the clocks: one tenth.
+// SlewShare sets how fast the time in a log approaches the clocks: by one tenth of the elapsed time.
 const SlewShare = 10
 
-// AheadUntil describes logs that are ahead of the clocks: it is the time at which they will be right. That time stays the same while they
-// approach the clocks, so a node stores it once. After a restart of all nodes, it tells how far the logs have got meanwhile.
+// AheadUntil describes logs that are ahead of the clocks: it is the moment at which they will agree with the clocks again. That moment
+// stays the same while they approach the clocks, so a node stores it once. After a restart of all nodes, it tells how far the logs have got
+// meanwhile.
 //
 // Zero means that the logs are not ahead. AheadUntil and the times of its methods are in ms since the epoch.
 type AheadUntil int64

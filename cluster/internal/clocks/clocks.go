@@ -2,15 +2,15 @@
 //
 // A node asks the members what their clocks show. The answers of a majority enclose the true time, provided that most clocks are right:
 //
-//   - If a majority of the clocks shows at least T, a right one is among them. So it is T or later.
+//   - If a majority of the clocks shows at least T, a correct clock is among them. So the true time is T or later.
 //   - If a majority shows at most T, it is T or earlier.
 //
 // The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are not
 // a majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
 // one clock is wrong and another node stops. A node that has restarted has no previous Range, and adopts another member's.
 //
-// The package reads no clock. Except for AheadUntil, each time is an offset from the caller's monotonic clock: the time since the
-// epoch, less what that clock shows. Such an offset stays true while time passes.
+// The package reads no clock. Except for AheadUntil, each time is an offset from the caller's monotonic clock: the time since the epoch,
+// minus what that clock shows. Such an offset stays valid as time passes.
 package clocks
 
 import (
@@ -31,8 +31,8 @@ type Range struct{ Earliest, Latest time.Duration }
 // Unknown returns the Range that contains every time.
 func Unknown() Range { return Range{-limit, limit} }
 
-// Reading returns the Range of a clock that has shown ms since the epoch, at some moment between asked and answered on the monotonic
-// clock.
+// Reading returns the Range of a clock that showed the time ms, in milliseconds since the epoch, at some moment between asked and answered
+// on the monotonic clock.
 func Reading(ms int64, asked, answered time.Duration) Range {
 	shown := time.Duration(min(max(ms, 0), limit.Milliseconds()-1)) * time.Millisecond
 	return Range{Earliest: shown - answered, Latest: shown + time.Millisecond - asked}
@@ -86,8 +86,8 @@ func Agree(previous, majority Range, remembered []Range) Range {
 	return agreed
 }
 
-// AheadOfOthers returns by how much readings[i] is ahead of the median of the other readings, or 0 if there are none. Of two clocks that
-// differ, both seem wrong.
+// AheadOfOthers returns by how much readings[i] is ahead of the median of the other readings, or 0 if there are none. If there are only two
+// clocks and they differ, both seem wrong.
 func AheadOfOthers(readings []Range, i int) time.Duration {
 	others := slices.Delete(slices.Clone(readings), i, i+1)
 	return readings[i].Ahead(Majority(others, len(others)))
@@ -124,8 +124,8 @@ type Logs struct {
 
 // Continue returns the time at which a new leader begins. start is the result of Start.
 //
-// All groups must have the same time, because keys take their deadlines along when their slots move. Usually that is the time of the
-// clocks. In two cases the leader continues the time of the logs instead:
+// All groups must have the same time, because keys keep their expiry times when their slots move. Usually that is the time of the clocks.
+// In two cases the leader continues the time of the logs instead:
 //
 //   - If all logs are behind, however little, a jump would expire keys early. The latest report counts, since others may have been
 //     delayed.

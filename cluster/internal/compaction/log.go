@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 )
 
-// With LimitLog, a snapshot is taken when three eighths of the limit were written since the last one, and three eighths of the
-// log stay behind it. The rest is for the segments at both ends, which are only partly in use.
+// With LimitLog, a snapshot is taken when three eighths of the limit have been written since the last one. Another three eighths are kept
+// as the tail that the snapshot covers. The rest is for the segments at both ends, which are only partly in use.
 const (
 	logShare  = 3
 	logShares = 8
@@ -27,8 +27,8 @@ func (s *Snapshotter) snapshotBytes() int64 {
 	return s.MaxBytes
 }
 
-// trailingTarget returns how many bytes of the log are to stay behind a snapshot: what KeepLog has set, or twice what it would
-// cost to send the snapshot, within the log's limit.
+// trailingTarget returns how many bytes of the log should be kept after a snapshot has covered them. That is the value of KeepLog or twice
+// the size of the snapshot, whichever is larger, within the log's limit.
 func (s *Snapshotter) trailingTarget() int64 {
 	keep := max(s.KeepLog(), 2*s.Stores.Snapshots.Newest().Size)
 	if limit := s.LogLimit(); limit > 0 {
@@ -37,8 +37,8 @@ func (s *Snapshotter) trailingTarget() int64 {
 	return keep
 }
 
-// trailingBytes returns how many bytes of the log stay behind a snapshot. When space is short it is less than trailingTarget: a
-// quarter of what would be free beyond the reserve without any log.
+// trailingBytes returns how many of those bytes are actually kept. When space is short it is less than trailingTarget: a quarter of the
+// space beyond the reserve that would be free if the log were empty.
 func (s *Snapshotter) trailingBytes() int64 {
 	target := s.trailingTarget()
 	spare := s.space.LastUsage().Spare()
@@ -48,7 +48,7 @@ func (s *Snapshotter) trailingBytes() int64 {
 	return min(target, max(0, (2*spare+s.Stores.Log.Size())/4))
 }
 
-// MaxLog returns about how large the log gets.
+// MaxLog returns the approximate maximum size of the log.
 func (s *Snapshotter) MaxLog() int64 {
 	if limit := s.LogLimit(); limit > 0 {
 		return limit
@@ -56,12 +56,12 @@ func (s *Snapshotter) MaxLog() int64 {
 	return s.snapshotBytes() + s.trailingTarget()
 }
 
-// bytesLeft returns how many bytes the next snapshot will take, without those that were written already if one is being taken.
+// bytesLeft returns the expected size of the next snapshot, minus what has been written if it is in progress.
 func (s *Snapshotter) bytesLeft() int64 {
 	return max(0, s.ExpectedSize()-s.Stores.Snapshots.Written())
 }
 
-// ExpectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because the data grows
+// ExpectedSize returns how many bytes the next snapshot will take: the current size of the data plus an eighth, because the data grows
 // while the snapshot is written. The data may have grown by more than the log since the last snapshot: COPY is a short command that adds
 // much.
 func (s *Snapshotter) ExpectedSize() int64 {
@@ -110,7 +110,7 @@ func (s *Snapshotter) firstToKeep(snapshot uint64) (uint64, error) {
 		last, err := s.Stores.Log.LastIndex()
 		return min(snapshot, last-min(last, entries)) + 1, err
 	}
-	// Less than a segment is kept only if that was asked for, not because space is short: it frees no space.
+	// Keep less than a segment only if the options ask for it. Doing so because space is short would not free any space.
 	if wanted := s.trailingTarget(); wanted < s.space.SegmentBytes() {
 		return s.Stores.Log.FirstEntryToKeep(wanted, snapshot)
 	}
@@ -125,7 +125,7 @@ func (s *Snapshotter) compactIfIdle() {
 	}
 }
 
-// Archive is what the compaction needs to know of an archive; see cluster.Archive.
+// Archive is the view of an archive that compaction needs; see cluster.Archive.
 type Archive interface {
 	Archived() uint64
 	Flush(ctx context.Context)

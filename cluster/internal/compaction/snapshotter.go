@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// replayLimit is how long the Machine may have taken for the entries since the last snapshot before another one is taken. A
-	// node that starts has to apply them again.
+	// replayLimit bounds the time that the Machine has spent on entries since the last snapshot. Beyond it a new snapshot is taken, because
+	// a node that restarts has to apply those entries again.
 	replayLimit = 30 * time.Second
 	// minSnapshotRetryDelay is how long the Snapshotter waits after a failure. The delay doubles with each further failure.
 	minSnapshotRetryDelay = 100 * time.Millisecond
@@ -32,9 +32,9 @@ const (
 // Snapshotter takes snapshots when enough was applied since the last one, and compacts the log after each. The library's own
 // trigger is off, because it counts entries instead of bytes.
 //
-// No new snapshot is taken while one is being sent to a follower. The log would be compacted behind the new one, so the follower
-// would need that one next, and so on, for as long as installing a snapshot takes longer than the time between two snapshots.
-// Only a log that grows far beyond its limit overrides this.
+// No new snapshot is taken while one is being sent to a follower. Otherwise the log would be compacted up to the new snapshot, and the
+// follower would need that one too. It would never catch up if installing a snapshot takes longer than the time between two snapshots. Only
+// a log that grows far beyond its limit overrides this.
 type Snapshotter struct {
 	SnapshotterConfig
 
@@ -64,7 +64,7 @@ type SnapshotterConfig struct {
 	MaxBytes   int64
 	// LogLimit returns the limit for this group's log in bytes, or 0 for no limit.
 	LogLimit func() int64
-	// KeepLog returns how many bytes of the log should stay behind a snapshot.
+	// KeepLog returns how many bytes of the log should be kept after a snapshot has covered them.
 	KeepLog func() int64
 	// Turn is shared by the groups of a node, and has room for one value. It holds a value while a group takes a snapshot that was due.
 	Turn chan struct{}
@@ -124,7 +124,7 @@ func (s *Snapshotter) notify() {
 	}
 }
 
-// Request has a snapshot taken, however little was applied since the last one.
+// Request makes Run take a snapshot, even if little has been applied since the last one.
 func (s *Snapshotter) Request() {
 	s.requested.Store(true)
 	s.notify()
@@ -158,8 +158,8 @@ func (s *Snapshotter) Run() {
 	}
 }
 
-// awaitRetry waits for the delay after a failure. It returns early if space runs low in the meantime, because the log could fill the
-// disk in the rest of the time. If space is short already, it waits all the same: that may be why the snapshot has failed.
+// awaitRetry waits for the delay after a failure. It returns early if space runs low in the meantime, because the log could fill the disk
+// in the rest of the time. If space was already short, it waits for the full delay, because that may be why the snapshot failed.
 func (s *Snapshotter) awaitRetry(delay time.Duration) {
 	wasShort := s.space.SnapshotPays()
 	elapsed := time.After(delay)
@@ -192,7 +192,7 @@ func (s *Snapshotter) takeIfDue() error {
 	return s.Take(s.Tasks.Context())
 }
 
-// due reports whether enough was applied, and no snapshot that is being sent forbids another one.
+// due reports whether enough was applied, and no transfer to a follower is holding up the next snapshot.
 func (s *Snapshotter) due() bool {
 	if s.requested.Load() {
 		return true
@@ -244,8 +244,8 @@ func (s *Snapshotter) updateHistory(change func(*Attempts)) {
 	change(&s.history)
 }
 
-// attempt takes a snapshot. The library refuses to if it has applied nothing since its start; then an empty entry is proposed
-// first.
+// attempt takes a snapshot. The library refuses if it has applied nothing since it started. In that case, attempt proposes an empty entry
+// and tries again.
 func (s *Snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error {
 	err := s.takeDuringChanges(ctx, cancelled)
 	if !errors.Is(err, raft.ErrNothingNewToSnapshot) {
@@ -257,12 +257,12 @@ func (s *Snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error
 	return s.takeDuringChanges(ctx, cancelled)
 }
 
-// maxChanges is how many changes of the membership, one after the other, takeDuringChanges waits for.
+// maxChanges is the most consecutive membership changes that takeDuringChanges waits for.
 const maxChanges = 5
 
-// takeDuringChanges takes a snapshot even while the membership changes. The library takes none from the commit of a change until
-// the Machine has seen it, and its error does not tell this reason from others. So after an error with entries that are committed
-// and not applied, it waits for the next one to be applied, and tries again.
+// takeDuringChanges takes a snapshot even while the membership changes. The library refuses snapshots between the commit of a change and
+// its application to the Machine, and its error does not reveal that reason. So if an attempt fails while committed entries are still
+// unapplied, takeDuringChanges waits for the next entry to be applied, and retries.
 func (s *Snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.Bool) error {
 	for range maxChanges {
 		before := s.Progress.Index()

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// SpaceInterval is how often a node measures the free space on its disk, besides whenever the log has grown. Without
-	// spare space it does so ten times as often, and every waitInterval while a proposal waits for space.
+	// SpaceInterval is how often a node measures the free space on its disk, in addition to whenever the log has grown. Without spare space
+	// it measures ten times as often, and every waitInterval while a proposal waits for space.
 	SpaceInterval = time.Second
 	waitInterval  = 10 * time.Millisecond
 	// retryPause is the shortest time between two checks while proposals wait. Each check wakes them, and they ask for the next at once.
@@ -101,17 +101,17 @@ func (s *SpaceMonitor) Measure() *diskspace.Usage {
 // SegmentBytes returns how many bytes a new segment of the log takes.
 func (s *SpaceMonitor) SegmentBytes() int64 { return s.usage.Load().Segment }
 
-// AllowsSnapshot reports whether more of a snapshot may be written: while there is room for a new segment of the log beside it,
-// or for the rest of the snapshot, as far as its size is known. The latter takes the room for the next segment, and is right all
-// the same: only a complete snapshot lets the log be truncated, which frees more than one segment.
+// AllowsSnapshot reports whether more of a snapshot may be written. It may if there is still room for a new segment of the log, or if the
+// rest of the snapshot is expected to fit. In the second case the snapshot uses up the room for the next segment. That is worth it, because
+// only a complete snapshot lets the log be truncated, which frees more than one segment.
 func (s *SpaceMonitor) AllowsSnapshot() bool {
 	s.Undo.Release(s.IsShortNow)
 	u := s.Measure()
 	return u.Free > u.Segment*(1+u.OtherGroups) || u.Snapshot > 0 && u.Free > u.Snapshot+MinFree
 }
 
-// minDisk returns the size up to which a disk has no spare space, however short the log is. It holds the last snapshot, a segment
-// of the log, and the reserve.
+// minDisk returns the size of the last snapshot, one segment of the log, and the reserve. A disk of that size or less has no spare space,
+// however short the log is.
 func (s *SpaceMonitor) minDisk(u *diskspace.Usage) int64 {
 	return s.Stores.Snapshots.Newest().Size + u.Segment + u.Reserved()
 }
@@ -126,7 +126,7 @@ func (s *SpaceMonitor) IsShortNow() bool {
 	return s.Measure().Spare() < s.snapshotter.snapshotBytes()
 }
 
-// SnapshotPays reports whether a snapshot would free more than what is spare.
+// SnapshotPays reports whether a snapshot would free more space than the disk has to spare now.
 func (s *SpaceMonitor) SnapshotPays() bool {
 	u := s.usage.Load()
 	if s.snapshotter.sinceSnapshot.entries.Load() == 0 {

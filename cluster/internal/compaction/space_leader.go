@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 )
 
-// aloneLimit is how long only this node's disk has to be short before it transfers its leadership, or tries that again.
+// aloneLimit is how long the leader's disk must be the only one short of space before the leader transfers its leadership. It is also the
+// time between two attempts.
 const aloneLimit = 5 * time.Second
 
 // updateLimits calculates how much this node may propose, if it leads.
@@ -34,7 +35,8 @@ func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 		status, ok := s.Peers.Last(string(v.ID))
 		switch {
 		case !ok || now.Sub(status.RequestedAt) > roster.MaxStatusAge || status.RequestedAt.Before(l.ElectedAt()):
-			// It does not answer, or it last did before this node was elected: another leader may have sent it entries since.
+			// The voter does not answer, or its last status is from before this node was elected: another leader may have sent it entries
+			// since.
 		case !status.Space.Known:
 			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: math.MaxInt64, SpareForDeletes: math.MaxInt64})
 		default:

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/diskspace"
 )
 
-// spaceStages are the things that a node does while space is short. The log says when each begins and ends.
+// spaceStages are the measures that a node takes while space is short. The log says when each begins and ends.
 type spaceStages struct {
 	smallDisk, earlySnapshots, shortLog, refusing diskspace.Stage
 }

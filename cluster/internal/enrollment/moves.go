@@ -14,7 +14,7 @@ import (
 
 // This file has the leader's side of what happens when a member has a new address: steps 2 to 4 in package fence.
 
-// originalRuns refuses a new address for a member, because the member answers at the address that it has.
+// originalRuns refuses a new address for a member that still answers at its current address.
 type originalRuns struct{ id, addr string }
 
 // Error says that the asking node is a copy.
@@ -25,8 +25,8 @@ func (e *originalRuns) Error() string {
 // Unwrap returns errMemberRunning.
 func (e *originalRuns) Unwrap() error { return errMemberRunning }
 
-// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node
-// already votes and acknowledges entries. A node of an earlier version does not say which it is.
+// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node already
+// votes and acknowledges entries. A node that runs an earlier version does not say whether it is a newcomer.
 func (r *Requests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
 	member, ok := r.Members.Find(request.ID)
@@ -60,8 +60,8 @@ func (r *Requests) HandleMove(ctx context.Context, request *join.Request, respon
 	return nil
 }
 
-// checkOriginal returns an error unless the member of a request may be fenced. It must be silent, and the group must be able to commit
-// without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
+// checkOriginal returns an error unless the member's current process may be fenced. That process must be silent, and the group must be able
+// to commit without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
 func (r *Requests) checkOriginal(ctx context.Context, request *join.Request) error {
 	member, ok := r.Members.Find(request.ID)
 	if !ok {

@@ -47,7 +47,7 @@ type Registration struct {
 	Fatal func(error)
 }
 
-// Run returns when all is done, or the group stops.
+// Run calls Step until nothing is left to do, or the group stops.
 func (r *Registration) Run() {
 	ticker := time.NewTicker(RegistrationInterval)
 	defer ticker.Stop()

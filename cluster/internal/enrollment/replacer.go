@@ -180,7 +180,7 @@ func (r *Replacer) Assess() []replacement.Member {
 	return members
 }
 
-// mayPromote reports whether the member with an id, which has caught up and asks for its vote, may get it now. It asks the voters
+// mayPromote reports whether the member with the given ID, which has caught up and asks for its vote, may get it now. It asks the voters
 // first, because one may have stopped since the last round.
 func (r *Replacer) mayPromote(ctx context.Context, id string) bool {
 	if r == nil {
@@ -203,7 +203,7 @@ func (r *Replacer) mayPromote(ctx context.Context, id string) bool {
 
 // prepareJoin changes addresses in the membership so that a node can join. It does so only if the node answers at its address:
 //
-//   - If another member has that address in the membership, that one gets a placeholder. It stays a member, and may announce a new
+//   - If the membership lists another member at that address, that member gets a placeholder. It stays a member, and may announce a new
 //     address.
 //   - If the node is already a member without a vote, and no longer runs at its old address, it gets the new one. Such a node has crashed
 //     while it joined. A voter is not moved this way: two processes with its id could vote twice.

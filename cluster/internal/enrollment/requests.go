@@ -36,9 +36,9 @@ const MaxVoterLag = 256
 
 // Requests handles the requests of nodes about their own membership, on the leader. Package join makes them.
 //
-// A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the
-// meantime. Two checks keep such a request from undoing newer changes: checkReachable and hasNewestMembership. A node that still
-// means its request sends it again.
+// A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the meantime. Two
+// checks keep such a request from undoing newer changes: checkReachable and hasNewestMembership. A node that still wants the change retries
+// its request.
 type Requests struct {
 	Self             protocol.Self
 	State            *raftstate.State
@@ -233,8 +233,8 @@ func isLoopback(addr string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// checkReachable returns an error unless the node that has sent a request answers at the address in it. It does not check the address
-// of a node that joins if a member has that address already; the caller has to.
+// checkReachable returns an error unless the node that has sent a request answers at the address in it. If a joining node has the address
+// of an existing member, checkReachable accepts it, and the caller has to check it.
 func (r *Requests) checkReachable(ctx context.Context, request *join.Request) error {
 	member, known := r.Members.At(request.Addr)
 	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
@@ -261,7 +261,7 @@ func (r *Requests) hasNewestMembership(request *join.Request) bool {
 	return request.Applied >= max(r.MembershipIndex(), r.Stores.Snapshots.Newest().ConfigIndex)
 }
 
-// confirmMajority proposes an entry with an item, or with none if item is nil. When a majority has the entry on disk, it sets
+// confirmMajority proposes an entry with the given item, or an empty entry if item is nil. When a majority has the entry on disk, it sets
 // Term, Index and Candidate of response. A node that does not run Raft, or whose gate is closed, is not in that majority.
 func (r *Requests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
 	var items [][]byte

@@ -16,7 +16,7 @@ var errNotNewMember = errors.New("the leader has changed since the node has join
 // unfitSettings is an error of Options.CheckJoinSettings. It refuses a node for good.
 type unfitSettings struct{ error }
 
-// checkSettings refuses a node that would end because of its settings, so that it does not become a member in the first place. A leader
+// checkSettings refuses a node that would exit because of its settings, so that it does not become a member in the first place. A leader
 // that has not applied an entry of its term may have an old state, and refuses nobody.
 func (r *Requests) checkSettings(request *join.Request) error {
 	if r.CheckJoinSettings == nil || !r.State.LeadsAndIsReady() {

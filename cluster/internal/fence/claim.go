@@ -24,8 +24,8 @@ type Claim struct {
 // MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
 func (c *Claim) MayBeCopy() bool { return c.Newcomer && len(c.Vacated) == 0 }
 
-// CheckedAgainst returns the claim as far as it can be believed. lock is the Lock with which the member has last run, or "" if that is not
-// known. If the member has continued with another directory, the claimant's directory is no better than a copy.
+// CheckedAgainst returns the claim without the evidence that cannot be trusted. lock is the Lock with which the member has last run, or ""
+// if that is not known. If the member has continued with another directory, the claimant's directory is no better than a copy.
 func (c *Claim) CheckedAgainst(lock string) Claim {
 	checked := *c
 	if c.Lock != "" && lock != "" && c.Lock != lock {

@@ -5,8 +5,8 @@
 //	Leader L and follower F have a write, and the third node does not. L crashes. A copy of F and the third node elect a leader
 //	that lacks the write.
 //
-// Nothing in a directory tells a copy from a node that has really moved, and silence proves nothing, because the original may be paused
-// or cut off. So every start at a new address is treated as if the original could still be running.
+// Nothing in a directory distinguishes a copy from a node that has really moved, and silence proves nothing, because the original may be
+// paused or cut off. So every start at a new address is treated as if the original could still be running.
 //
 // # Addresses
 //

@@ -50,7 +50,7 @@ func (g *Gate) Accept(id, listed, addr string) {
 	g.accepted[id] = move{from: listed, to: addr}
 }
 
-// Committed reports that a committed membership lists a member at an address. If Accept has named that address, the Gate forgets the
+// Committed tells the Gate that a committed membership lists a member at an address. If Accept has named that address, the Gate forgets the
 // move, which would otherwise apply again if the member returned to its earlier address.
 func (g *Gate) Committed(id, listed string) {
 	g.mu.Lock()

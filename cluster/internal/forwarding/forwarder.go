@@ -233,7 +233,8 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 	}
 }
 
-// giveUp ends a request whose time is over. That waits for a machine that is applying the items, so a long command still gets its replies.
+// giveUp ends a request that has timed out. If the Machine is already applying the items, giveUp waits for it, so a long command still gets
+// its replies.
 func (f *Forwarder) giveUp(cause error) (answer []byte, index uint64, err error) {
 	f.request.End()
 	if outcome, index, _ := f.request.Outcome(); outcome == proposal.Applied {
@@ -256,8 +257,8 @@ func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index u
 	return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
 }
 
-// dial returns a channel that tells whether there is a connection to the leader. It tells nothing if the group stops. The dial is a step
-// of its own, because the request may be withdrawn meanwhile.
+// dial connects to the leader, and returns a channel that receives the result. Nothing is sent on it if the group is stopping. The dial is
+// a step of its own, because the request may be withdrawn meanwhile.
 func (f *Forwarder) dial() <-chan bool {
 	r, to := f.route, f.to
 	dialed := make(chan bool, 1)
@@ -265,7 +266,7 @@ func (f *Forwarder) dial() <-chan bool {
 	return dialed
 }
 
-// sendAfterDial sends a copy of the request, or puts the reason why it does not into results.
+// sendAfterDial sends a copy of the request, or reports on the channel results why it cannot.
 func (f *Forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	switch withdrawn := connected && isWithdrawn(ctx); {
 	case withdrawn && f.copies == 0:

@@ -14,7 +14,7 @@ var errReadOnly = errors.New("this node cannot go on, and does not change its lo
 // Log is a raft.LogStore without gaps. All exported fields are required.
 type Log struct {
 	Store raft.LogStore
-	// Fatal ends the node, and Failed reports whether anything has done so.
+	// Fatal stops the node, and Failed reports whether anything has done so.
 	Fatal  func(error)
 	Failed func() bool
 
@@ -25,7 +25,7 @@ type Log struct {
 func (l *Log) IsMonotonic() bool { return true }
 
 // GetLog implements raft.LogStore. The log of a node that has failed may lack entries that the library believes to be there. Then GetLog
-// returns a command without bytes, which is neither applied nor sent (entry.IsUnreadable). The library may take that for a conflict with
+// returns a command without bytes, which is neither applied nor sent (entry.IsUnreadable). The library may mistake that for a conflict with
 // the leader's log, and try to delete good entries. So the log is read-only from then on.
 func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if err := l.read(index, e); err == nil || !l.Failed() {

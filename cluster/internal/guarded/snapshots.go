@@ -11,7 +11,7 @@ import (
 // Snapshots is a raft.SnapshotStore. All fields are required.
 type Snapshots struct {
 	Store raft.SnapshotStore
-	// Fatal ends the node.
+	// Fatal stops the node.
 	Fatal func(error)
 }
 

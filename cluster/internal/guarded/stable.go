@@ -11,16 +11,16 @@ import (
 
 // Stable is a raft.StableStore for one call of raft.NewRaft. All exported fields are required.
 type Stable struct {
-	// Store has to end the node when a write fails.
+	// Store has to stop the node when a write fails.
 	Store raft.StableStore
-	// Fatal ends the node.
+	// Fatal stops the node.
 	Fatal func(error)
 
 	started atomic.Bool // NewRaft has written the term; each later write comes from the library's main loop
 }
 
 // SetUint64 implements raft.StableStore. If the main loop cannot write a term, SetUint64 ends that goroutine. After an error the library
-// would panic, and without one it would act in a term that a restart forgets. Its deferred calls run, so Raft.Shutdown still works.
+// would panic, and after a nil result it would act in a term that a restart forgets. Its deferred calls run, so Raft.Shutdown still works.
 //
 // NewRaft gets the error, since its caller can recover.
 func (s *Stable) SetUint64(key []byte, value uint64) error {

@@ -35,14 +35,14 @@ func (s VoterState) String() string {
 	return "does not answer"
 }
 
-// Voter is a voter of a group. Name is what errors call it.
+// Voter is a voter of a group. Name identifies it in error messages.
 type Voter struct {
 	ID, Name string
 	State    VoterState
 }
 
-// CheckMajority returns nil if a majority of a group's voters is current, not counting the node with the id without. That node need not be
-// a voter, and without may be empty. voters is empty if no leader has named them; that is an error too.
+// CheckMajority returns nil if a majority of a group's voters is current, not counting one node, whose ID is in the argument without. That
+// node need not be a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is an error too.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {
@@ -89,16 +89,16 @@ func (e *majorityError) Error() string {
 // Summary returns the text without the names of nodes.
 func (e *majorityError) Summary() string { return e.summary }
 
-// LeaderMark is a leader, its term, and the last index of its log, before its voters are asked.
+// LeaderMark records a leader, its term, and the last index of its log. It is taken before the voters are asked.
 type LeaderMark struct {
 	ID         string
 	Term, Last uint64
 }
 
-// stateOf returns the state of the voter with an id that has answered with a status.
+// stateOf returns the state of the voter id, given the status with which it answered.
 //
-// It compares the applied index, because the end of a follower's log may be from another leader. A voter that was emptied has its vote and
-// answers long before it has applied the mark.
+// It compares the applied index, because the end of a follower's log may be from another leader. A voter that has lost its directory keeps
+// its vote, and answers long before it has applied the log up to the mark.
 func (m LeaderMark) stateOf(id string, s *protocol.NodeStatus) VoterState {
 	follows := s.Term == m.Term && s.LeaderID == m.ID
 	lacksEntries := id != m.ID && s.Applied < m.Last

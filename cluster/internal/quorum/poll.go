@@ -18,7 +18,7 @@ import (
 type Poller struct {
 	// Call calls a group on the node with the given ID, which may be this node.
 	Call func(ctx context.Context, group int, id string, kind byte, body []byte) ([]byte, error)
-	// NameOf returns what errors call the node with the given ID.
+	// NameOf returns the name that error messages use for the node with the given ID.
 	NameOf func(id string) string
 	// Joiner makes the request for a group's membership.
 	Joiner *join.Client
@@ -29,8 +29,8 @@ type Poller struct {
 // askAgainPause is how long a poll waits before it asks a member again.
 const askAgainPause = 50 * time.Millisecond
 
-// FindLeader returns the id and the term of a node that says that it leads a group. It asks the nodes with the ids, each once. The first
-// should be the likely leader, because the others are asked only if it says no or is slow to answer. id is empty if none leads.
+// FindLeader returns the id and the term of a node that says that it leads a group. It asks each node in ids once. The first should be the
+// likely leader, because the others are asked only if it does not lead or is slow to answer. The returned ID is empty if no node leads.
 func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id string, term uint64) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
@@ -64,8 +64,8 @@ func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 	return "", 0
 }
 
-// CheckWithout returns nil as soon as a group proves to have a majority without the node with an id. Otherwise it returns the error of
-// CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
+// CheckWithout returns nil as soon as a group is shown to have a majority without the node with the given ID. Otherwise it returns the
+// error of CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
 func (p *Poller) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	check := func(voters []Voter) error { return CheckMajority(number, voters, id) }
 	err := check(nil)
@@ -103,8 +103,7 @@ func (p *Poller) askLeader(ctx context.Context, number int, ids []string) (mark 
 	return mark, voters
 }
 
-// PollUntil asks the voters with the ids again and again, until check accepts their states or ctx ends. It returns the last result of
-// check.
+// PollUntil asks the voters in ids repeatedly, until check accepts their states or ctx ends. It returns the last result of check.
 func (p *Poller) PollUntil(ctx context.Context, number int, mark LeaderMark, ids []string, check func([]Voter) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -149,7 +148,7 @@ func (p *Poller) askState(ctx context.Context, number int, mark LeaderMark, id s
 	return VoterSilent
 }
 
-// askStatus returns the status in a group of the node with an id, which may be this node.
+// askStatus returns the status in a group of the node with the given ID, which may be this node.
 func (p *Poller) askStatus(ctx context.Context, number int, id string) (protocol.NodeStatus, error) {
 	answer, err := p.Call(ctx, number, id, protocol.CallStatus, nil)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // effect all the same. AbandonOnShutdown must be called before Error.
 //
 // Raft never answers a future that is in one of its queues when it is shutting down: an entry that is committed and not applied, or a
-// transfer of the leadership. The goroutine that waits would stay forever, and with it the node's data. Futures have the exported field
+// transfer of the leadership. The waiting goroutine would leak, and keep the node's data in memory. Futures have the exported field
 // ShutdownCh for this, which only Error reads. But the library does not set it in these futures, and their types are not exported.
 func AbandonOnShutdown[F raft.Future](s *State, future F) F {
 	// The field is in the innermost of several structs, each of which is the first field of the next. A future that has failed at once

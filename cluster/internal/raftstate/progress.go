@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
-// Progress knows the last index that the Machine has applied, and wakes those who wait for an index. Only the applier moves it.
+// Progress holds the last index that the Machine has applied, and wakes the goroutines that wait for an index. Only the applier advances
+// it.
 type Progress struct {
 	stopped <-chan struct{} // closed when the group stops
 	applied atomic.Uint64
@@ -55,8 +56,8 @@ func (p *Progress) remove(w *progressWaiter) {
 	p.waiting.Store(int32(len(p.waiters)))
 }
 
-// Wait returns when index has been applied, with the error of ctx, or with protocol.ErrNoGroup if the group stops. If index has been
-// applied already, it costs one atomic load.
+// Wait returns nil when index has been applied. It returns the error of ctx if that ends first, and protocol.ErrNoGroup if the group stops.
+// If index has been applied already, it costs one atomic load.
 func (p *Progress) Wait(ctx context.Context, index uint64) error {
 	if p.applied.Load() >= index {
 		return nil

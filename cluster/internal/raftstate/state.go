@@ -43,7 +43,7 @@ func (s *State) SetRaft(r *raft.Raft) {
 	close(s.ready)
 }
 
-// SetDown is called when Raft has shut down. It releases those who wait for a future; see AbandonOnShutdown.
+// SetDown is called when Raft has shut down. It wakes the goroutines that wait for a future; see AbandonOnShutdown.
 func (s *State) SetDown() { close(s.down) }
 
 // AwaitRaft waits until SetRaft has been called, and returns false if ctx ends first. The applier needs it, because Raft begins to apply

@@ -50,8 +50,8 @@ func (s *Stores) LastTimestamp() (timestamp int64, found bool, err error) {
 	return timestamp, found, nil
 }
 
-// UndoUnfinishedBootstrap resets the term if the node crashed after the library had written the term of a new cluster, and before
-// it had written the first entry. Otherwise the library would take the term for the state of an existing cluster.
+// UndoUnfinishedBootstrap resets the term if the node crashed after the library had written the term of a new cluster, and before it had
+// written the first entry. Otherwise the library would mistake that term for the state of an existing cluster.
 func (s *Stores) UndoUnfinishedBootstrap() error {
 	last, err := s.Log.LastIndex()
 	if err != nil || last > 0 {
@@ -60,8 +60,8 @@ func (s *Stores) UndoUnfinishedBootstrap() error {
 	return s.Stable.SetTerm(0)
 }
 
-// CheckOlderSnapshot is called when an older snapshot was loaded at the start, because the newest one could not be loaded. It
-// returns an error if the log does not reach as far as the newest one: then this node would have less than it has acknowledged.
+// CheckOlderSnapshot is called when an older snapshot was loaded at the start, because the newest one could not be loaded. It returns an
+// error if the log ends before the newest snapshot's index, because this node would then lack entries that it has acknowledged.
 func (s *Stores) CheckOlderSnapshot() error {
 	newest := s.Snapshots.Newest().Index
 	last, err := s.Log.LastIndex()

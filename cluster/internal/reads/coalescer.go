@@ -13,8 +13,8 @@ import (
 
 // coalescer lets many reads share one query to other nodes.
 //
-// A read never joins a query that is in flight, whose answer may be too old for it. It joins the next one, together with all others that
-// have come by then. So a query always begins after the reads that use its answer.
+// A read never joins a query that is in flight, whose answer may be too old for it. It joins the next query, together with all other reads
+// that have arrived by then. So a query always begins after the reads that use its answer.
 //
 // The next query begins when the last one is answered. If the round trip is long, it begins after a fraction of the round trip instead.
 //
@@ -36,7 +36,7 @@ type coalescer struct {
 const (
 	// queriesPerRoundTrip is how many queries may begin within a long round trip.
 	queriesPerRoundTrip = 8
-	// maxQueries is how many may be in flight. A follower's strict query takes two round trips.
+	// maxQueries is how many queries may be in flight. A follower's strict query takes two round trips.
 	maxQueries = 3 * queriesPerRoundTrip
 )
 

@@ -18,7 +18,7 @@ func (r *Reads) IsQueryingVoters() bool {
 	return c.running
 }
 
-// ObserveVoterQueries has f called before each further query to the voters. No query may be running.
+// ObserveVoterQueries arranges for f to be called before each further query to the voters. No query may be running.
 func (r *Reads) ObserveVoterQueries(f func()) {
 	c := &r.voterQueries
 	c.mu.Lock()

@@ -30,9 +30,8 @@ import (
 // A linearizable read sees everything that was acknowledged anywhere before it began. It takes these steps, all on the leader except the
 // last:
 //
-//  1. Wait until the leadership is ready: an entry of its own term has been applied. Only then does the commit index cover
-//     what earlier leaders acknowledged. A commit index that stands for the term's no-op would not do either, because the
-//     Machine never gets there.
+//  1. Wait until the leadership is ready: an entry of its own term has been applied. Only then does the commit index cover what earlier
+//     leaders acknowledged. A commit index that points to the term's no-op is not enough, because the Machine never applies no-ops.
 //  2. Note the commit index: the read index. What is committed and not on the leader's disk yet does not count, because nobody has
 //     applied it.
 //  3. Prove that no newer leader had been elected when the read began, so that no other node can have acknowledged anything
@@ -79,8 +78,8 @@ type Config struct {
 	LeaseClockStops bool
 }
 
-// freshness says that the state at index is at least as new as the time asked. The time is on Options.LeaseClock: on a clock
-// that stands still while the machine is suspended, an old state would seem to be new.
+// freshness records that the state at index was current at the time in the field asked. The time is on Options.LeaseClock: on a clock that
+// stands still while the machine is suspended, an old state would seem to be new.
 type freshness struct {
 	asked time.Duration
 	index uint64
@@ -216,11 +215,11 @@ func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	return index, nil
 }
 
-// hedgeDelay is how long pollVoters waits for as few voters as it needs before it asks the others too.
+// hedgeDelay is how long pollVoters waits for the minimum number of voters before it asks the others too.
 const hedgeDelay = 10 * time.Millisecond
 
-// pollVoters reports whether need of the voters are in no term after the given one. First it asks only as many as it needs, and
-// prefers those that answered last time.
+// pollVoters reports whether enough voters confirm that they have not moved beyond the given term. need is the number required. First it
+// asks only as many as it needs, and prefers those that answered last time.
 func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.ElectionTimeout)
 	defer cancel()

@@ -1,7 +1,8 @@
 // Package recall finds out whether a running cluster has a member at the address of a node that is about to create a new cluster. That
 // happens when the directory of a member is emptied, or filled from a backup. If the node went on, clients would have two masters.
 //
-// The node does not know the other members, but they know its address, and keep calling it. So the node listens before it begins.
+// The node does not know the other members, but they know its address, and keep trying to connect to it. So the node listens before it
+// begins.
 //
 // # The steps
 //
@@ -12,14 +13,15 @@
 //  4. If no leader is found in Options.Wait, the node closes the port with all its connections, and creates its cluster. From then on it
 //     refuses the other cluster in the handshake, and nothing that the other cluster sends has an effect.
 //
-// The callers may be in an election, because this node was their leader. So once any node of a cluster has connected, the wait is longer.
+// The other members may be holding an election, if this node was their leader. So once any node of a cluster has connected, the wait is
+// longer.
 //
 // # Hints
 //
 // A caller expects the id of its member, and ends the handshake if it finds another one.
 //
-//   - If the node has that id, the leader's AppendEntries has the leader's address. A leader that has found the member starting sends
-//     none until its ping succeeds. So pings get an empty answer, which no version takes for a status.
+//   - If the node has that id, the leader's AppendEntries has the leader's address. A leader that has found the member starting sends none
+//     until its ping succeeds. So pings get an empty answer, which no version mistakes for a status.
 //   - If it has another id, the leader sends a Notice.
 //   - A leader of an earlier version sends no Notice. So the node also tries the host from which a connection comes, with its own port.
 //     This does not find such a leader if its cluster port differs.

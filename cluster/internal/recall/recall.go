@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// patience is how many times Options.Wait the node waits once a node of a cluster has connected. That covers several elections.
+	// patience is the factor by which Options.Wait is extended once a node of a cluster has connected. The longer wait covers several
+	// elections.
 	patience = 6
 	// askTimeout limits a call of Options.Ask.
 	askTimeout = 2 * time.Second

@@ -37,8 +37,7 @@ var (
 
 // Changer changes the membership of a group, and transfers its leadership. Only the leader can do either.
 //
-// The library makes one change at a time. mu is held from the look at the current members to the end of the change that follows
-// from it.
+// The library makes one change at a time. mu is held from reading the current members until the resulting change is done.
 type Changer struct {
 	Self             protocol.Self
 	Tasks            *tasks.Set
@@ -158,9 +157,9 @@ func (c *Changer) Add(ctx context.Context, id, addr string) error {
 	})
 }
 
-// ChangeAddress changes the address of a member, and fences the process at the old one. The caller has made sure that the member can
-// be reached there. If the membership has another member at that address, that one has moved as well, and its address is changed first:
-// the library wants all addresses to be different.
+// ChangeAddress changes the address of a member, and fences the process at the old one. The caller has made sure that the member can be
+// reached there. If the membership has another member at that address, that one has moved as well, and its address is changed first: the
+// library requires all addresses to be distinct.
 func (c *Changer) ChangeAddress(ctx context.Context, id, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,7 +180,7 @@ func (c *Changer) ChangeAddress(ctx context.Context, id, addr string) error {
 	return c.setAddress(context.WithoutCancel(ctx), member, addr) // the reservation must last until Raft has the new address
 }
 
-// Vacate makes sure that no member other than the one with the given ID has an address. Such a member gets a placeholder.
+// Vacate frees addr for the member with the given ID. If another member has that address, it gets a placeholder.
 func (c *Changer) Vacate(ctx context.Context, addr, id string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -260,7 +259,7 @@ func (c *Changer) removeClientAddr(ctx context.Context, id string) error {
 	return err
 }
 
-// Transfer transfers the leadership to the voter with an id, or, if the id is empty, to the one with the most entries.
+// Transfer transfers the leadership to the voter with the given ID, or, if the id is empty, to the one with the most entries.
 func (c *Changer) Transfer(ctx context.Context, id string) error {
 	if c.State.Leadership() == nil {
 		return c.State.NotLeader()
@@ -285,9 +284,9 @@ func (c *Changer) Transfer(ctx context.Context, id string) error {
 
 // Change makes a change of the membership. There is no lease meanwhile.
 //
-// A heartbeat timeout later, an empty entry is proposed. The library starts to count the acknowledgements of a new voter only after
-// it has sent the change, so it can miss the one for the change itself. If that one is needed for a majority, the change is
-// committed with the next entry, which nobody else may propose for a long time.
+// A heartbeat timeout later, an empty entry is proposed. The library starts to count the acknowledgements of a new voter only after it has
+// sent the change, so it can miss the acknowledgement of the change itself. If that is needed for a majority, the change is committed only
+// with the next entry, and on an idle cluster that could take a long time.
 func (c *Changer) Change(ctx context.Context, start func() raft.Future) error {
 	c.Lease.Pause()
 	time.AfterFunc(c.HeartbeatTimeout, func() {
@@ -352,9 +351,9 @@ func (c *Changer) pollVoters(ctx context.Context, voters []raft.Server, check fu
 	return err
 }
 
-// run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its
-// error. The caller has paused the lease. When the library has finished, even if ctx ends before, finished gets its error and the lease is
-// resumed.
+// run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its error.
+// The caller has paused the lease. When the library is done, run passes its error to the function finished and resumes the lease. That
+// happens even if ctx has ended by then.
 func (c *Changer) run(ctx context.Context, start func() raft.Future, finished func(error)) error {
 	c.inFlight.Add(1) // before closed is read, so that HasInFlight sees every change that begins
 	if c.closed.Load() {
@@ -413,9 +412,9 @@ func (c *Changer) target(id string) (raft.Server, error) {
 	return s, nil
 }
 
-// checkMajority returns an error unless a majority of voters is current. They are the voters after a change of the membership that this
-// node, the leader, is about to make. A change takes effect before it is committed, so without a majority it could be neither committed nor
-// undone. The member with the id promoted, if there is one, only has to answer.
+// checkMajority returns an error unless a majority of the given voters is current. The caller passes the voters that the group will have
+// after the change. A change takes effect before it is committed, so without a majority it could be neither committed nor undone. promoted
+// is the ID of the member that is being promoted, or empty. That member only has to answer, and need not have caught up.
 func (c *Changer) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
 	ctx, cancel := context.WithTimeout(ctx, protocol.StatusInterval)
 	defer cancel()

@@ -41,7 +41,7 @@ type Loads struct {
 	failures sync.Map // the ids of the nodes with which the last snapshot transfer has failed; only the first failure is logged
 }
 
-// Writing reports how far the Machine is with the snapshot that it writes, until stop is called.
+// Writing logs the progress of the snapshot that the Machine is writing, until stop is called.
 func (l *Loads) Writing() (stop func()) {
 	saved := l.SavedKeys
 	if saved == nil {
@@ -54,7 +54,7 @@ func (l *Loads) Writing() (stop func()) {
 	})
 }
 
-// Load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.
+// Load calls restore with the data of a snapshot, and reports its progress. The argument about is nil if the snapshot has no metadata.
 func (l *Loads) Load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
 	if about == nil {
 		return restore(data)
@@ -127,7 +127,7 @@ func (l *Loads) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) 
 	}
 }
 
-// noteResult logs a warning if the transfer of a snapshot to or from a node has failed, unless the one before it has failed too.
+// noteResult logs a warning if the transfer of a snapshot to or from a node has failed, unless the previous transfer failed too.
 func (l *Loads) noteResult(other raft.ServerID, err error, warning string) {
 	if err == nil {
 		l.failures.Delete(other)

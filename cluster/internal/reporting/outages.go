@@ -21,7 +21,7 @@ const (
 	outageTimeouts = 5
 )
 
-// absenceAfter is how long a node that runs may be silent in a data group before that is a warning. A new member has to create its files
+// absenceAfter is how long a running node may be silent in a data group before a warning is logged. A new member has to create its files
 // first, and a node that starts opens its groups last.
 const absenceAfter = time.Minute
 
@@ -48,7 +48,7 @@ type Outages struct {
 type outage struct {
 	heard  time.Time
 	logged bool
-	// noted and absent are set when the silence of a node that runs was logged, first as a notice and then as a warning.
+	// noted and absent are set when the silence of a running node has been logged, first as a notice and then as a warning.
 	noted, absent bool
 }
 

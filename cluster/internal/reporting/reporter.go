@@ -48,7 +48,7 @@ func NewReporter(c ReporterConfig) *Reporter {
 	return &Reporter{ReporterConfig: c, queue: make(chan func(), reporterQueue)}
 }
 
-// Run returns when the group stops, and everything is logged.
+// Run logs the queued lines. It returns when the group has stopped and the queue is empty.
 func (r *Reporter) Run() {
 	for !r.Tasks.Stopping() || len(r.queue) > 0 {
 		select {
@@ -113,7 +113,7 @@ func (r *Reporter) MembersApplied(index uint64, now []raft.Server) {
 	}
 }
 
-// formerName returns the name of a removed member. If one of the members has its address for clients now, the name tells the two apart.
+// formerName returns the name of a removed member. If a current member has the same client address, the name tells the two apart.
 func (r *Reporter) formerName(removed raft.Server, members []raft.Server) string {
 	name := r.Names.Of(removed)
 	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.Names.Of(s) == name }) {

@@ -42,12 +42,12 @@ func (m *Members) All() []raft.Server {
 	return m.State.Raft().GetConfiguration().Configuration().Servers
 }
 
-// Find returns the member with an id.
+// Find returns the member with the given ID.
 func (m *Members) Find(id string) (raft.Server, bool) {
 	return FindServer(m.All(), raft.ServerID(id))
 }
 
-// FindServer returns the server with an id.
+// FindServer returns the server with the given ID.
 func FindServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
 	for _, s := range servers {
 		if s.ID == id {
@@ -88,7 +88,7 @@ func (m *Members) IsOnlyVoter() bool {
 	return len(voters) == 1 && voters[0].ID == m.Self.RaftID()
 }
 
-// Started finds out whether this node is a member, when Raft has just started.
+// Started is called when Raft has just started. It records whether this node is a member.
 func (m *Members) Started() {
 	if _, ok := m.Find(m.Self.ID); ok {
 		m.wasMember.Store(true)
@@ -97,14 +97,14 @@ func (m *Members) Started() {
 	}
 }
 
-// isHistory reports whether the log of a data group ends before the entry with which this node has joined. Then its newest membership
-// may be from a time when this node had left the group. Taking that for a removal would make the node drop the group again and again.
+// isHistory reports whether the log of a data group ends before the entry with which this node has joined. Then its newest membership may
+// be from a time when this node had left the group. Mistaking that for a removal would make the node drop the group again and again.
 func (m *Members) isHistory() bool {
 	return m.Self.Group != 0 && m.State.Raft().LastIndex() < m.Dir.Identity().Confirmed.Index
 }
 
-// Applied checks a membership that has come out of the log: if this node is not in it, it was removed. After a start, old
-// memberships are applied again, and this node may not be in them yet. So it has to be missing in the newest one as well.
+// Applied checks a membership that has come out of the log: if this node is not in it, it was removed. After a start, old memberships are
+// applied again, and this node may not be in them yet. So it counts as removed only if it is also missing from the newest membership.
 func (m *Members) Applied(members raft.Configuration) {
 	if slices.ContainsFunc(members.Servers, func(s raft.Server) bool { return s.ID == m.Self.RaftID() }) {
 		m.wasMember.Store(true)
@@ -141,9 +141,9 @@ func (m *Members) NoteVote(index uint64, members raft.Configuration) {
 	}
 }
 
-// checkStatus checks the status of another node: if that node leads and does not know this one as a member, this one was removed.
-// A removed node gets no more entries, so it may never see the one that removed it. A node that has joined is known to every later
-// leader, even before it has a vote.
+// checkStatus checks the status of another node: if that node leads and does not know this one as a member, this one was removed. A removed
+// node gets no more entries, so it may never see the entry that removed it. A node that has joined is known to every later leader, even
+// before it has a vote.
 func (m *Members) checkStatus(s protocol.NodeStatus) {
 	if s.IsLeader && !s.CallerIsMember && s.Term >= m.State.Raft().CurrentTerm() {
 		m.MarkRemoved()
@@ -209,7 +209,7 @@ func PlaceholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":
 // IsPlaceholder reports whether the membership has a placeholder instead of the address of s.
 func IsPlaceholder(s raft.Server) bool { return string(s.Address) == PlaceholderAddr(s) }
 
-// CheckRootAddress returns an error if this is a data group, and group 0 does not have the node with an ID at an address.
+// CheckRootAddress returns an error if this is a data group, and group 0 does not list the node id at addr.
 func (m *Members) CheckRootAddress(id, addr string) error {
 	if m.Self.Group == 0 {
 		return nil

@@ -37,7 +37,7 @@ const (
 	namePause   = 20 * time.Millisecond
 )
 
-// ClientAddr returns the address for clients of the node with an id, or "" if it is not known. It does not wait.
+// ClientAddr returns the address for clients of the node with the given ID, or "" if it is not known. It does not wait.
 func (n *Names) ClientAddr(id string) string {
 	if id == n.Self.ID {
 		return n.OwnAddr
@@ -71,7 +71,7 @@ func (n *Names) Of(s raft.Server) string {
 	return "the node with the cluster address " + string(s.Address)
 }
 
-// OfID returns the name of the member with an id. It does not wait.
+// OfID returns the name of the member with the given ID. It does not wait.
 func (n *Names) OfID(id string) string {
 	s := raft.Server{ID: raft.ServerID(id)}
 	if n.State.Runs() {
@@ -107,7 +107,7 @@ func (n *Names) Await(s raft.Server) string {
 	return n.Of(s)
 }
 
-// Subject returns the name of a member, and says so if the member is this node.
+// Subject returns name, followed by "(this node)" if s is this node.
 func (n *Names) Subject(s raft.Server, name string) string {
 	if s.ID == n.Self.RaftID() {
 		return name + " (this node)"

@@ -51,7 +51,7 @@ type PeersConfig struct {
 	Recall func(context.Context, raft.Server)
 }
 
-// PeerStatus is a status and what was true when it was requested.
+// PeerStatus is a member's status, together with this node's own state at the time of the request.
 type PeerStatus struct {
 	protocol.NodeStatus
 	RequestedAt   time.Time
@@ -59,8 +59,8 @@ type PeerStatus struct {
 	ahead         int64 // Peer.Ahead while the status is recent
 }
 
-// AheadAfter returns Peer.Ahead for a status of some age. applied is the last index that this node has applied now. If a recent status
-// were compared with that, a member would seem to lag by all entries since the request.
+// AheadAfter returns cluster.Peer.Ahead for a status of the given age. applied is the last index that this node has applied now. A recent
+// status is not compared with it, because the member would seem to lag by all the entries applied since the request.
 func (s PeerStatus) AheadAfter(age time.Duration, applied uint64) int64 {
 	if age <= 3*protocol.StatusInterval {
 		return s.ahead

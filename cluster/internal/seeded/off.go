@@ -2,5 +2,5 @@
 
 package seeded
 
-// Bug is the mistake that this process makes on purpose: none.
+// Bug names the seeded bug that is switched on. Without the tag seededbug it is always empty.
 const Bug = ""

@@ -4,5 +4,5 @@ package seeded
 
 import "os"
 
-// Bug is the mistake that this process makes on purpose.
+// Bug names the seeded bug that is switched on.
 var Bug = os.Getenv("REDRAFT_SEEDED_BUG")

@@ -20,7 +20,7 @@ type skipLists struct {
 	Answers []voterSkipList `json:"answers"`
 }
 
-// voterSkipList is a voter's list of entries to skip, and the index that it had applied before.
+// voterSkipList is a voter's list of entries to skip, and its applied index just before it made the list.
 type voterSkipList struct {
 	Names   []string `json:"names,omitempty"`
 	Applied uint64   `json:"applied"`
@@ -86,7 +86,7 @@ func (s *Skipper) collectLists(voters []raft.Server) skipLists {
 	return lists
 }
 
-// leadersLists has the leader collect the lists. There are none if no other node is known to lead, or the leader does not answer.
+// leadersLists asks the leader to collect the lists. The result is empty if no other node is known to lead, or the leader does not answer.
 //
 // A follower may reach only its leader, and one that catches up knows only old voters, which may be gone. It must not wait for them:
 // Raft takes no more entries while the applier waits, and the leader may need this node for its majority.

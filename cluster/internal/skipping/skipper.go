@@ -101,8 +101,8 @@ func (s *Skipper) List() []string {
 	return list
 }
 
-// ShouldSkip reports whether to skip an entry, whose checksum is right. It waits until that is decided, and returns an error if
-// the group stops before.
+// ShouldSkip reports whether to skip an entry. The caller has verified its checksum. ShouldSkip waits for the decision, and returns an
+// error if the group stops first.
 func (s *Skipper) ShouldSkip(l *raft.Log) (bool, error) {
 	if s.Standalone {
 		return slices.Contains(s.List(), entry.Name(l.Index, l.Data)), nil
@@ -231,7 +231,7 @@ func (s *Skipper) diverged(name string) error {
 	return proposal.ErrStopping
 }
 
-// Recheck has the lists compared again if the result may have changed. Housekeeping calls it every second.
+// Recheck starts a new comparison if the result may have changed. Housekeeping calls it every second.
 func (s *Skipper) Recheck() {
 	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
 		s.mu.Unlock()

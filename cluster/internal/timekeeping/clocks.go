@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	// clockGracePeriod is how long a new leader waits for the remaining clocks when it has enough of them. Meanwhile Raft brings the
-	// first entry of the term to the disks.
+	// clockGracePeriod is how long a new leader waits for the remaining clocks once it has enough of them. Meanwhile Raft writes the first
+	// entry of the term to disk.
 	clockGracePeriod = 20 * time.Millisecond
 	// clockRetryPause is the pause before a new leader asks again, if too few nodes have answered.
 	clockRetryPause = 50 * time.Millisecond
-	// skipPeriod is how long a log that lags may skip to the agreed time. It begins with a join or an election.
+	// skipPeriod is how long after a join or an election the time in a lagging log may skip forward to the agreed time.
 	skipPeriod = time.Minute
 )
 
@@ -146,9 +146,9 @@ func (c *Clocks) Nearest(t time.Duration) time.Duration {
 	return now + c.agreed.Load().Nearest(t-now)
 }
 
-// SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
-// log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
-// ahead for a moment. Nor may it in a sharded cluster, where keys in other groups may have deadlines.
+// SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the log
+// may skip when members have joined, and when a new leader finds that it lags. It must not skip at other times, since all clocks may be
+// ahead for a moment. It never skips in a sharded cluster, where keys in other groups may have a TTL.
 func (c *Clocks) SkipTo() time.Duration {
 	now := c.Elapsed()
 	if now >= time.Duration(c.skipUntil.Load()) || c.IsSpread() {
@@ -159,7 +159,7 @@ func (c *Clocks) SkipTo() time.Duration {
 
 func (c *Clocks) allowSkip() { c.skipUntil.Store(int64(c.Elapsed() + skipPeriod)) }
 
-// Start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
+// Start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest timestamp in the log of g.
 //
 // A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Start
 // then waits until most voters of group 0 have reported their clocks, or the leadership ends. That costs no availability: without those
@@ -250,15 +250,15 @@ func (c *Clocks) storeAheadUntil(r Round) {
 	}
 }
 
-// ReadBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a log that lags has skipped by the time
-// the cluster has its voters. Later a key may have a deadline, which prevents the skip.
+// ReadBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a lagging log has already skipped forward
+// by the time the cluster has its voters. Later a key may have a TTL, which would prevent the skip.
 func (c *Clocks) ReadBeforePromotion(g *Group) {
 	if g.Self.Group == 0 {
 		c.Ask(g, g, len(g.Members.All()), nil)
 	}
 }
 
-// Ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests end with g.
+// Ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests are cancelled when g stops.
 //
 // It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
 // returns after clockGracePeriod.
@@ -349,7 +349,8 @@ func (c *Clocks) agree(r Round, members int) {
 	c.members = members
 }
 
-// Found takes the time from the nodes with which this one creates the cluster. It began to ask them at asked, on the monotonic clock.
+// Found sets the agreed time from the answers of the nodes that bootstrap the cluster with this one. asked is when the requests were sent,
+// on the monotonic clock.
 func (c *Clocks) Found(answers []founding.Answer, asked time.Duration) {
 	readings := []clocks.Range{c.readOwn()}
 	seen := map[string]bool{}

@@ -145,8 +145,8 @@ func (m *Monitor) checkGroups() (largest time.Duration) {
 	return largest
 }
 
-// isFarOff reports whether an offset is too large. For one that was too large before, the limit is lower, so that an offset near the
-// limit does not fill the log.
+// isFarOff reports whether an offset is too large. If it was too large before, the limit is lower, so that an offset near the limit does
+// not fill the log.
 func isFarOff(offset time.Duration, was bool) bool {
 	return offset.Abs() > clocks.Tolerance || was && offset.Abs() > clocks.Tolerance/2
 }

@@ -103,8 +103,9 @@ type Publisher struct {
 	written *History // nil until the first call of Publish
 }
 
-// Publish replaces the file, unless that says as much already: after a start, a node applies its log again. current becomes
-// History.Current, so that an idle group can be told from a node that lags, or is stopped. Zero leaves that as it is.
+// Publish replaces the file, unless it already covers these entries, as it does while a node replays its log after a start. current becomes
+// History.Current, so that a reader can distinguish an idle group from a node that lags or is stopped. A zero time leaves History.Current
+// unchanged.
 //
 // Publish does not sync, and ignores errors. An older file is still true, and the next call replaces one that a crash has damaged.
 func (p *Publisher) Publish(a Applied, current time.Time) {

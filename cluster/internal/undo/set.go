@@ -71,8 +71,8 @@ func (s *set) remove() error {
 	return s.disk.RemoveAll(s.dir)
 }
 
-// measure finds out how much space each of the sets takes, which are ordered from old to new. A file that the node still uses itself
-// takes none. A file of several sets counts for the newest, which is removed last.
+// measure finds out how much space each set takes. The sets must be ordered from old to new. A file that the node itself still uses does
+// not count. A file of several sets counts for the newest, which is removed last.
 func measure(sets []*set) {
 	type file struct {
 		owner        *set

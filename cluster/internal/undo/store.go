@@ -24,7 +24,8 @@ const (
 	setPrefix = "flush-"
 	// maxSets bounds the work of measure.
 	maxSets = 1000
-	// negligibleBytes is how much space the sets may take when it is short. So a set stays while the node uses all its large files itself.
+	// negligibleBytes is how much space the sets may take even when the disk is nearly full. So a set stays while the node uses all its
+	// large files itself.
 	negligibleBytes = 64 << 10
 )
 
@@ -140,7 +141,7 @@ func (s *Store) Release(isShort func() bool) {
 	s.removeWhile("the disk is short of space", func() bool { return s.Status().Bytes > negligibleBytes && isShort() })
 }
 
-// removeWhile removes the oldest set while there is one, and more reports true. The caller holds mu.
+// removeWhile removes the oldest set for as long as there is a set and the function more returns true. The caller holds mu.
 func (s *Store) removeWhile(reason string, more func() bool) {
 	for len(s.sets) > 0 && more() {
 		oldest := s.sets[0]

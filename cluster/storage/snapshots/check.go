@@ -89,8 +89,8 @@ func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term u
 	}
 }
 
-// LinkNewestOn makes the newest undamaged snapshot of the group in from the only one of the group in to, and returns its index
-// and term, zeros if there is none. Its files never change, so both directories link to the same ones.
+// LinkNewestOn links the newest undamaged snapshot in the source directory into the target directory, where it is the only snapshot. It
+// returns the snapshot's index and term, or zeros if there is none. Its files never change, so both directories link to the same ones.
 func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err error) {
 	all, err := list(from)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// reader reads a snapshot and computes its checksum on the way. It returns the last bytes only if the checksum is right, so
-// nobody takes a damaged snapshot for a whole one.
+// reader reads a snapshot and computes its checksum on the way. It returns the last bytes only if the checksum is right, so nobody mistakes
+// a damaged snapshot for an intact one.
 type reader struct {
 	about   *raft.SnapshotMeta
 	buffer  *bufio.Reader // not embedded: its WriteTo would pass the last bytes on unchecked

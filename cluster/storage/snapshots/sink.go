@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 )
 
-// CheckBytes is after how many bytes of a snapshot Options.HasSpace is asked again.
+// CheckBytes is how many bytes of a snapshot are written between two calls of Options.HasSpace.
 const CheckBytes = 256 << 10
 
 // ErrNoSpace ends a snapshot for which Options.HasSpace reported false.
@@ -61,7 +61,7 @@ func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 // ID returns the name of the snapshot.
 func (s *Sink) ID() string { return s.about.ID }
 
-// OnComplete has f called once the snapshot is complete, before older ones are removed.
+// OnComplete arranges for f to be called once the snapshot is complete, before older ones are removed.
 func (s *Sink) OnComplete(f func()) { s.completed = f }
 
 // Write appends to the snapshot. It returns ErrNoSpace before the disk is so full that the log has no room.

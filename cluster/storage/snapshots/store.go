@@ -50,7 +50,7 @@ type Options struct {
 	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
 	Log  *slog.Logger
-	// Verify reads a snapshot that a leader has sent to its end, and reports what is wrong with it. nil: nothing is verified.
+	// Verify reads all of a snapshot that a leader has sent, and reports what is wrong with it. nil: nothing is verified.
 	Verify func(io.Reader) error
 	// OnNewest is called with the path of the state of the newest snapshot: by Open, and when a snapshot is complete, before Newest
 	// returns it.
@@ -62,7 +62,7 @@ type Options struct {
 	// SpaceShort reports whether only the newest snapshot is to stay on disk. nil: never.
 	SpaceShort func() bool
 
-	// Bugs to make on purpose in builds with the tag seededbug; see cluster/internal/seeded.
+	// Seeded bugs, for builds with the tag seededbug; see cluster/internal/seeded.
 	BugUseDamaged, BugKeepFailed bool
 }
 

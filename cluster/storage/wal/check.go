@@ -22,8 +22,8 @@ type Extent struct {
 	Term        uint64 // the highest
 }
 
-// Check reads the whole log in dir, and changes nothing. If the log lacks something that a crash alone cannot have cost it,
-// the error is a *damage.Error.
+// Check reads the whole log in dir, and changes nothing. If the log has lost something that a crash alone cannot explain, the error is a
+// *damage.Error.
 func Check(dir string, options Options) (log Extent, err error) {
 	o := options.fill()
 	list, err := readList(dir)

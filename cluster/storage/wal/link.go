@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// LinkOn gives the directory to hard links of the segments in from that have the committed entries first to last. Links that are there
+// LinkOn creates hard links in the target directory to the segments that hold the committed entries first to last. Links that are there
 // already stay. A Reader can read the entries there, whatever happens to the log: a segment only grows, until it is removed as a whole.
 func LinkOn(disk fileutil.Disk, from, to string, first, last uint64) error {
 	files, err := os.ReadDir(from)

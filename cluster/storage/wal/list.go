@@ -90,7 +90,7 @@ func (s *listStore) Load(dir string) (types.PersistentState, error) {
 	return list, s.writeMarksKey() // which makes durable what the last process may have written without a sync
 }
 
-// open opens the list, or creates an empty one. It syncs the directory, since the last process may have ended before it did that.
+// open opens the list, or creates an empty one. It syncs the directory, since the last process may have crashed before it did that.
 func (s *listStore) open(dir string) (list types.PersistentState, err error) {
 	s.path = filepath.Join(dir, ListFile)
 	err = s.options.Disk.Transact(s.path, func() (err error) {

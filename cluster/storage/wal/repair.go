@@ -21,18 +21,17 @@ import (
 // of the segment, and the next segment, in the list. Two crashes leave it with a last segment that never takes an entry
 // again:
 //
-//   - The table of the closing batch is in the file, but not all of the batch. raft-wal gives up the batch and takes the
-//     segment for closed nevertheless. A full disk does this readily, since the closing batch is the one that may need more
-//     space than was reserved.
+//   - The table of the closing batch is in the file, but not all of the batch. raft-wal gives up the batch but still considers the segment
+//     closed. A full disk does this readily, since the closing batch is the one that may need more space than was reserved.
 //   - The batch is there, and the list does not say so. raft-wal goes on to another segment only when an append closes one.
 //
 // So repair overwrites what follows the last whole batch with zeros, and enters a closed segment in the list.
 //
-// raft-wal also takes the last batch for durable. But the last process may have ended before it had synced that batch, or
-// because the sync failed. So repair writes the batch again, and syncs it.
+// raft-wal also assumes that the last batch is durable. But the last process may have stopped before it had synced that batch, or because
+// the sync failed. So repair writes the batch again, and syncs it.
 //
-// And raft-wal uses a segment whose creation a crash or a full disk has cut short. With entries in it, Check would take it for truncated. So
-// repair deletes it while it has no entries.
+// And raft-wal uses a segment whose creation a crash or a full disk has cut short. Once it had entries, Check would consider it truncated.
+// So repair deletes it while it has no entries.
 func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState) (repaired types.PersistentState, changed bool,
 	err error) {
 	if len(list.Segments) == 0 || !list.Segments[len(list.Segments)-1].SealTime.IsZero() {
@@ -104,8 +103,8 @@ func (o *Options) findEnd(f io.ReaderAt, marks commitMarks) (segmentEnd, error) 
 	return end, nil
 }
 
-// rewrite writes what is in f between two offsets once more, as it is. A sync alone would pass over what the system has tried
-// to write before and failed.
+// rewrite writes what is in f between two offsets once more, as it is. A sync alone would skip pages that the system has already tried and
+// failed to write.
 func rewrite(f types.WritableFile, from, to int64) error {
 	piece := make([]byte, readSize)
 	for at := from; at < to; {

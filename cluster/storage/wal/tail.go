@@ -85,11 +85,11 @@ func (t *tail) damage() string {
 	return t.search(before) // the last length may be wrong
 }
 
-// size returns the offset behind the last header that a frame may have.
+// size returns the offset after the last header that a frame may have.
 func (t *tail) size() int64 { return int64(len(t.bytes)) - frameHeader }
 
-// lacks reports whether a sector before an offset may never have been written. It takes 64 zeros for a missing sector, since
-// there are devices that write less than 512 bytes as a whole.
+// lacks reports whether a sector before an offset may never have been written. It treats 64 zeros as a missing sector, since there are
+// devices that write less than 512 bytes as a whole.
 func (t *tail) lacks(until int64) bool {
 	const least = 64
 	zeros := string(make([]byte, least))
@@ -101,8 +101,8 @@ func (t *tail) lacks(until int64) bool {
 	return false
 }
 
-// search looks for a whole batch behind a gap. One begins behind a commit, or, if that is in the gap, with the first sector
-// behind the gap.
+// search looks for a whole batch after a gap. A batch begins after a commit or, if that commit is in the gap, with the first sector after
+// the gap.
 func (t *tail) search(gap int64) string {
 	at := gap
 	for ; at < t.size() && binary.LittleEndian.Uint64(t.bytes[at:]) == 0; at += frameHeader {

@@ -7,9 +7,9 @@
 //
 // # Segments
 //
-// A segment is a header of 32 bytes, and batches. A batch is what one write appends: a frame for each entry, and a commit
-// with a CRC-32C of everything since the commit before it. In the batch that closes a segment there is also a table of the
-// segment's entries. Each batch is synced before the next is written, and behind the last one there are only zeros.
+// A segment is a header of 32 bytes, and batches. A batch is what one write appends: a frame for each entry, and a commit with a CRC-32C of
+// everything since the commit before it. In the batch that closes a segment there is also a table of the segment's entries. Each batch is
+// synced before the next is written, and after the last batch there are only zeros.
 //
 // So a crash leaves at most one batch that is not whole, at the end of the last segment. [Open] removes it. Everything else
 // that is not whole is damage, which [Check] reports and Open refuses.
@@ -17,7 +17,7 @@
 // # What raft-wal lacks
 //
 //   - It only logs some failures to write. Here each is reported to Options.Fail.
-//   - It does not tell a torn batch from damage, and would overwrite what follows damage. See tail.
+//   - It does not distinguish a torn batch from damage, and would overwrite what follows damage. See tail.
 //   - Some crashes leave it with a log that never takes an entry again. See repair.
 //   - It relies on a last batch that may never have been synced. See repair.
 //   - All its segments have the same size. See segmentSizes.
@@ -52,7 +52,7 @@ type Options struct {
 	SegmentCreated func()
 	// WrapFiles returns what is used in place of the file system. It is for tests.
 	WrapFiles func(types.VFS) types.VFS
-	// IgnoreDamage is a bug to make on purpose: Open overwrites what follows the first place that cannot be read.
+	// IgnoreDamage switches on a seeded bug: Open overwrites what follows the first place that cannot be read.
 	IgnoreDamage bool
 
 	files types.VFS // set by fill
