@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -33,10 +34,10 @@ func BenchmarkBits(b *testing.B) {
 		}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			l := newLog(b)
-			l.ask("SETBIT", "long", fmt.Sprint(64<<23-1), "0")
-			l.ask("PFADD", "dense")
-			l.ask("PFDEBUG", "TODENSE", "dense")
+			l := machinetest.NewLog(b)
+			l.Ask("SETBIT", "long", fmt.Sprint(64<<23-1), "0")
+			l.Ask("PFADD", "dense")
+			l.Ask("PFDEBUG", "TODENSE", "dense")
 			var items [benchEntry][]byte
 			for done := 0; b.Loop(); done++ {
 				at := done % benchEntry
@@ -46,7 +47,7 @@ func BenchmarkBits(b *testing.B) {
 				}
 				items[at] = logitem.Append(items[at][:0], 0, args)
 				if at == benchEntry-1 {
-					l.apply(nil, items[:]...)
+					l.Apply(nil, items[:]...)
 				}
 			}
 		})

@@ -1,9 +1,10 @@
-package fsm
+package fsm_test
 
 import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -31,10 +32,11 @@ func BenchmarkFields(b *testing.B) {
 			}},
 		} {
 			b.Run(c.name+"/"+size.name, func(b *testing.B) {
-				l := newLog(b)
+				l := machinetest.NewLog(b)
 				for i := range size.fields {
-					l.apply(nil, logitem.Append(nil, 0, [][]byte{word("HSETEX"), word("hash"), word("EX"), word("100000"), word("FIELDS"), word("1"),
-						benchKey(nil, i), word("value")}))
+					l.Apply(nil, logitem.Append(nil, 0,
+						[][]byte{word("HSETEX"), word("hash"), word("EX"), word("100000"), word("FIELDS"), word("1"),
+							benchKey(nil, i), word("value")}))
 				}
 				var items [benchEntry][]byte
 				b.ResetTimer()
@@ -43,7 +45,7 @@ func BenchmarkFields(b *testing.B) {
 						n := (i + j) * 7919 % size.fields
 						items[j] = logitem.Append(items[j][:0], 0, c.args(benchKey(nil, n), i+j))
 					}
-					l.apply(nil, items[:]...)
+					l.Apply(nil, items[:]...)
 				}
 			})
 		}

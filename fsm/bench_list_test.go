@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,19 +6,21 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // benchCommands runs commands on a machine, 64 in each entry or under each read lock. An operation is one command.
-func benchCommands(b *testing.B, l *testLog, command func(i int) []string) {
+func benchCommands(b *testing.B, l *machinetest.Log, command func(i int) []string) {
 	b.Helper()
 	var items [1 << 15][]byte
-	var calls [1 << 15]Call
+	var calls [1 << 15]fsm.Call
 	for i := range items {
 		args := words(command(i))
-		spec, _ := l.m.table.Lookup(args)
-		items[i], calls[i] = logitem.Append(nil, 0, args), Call{Spec: spec, Args: args, Out: reply.Discard}
+		spec, _ := l.Commands().Lookup(args)
+		items[i], calls[i] = logitem.Append(nil, 0, args), fsm.Call{Spec: spec, Args: args, Out: reply.Discard}
 	}
 	write := calls[0].Spec.IsWrite()
 	b.ReportAllocs()
@@ -27,9 +29,9 @@ func benchCommands(b *testing.B, l *testLog, command func(i int) []string) {
 		at := i % len(items)
 		n := min(benchEntry, b.N-i)
 		if write {
-			l.apply(nil, items[at:at+n]...)
+			l.Apply(nil, items[at:at+n]...)
 		} else {
-			l.m.Read(0, uint64(i), calls[at:at+n])
+			l.M.Read(0, uint64(i), calls[at:at+n])
 		}
 	}
 }
@@ -44,16 +46,16 @@ func words(line []string) [][]byte {
 
 // newFilledLog returns a machine on which a command such as RPUSH has created a key with benchKeys elements. It
 // also returns the bytes of memory for each element.
-func newFilledLog(b *testing.B, name, key string, element func(i int) string) (*testLog, float64) {
+func newFilledLog(b *testing.B, name, key string, element func(i int) string) (*machinetest.Log, float64) {
 	b.Helper()
 	before := heap()
-	l := newLog(b)
+	l := machinetest.NewLog(b)
 	for i := 0; i < *benchKeys; i += benchEntry {
 		line := []string{name, key}
 		for j := range benchEntry {
 			line = append(line, element(i+j))
 		}
-		l.ask(line...)
+		l.Ask(line...)
 	}
 	return l, float64(heap()-before) / float64(*benchKeys)
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -7,23 +7,25 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // filledStream returns a machine with a stream "s" of benchKeys entries with two fields, and a group "g". If
 // pending is set, a consumer of the group has read all entries.
-func filledStream(b *testing.B, pending bool) *testLog {
+func filledStream(b *testing.B, pending bool) *machinetest.Log {
 	b.Helper()
-	l := newLog(b)
-	l.ask("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM")
+	l := machinetest.NewLog(b)
+	l.Ask("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM")
 	items := streamItems(benchEntry)
 	for i := 0; i < *benchKeys; i += benchEntry {
-		l.stamp++
-		l.apply(nil, items...)
+		l.Stamp++
+		l.Apply(nil, items...)
 	}
 	if pending {
-		l.do(reply.Discard, "XREADGROUP", "GROUP", "g", "c0", "STREAMS", "s", ">")
+		l.Do(reply.Discard, "XREADGROUP", "GROUP", "g", "c0", "STREAMS", "s", ">")
 	}
 	return l
 }
@@ -43,7 +45,7 @@ func BenchmarkStreamAdd(b *testing.B) {
 	for _, trimmed := range []bool{false, true} {
 		name := map[bool]string{false: "XADD", true: "XADD/MAXLEN~"}[trimmed]
 		b.Run(name, func(b *testing.B) {
-			l := newLog(b)
+			l := machinetest.NewLog(b)
 			items := streamItems(benchEntry)
 			if trimmed {
 				for i := range items {
@@ -54,8 +56,8 @@ func BenchmarkStreamAdd(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
-				l.stamp++
-				l.apply(nil, items[:min(benchEntry, b.N-i)]...)
+				l.Stamp++
+				l.Apply(nil, items[:min(benchEntry, b.N-i)]...)
 			}
 		})
 	}
@@ -68,21 +70,21 @@ func BenchmarkStreamRange(b *testing.B) {
 	for _, name := range []string{"XRANGE", "XREVRANGE"} {
 		b.Run(name, func(b *testing.B) {
 			rnd := rand.New(rand.NewPCG(1, 23))
-			calls := make([]Call, 1<<12)
+			calls := make([]fsm.Call, 1<<12)
 			for i := range calls {
 				from := fmt.Appendf(nil, "%d-%d", 1_700_000_000_001+rnd.IntN(*benchKeys/benchEntry), rnd.IntN(benchEntry))
 				bounds := [][]byte{from, []byte("+")}
 				if name == "XREVRANGE" {
 					bounds[1] = []byte("-")
 				}
-				calls[i] = Call{Spec: l.m.table.Named(name), Out: reply.Discard,
+				calls[i] = fsm.Call{Spec: l.Commands().Named(name), Out: reply.Discard,
 					Args: [][]byte{[]byte(name), []byte("s"), bounds[0], bounds[1], []byte("COUNT"), []byte("10")}}
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
 				at := i % len(calls)
-				l.m.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
+				l.M.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
 			}
 		})
 	}
@@ -98,10 +100,10 @@ func BenchmarkStreamGroup(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			l := filledStream(b, c.pending)
 			for i := 0; i < b.N; i += benchEntry { // so that there are enough new entries
-				l.apply(nil, streamItems(benchEntry)...)
+				l.Apply(nil, streamItems(benchEntry)...)
 			}
 			if c.view {
-				_, release, err := l.m.Snapshot()
+				_, release, err := l.M.Snapshot()
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -114,8 +116,8 @@ func BenchmarkStreamGroup(b *testing.B) {
 			b.ResetTimer()
 			for range b.N {
 				last.Recorder = reply.Recorder{}
-				l.apply([]reply.Sink{&last}, read)
-				l.apply(nil, logitem.Append(nil, 0, [][]byte{[]byte("XACK"), []byte("s"), []byte("g"), last.id}))
+				l.Apply([]reply.Sink{&last}, read)
+				l.Apply(nil, logitem.Append(nil, 0, [][]byte{[]byte("XACK"), []byte("s"), []byte("g"), last.id}))
 			}
 		})
 	}
@@ -152,7 +154,7 @@ func BenchmarkStreamLoad(b *testing.B) {
 		before := heap()
 		l := filledStream(b, false)
 		middle := heap()
-		l.do(reply.Discard, "XREADGROUP", "GROUP", "g", "c0", "STREAMS", "s", ">")
+		l.Do(reply.Discard, "XREADGROUP", "GROUP", "g", "c0", "STREAMS", "s", ">")
 		after := heap()
 		b.ReportMetric(float64(middle-before)/float64(*benchKeys), "bytes/entry")
 		b.ReportMetric(float64(after-middle)/float64(*benchKeys), "bytes/pending")

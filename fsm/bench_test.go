@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -25,9 +27,9 @@ func benchKey(dst []byte, i int) []byte { return fmt.Appendf(dst, "key:%012d", i
 
 // filled returns a machine with benchKeys keys of 16 bytes and values of 64 bytes, or with a hash of as many
 // fields. It also returns the longest time that an entry took.
-func filled(b *testing.B, hash bool) (l *testLog, longest time.Duration) {
+func filled(b *testing.B, hash bool) (l *machinetest.Log, longest time.Duration) {
 	b.Helper()
-	l = newLog(b)
+	l = machinetest.NewLog(b)
 	value := bytes.Repeat([]byte("v"), benchValue)
 	var items [benchEntry][]byte
 	for i := 0; i < *benchKeys; i += benchEntry {
@@ -39,7 +41,7 @@ func filled(b *testing.B, hash bool) (l *testLog, longest time.Duration) {
 			items[j] = logitem.Append(items[j][:0], 0, args)
 		}
 		start := time.Now()
-		l.apply(nil, items[:]...)
+		l.Apply(nil, items[:]...)
 		longest = max(longest, time.Since(start))
 	}
 	return l, longest
@@ -78,7 +80,7 @@ func BenchmarkApply(b *testing.B) {
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
 				at := i % len(items)
-				l.apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
+				l.Apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
 			}
 		})
 	}
@@ -90,22 +92,22 @@ func BenchmarkRead(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			l, _ := filled(b, name == "HGET")
 			rnd := rand.New(rand.NewPCG(1, 12))
-			calls := make([]Call, 1<<16)
+			calls := make([]fsm.Call, 1<<16)
 			for i := range calls {
 				args := [][]byte{[]byte(name), benchKey(nil, rnd.IntN(*benchKeys))}
 				if name == "HGET" {
 					args = [][]byte{args[0], []byte("hash"), args[1]}
 				}
-				calls[i] = Call{Spec: l.m.table.Named(name), Args: args, Out: reply.Discard}
+				calls[i] = fsm.Call{Spec: l.Commands().Named(name), Args: args, Out: reply.Discard}
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
 				at := i % len(calls)
-				l.m.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
+				l.M.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
 			}
 			b.StopTimer()
-			if s := l.m.Stats(); s.Misses > 0 {
+			if s := l.M.Stats(); s.Misses > 0 {
 				b.Fatalf("%d keys were not found", s.Misses)
 			}
 		})
@@ -145,7 +147,7 @@ func heap() int64 {
 func BenchmarkSnapshot(b *testing.B) {
 	for _, name := range []string{"keys", "fields"} {
 		l, _ := filled(b, name == "fields")
-		image := l.image()
+		image := l.Image()
 		rate := func(b *testing.B) {
 			b.SetBytes(int64(len(image)))
 			b.ReportMetric(float64(*benchKeys)*float64(b.N)/b.Elapsed().Seconds(), "keys/s")
@@ -154,7 +156,7 @@ func BenchmarkSnapshot(b *testing.B) {
 			var freeze time.Duration
 			for range b.N {
 				start := time.Now()
-				write, release, err := l.m.Snapshot()
+				write, release, err := l.M.Snapshot()
 				freeze += time.Since(start)
 				if err != nil {
 					b.Fatal(err)
@@ -169,7 +171,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		})
 		b.Run("restore/"+name, func(b *testing.B) {
 			for range b.N {
-				if err := New().Restore(bytes.NewReader(image)); err != nil {
+				if err := fsm.New().Restore(bytes.NewReader(image)); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -187,7 +189,7 @@ func BenchmarkApplyBesideView(b *testing.B) {
 	for i := range items {
 		items[i] = logitem.Append(nil, 0, [][]byte{[]byte("SET"), benchKey(nil, rnd.IntN(*benchKeys)), bytes.Repeat([]byte("w"), benchValue)})
 	}
-	_, release, err := l.m.Snapshot()
+	_, release, err := l.M.Snapshot()
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -195,7 +197,7 @@ func BenchmarkApplyBesideView(b *testing.B) {
 	b.ResetTimer()
 	for i := 0; i < b.N; i += benchEntry {
 		at := i % len(items)
-		l.apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
+		l.Apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
 	}
 	b.StopTimer()
 	start := time.Now()

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,20 +6,22 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // filledZSet returns a machine with a sorted set of benchKeys members with 16 bytes and random scores.
-func filledZSet(b *testing.B) *testLog {
+func filledZSet(b *testing.B) *machinetest.Log {
 	b.Helper()
-	l, rnd := newLog(b), rand.New(rand.NewPCG(1, 14))
+	l, rnd := machinetest.NewLog(b), rand.New(rand.NewPCG(1, 14))
 	var items [benchEntry][]byte
 	for i := 0; i < *benchKeys; i += benchEntry {
 		for j := range items {
 			items[j] = logitem.Append(items[j][:0], 0, [][]byte{[]byte("ZADD"), []byte("zset"), benchScore(rnd), benchKey(nil, i+j)})
 		}
-		l.apply(nil, items[:]...)
+		l.Apply(nil, items[:]...)
 	}
 	return l
 }
@@ -64,7 +66,7 @@ func BenchmarkZSetApply(b *testing.B) {
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
 				at := i % len(items)
-				l.apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
+				l.Apply(nil, items[at:at+min(benchEntry, b.N-i)]...)
 			}
 		})
 	}
@@ -76,7 +78,7 @@ func BenchmarkZSetRead(b *testing.B) {
 	for _, name := range []string{"zscore", "zrank", "zrange", "zrangebyscore", "zcount"} {
 		b.Run(name, func(b *testing.B) {
 			rnd := rand.New(rand.NewPCG(1, 16))
-			calls := make([]Call, 1<<14)
+			calls := make([]fsm.Call, 1<<14)
 			for i := range calls {
 				args := [][]byte{[]byte(name), []byte("zset"), benchKey(nil, rnd.IntN(*benchKeys))}
 				switch low := rnd.IntN(*benchKeys); name {
@@ -87,13 +89,13 @@ func BenchmarkZSetRead(b *testing.B) {
 				case "zcount":
 					args = append(args[:2], strconv.AppendInt(nil, int64(low), 10), []byte("+inf"))
 				}
-				calls[i] = Call{Spec: l.m.table.Named(name), Args: args, Out: reply.Discard}
+				calls[i] = fsm.Call{Spec: l.Commands().Named(name), Args: args, Out: reply.Discard}
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += benchEntry {
 				at := i % len(calls)
-				l.m.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
+				l.M.Read(0, 1, calls[at:at+min(benchEntry, b.N-i)])
 			}
 		})
 	}
@@ -107,6 +109,6 @@ func BenchmarkZSetLoad(b *testing.B) {
 		l := filledZSet(b)
 		b.ReportMetric(float64(heap()-before)/float64(*benchKeys), "bytes/member")
 		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N**benchKeys), "ns/member")
-		l.check()
+		l.Check()
 	}
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,9 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -19,18 +22,18 @@ import (
 type keyProbe struct {
 	t             *testing.T
 	rnd           *rand.Rand
-	all, declared *testLog
+	all, declared *machinetest.Log
 	payload       []byte // for RESTORE
 }
 
 func newKeyProbe(t *testing.T) *keyProbe {
-	p := &keyProbe{t: t, rnd: rand.New(rand.NewPCG(12, 6)), all: newLog(t), declared: newLog(t)}
-	for _, l := range []*testLog{p.all, p.declared} {
-		l.apply(nil, SetLevel(NewestLevel))
-		l.do(reply.Discard, "SET", "k", "v")
-		l.do(reply.Discard, "FT.CREATE", "a", "PREFIX", "1", "b", "SCHEMA", "a", "TAG")
+	p := &keyProbe{t: t, rnd: rand.New(rand.NewPCG(12, 6)), all: machinetest.NewLog(t), declared: machinetest.NewLog(t)}
+	for _, l := range []*machinetest.Log{p.all, p.declared} {
+		l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+		l.Do(reply.Discard, "SET", "k", "v")
+		l.Do(reply.Discard, "FT.CREATE", "a", "PREFIX", "1", "b", "SCHEMA", "a", "TAG")
 	}
-	p.payload = (&workload{testLog: p.all}).dump("k")
+	p.payload = (&machinetest.Workload{Log: p.all}).Dump("k")
 	return p
 }
 
@@ -45,7 +48,7 @@ func (p *keyProbe) invoke(spec *command.Spec) [][]byte {
 	})
 	one := func(of ...string) []byte { return []byte(of[p.rnd.IntN(len(of))]) }
 	return spec.Random(p.rnd.IntN, func(a *usage.Argument) []byte {
-		if b := moduleArgument(p.rnd.IntN, spec, a); b != nil {
+		if b := machinetest.ModuleArgument(p.rnd.IntN, spec, a); b != nil {
 			return b
 		}
 		switch {
@@ -95,14 +98,14 @@ func (p *keyProbe) rearrange(spec *command.Spec, args [][]byte) [][]byte {
 }
 
 // create gives a key a value that the commands of a group can use. Its members, fields and groups have the given names.
-func (p *keyProbe) create(l *testLog, group, key string, names []string) {
-	do := func(words ...string) { l.do(reply.Discard, words...) }
+func (p *keyProbe) create(l *machinetest.Log, group, key string, names []string) {
+	do := func(words ...string) { l.Do(reply.Discard, words...) }
 	switch group {
 	case "string", "bitmap":
 		do("SET", key, "1")
 		return
 	case "json":
-		do("JSON.SET", key, "$", documentOf(2))
+		do("JSON.SET", key, "$", machinetest.DocumentOf(2))
 		return
 	case "stream":
 		do("XADD", key, "1-1", "f", "v")
@@ -154,24 +157,24 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 		}
 		p.create(p.all, group, name, members)
 		if others[name] {
-			before[name] = p.all.ask("DUMP", name)
+			before[name] = p.all.Ask("DUMP", name)
 		} else {
 			p.create(p.declared, group, name, members)
 		}
 	}
-	p.declared.index = max(p.all.index, p.declared.index) // random choices depend on the index
-	p.all.index = p.declared.index
-	with, without := p.all.ask(words...), p.declared.ask(words...)
+	p.declared.Index = max(p.all.Index, p.declared.Index) // random choices depend on the index
+	p.all.Index = p.declared.Index
+	with, without := p.all.Ask(words...), p.declared.Ask(words...)
 	if with != without {
 		p.t.Errorf("%q declares %q, and answers %.80q, or %.80q without the other keys", args, keys, with, without)
 	}
 	for name := range others {
-		if p.all.ask("DUMP", name) != before[name] || strings.TrimSpace(p.declared.ask("EXISTS", name)) != ":0" {
+		if p.all.Ask("DUMP", name) != before[name] || strings.TrimSpace(p.declared.Ask("EXISTS", name)) != ":0" {
 			p.t.Errorf("%q declares %q, and changes %q", args, keys, name)
 		}
 	}
-	for _, l := range []*testLog{p.all, p.declared} {
-		l.do(reply.Discard, append([]string{"DEL"}, words...)...)
+	for _, l := range []*machinetest.Log{p.all, p.declared} {
+		l.Do(reply.Discard, append([]string{"DEL"}, words...)...)
 	}
 	return !strings.HasPrefix(with, "-")
 }
@@ -182,11 +185,11 @@ func TestHandlersUseOnlyDeclaredKeys(t *testing.T) {
 	t.Parallel()
 	p := newKeyProbe(t)
 	var specs []*command.Spec
-	for _, spec := range p.all.m.table.Public() {
+	for _, spec := range p.all.Commands().Public() {
 		specs = append(append(specs, spec), spec.Sub...)
 	}
 	for _, spec := range specs {
-		if _, ours := spec.Handler.(call.Handler); !ours || spec.Container() || usesAllKeys(spec, 0) || !spec.HasKeys() {
+		if _, ours := spec.Handler.(call.Handler); !ours || spec.Container() || machine.UsesAllKeys(spec, 0) || !spec.HasKeys() {
 			continue
 		}
 		tries, worked := 40, spec.Group == "scripting" // each command of a script has its own keys
@@ -238,13 +241,13 @@ func TestScriptKeysByLevel(t *testing.T) {
 		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'streams', 'stream1', 'STREAMS', 'secret', '>'`,
 		`'PFMERGE', 'counter'`,
 	} {
-		for _, level := range []uint64{LevelGroups, LevelSafeguards} {
-			l := newLog(t)
-			l.apply(nil, SetLevel(level), SetUser("default", []string{"resetkeys", "~stream*", "~STREAMS"}))
-			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "g", "0", "MKSTREAM")
-			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "streams", "0")
-			got := l.ask("EVAL", "return redis.call("+call+")", "0")
-			denied := level >= LevelSafeguards
+		for _, level := range []uint64{fsm.LevelGroups, fsm.LevelSafeguards} {
+			l := machinetest.NewLog(t)
+			l.Apply(nil, fsm.SetLevel(level), fsm.SetUser("default", []string{"resetkeys", "~stream*", "~STREAMS"}))
+			l.Do(reply.Discard, "XGROUP", "CREATE", "secret", "g", "0", "MKSTREAM")
+			l.Do(reply.Discard, "XGROUP", "CREATE", "secret", "streams", "0")
+			got := l.Ask("EVAL", "return redis.call("+call+")", "0")
+			denied := level >= fsm.LevelSafeguards
 			if strings.Contains(got, "can't access at least one of the keys") != denied || strings.HasPrefix(got, "-") != denied {
 				t.Errorf("level %d, %s: got %s", level, call, got)
 			}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/transcript"
 )
@@ -15,10 +17,10 @@ import (
 // TestEvents runs transcripts on redis-server and on a machine, and compares the keyspace events of each command.
 func TestEvents(t *testing.T) {
 	t.Parallel()
-	socket := startRedis(t, t.TempDir())
-	c, subscriber := dialRedis(t, socket), dialRedis(t, socket)
-	c.ask("CONFIG", "SET", "notify-keyspace-events", "KEAnm")
-	subscriber.ask("PSUBSCRIBE", "__keyevent@*__:*", "end")
+	socket := machinetest.StartRedis(t, t.TempDir())
+	c, subscriber := machinetest.DialRedis(t, socket), machinetest.DialRedis(t, socket)
+	c.Ask("CONFIG", "SET", "notify-keyspace-events", "KEAnm")
+	subscriber.Ask("PSUBSCRIBE", "__keyevent@*__:*", "end")
 	for _, family := range []string{"list", "set", "zset", "geo", "hash", "string", "generic", "bitmap", "hyperloglog", "stream", "dump", "sort"} {
 		t.Run(family, func(t *testing.T) {
 			f, err := os.Open("testdata/" + family + ".txt")
@@ -30,26 +32,26 @@ func TestEvents(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.ask("FLUSHALL")
-			l, ours := newLog(t), ""
-			l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
-				if class != EventOverwritten && class != EventTypeChanged { // Redis 7.0 lacks them
+			c.Ask("FLUSHALL")
+			l, ours := machinetest.NewLog(t), ""
+			l.M.Observe(machinetest.ObserveAll(func(class fsm.EventClass, event string, db int, key []byte) {
+				if class != fsm.EventOverwritten && class != fsm.EventTypeChanged { // Redis 7.0 lacks them
 					ours += fmt.Sprintf("__keyevent@%d__:%s %s\n", db, event, key)
 				}
 			}))
 			for _, s := range steps {
 				if s.Advance > 0 { // on both sides, or it depends on the speed of the test whether a key has expired in Redis
 					time.Sleep(s.Advance)
-					l.stamp += s.Advance.Milliseconds()
-					l.apply(nil)
+					l.Stamp += s.Advance.Milliseconds()
+					l.Apply(nil)
 				}
 				if s.Args == nil {
 					continue
 				}
 				ours = ""
-				l.ask(s.Args...)
-				c.askAll([][]string{s.Args, {"PUBLISH", "end", ""}})
-				theirs := subscriber.events()
+				l.Ask(s.Args...)
+				askAll(c, [][]string{s.Args, {"PUBLISH", "end", ""}})
+				theirs := events(subscriber)
 				if strings.EqualFold(s.Args[0], "XREAD") { // Redis looks up a missing key twice, which gives two keymiss events
 					theirs = strings.Join(slices.Compact(strings.SplitAfter(theirs, "\n")), "")
 				}
@@ -62,8 +64,8 @@ func TestEvents(t *testing.T) {
 }
 
 // groupOf returns the group of a command.
-func groupOf(l *testLog, words []string) string {
-	spec, _ := l.m.table.Lookup([][]byte{[]byte(words[0]), nil})
+func groupOf(l *machinetest.Log, words []string) string {
+	spec, _ := l.Commands().Lookup([][]byte{[]byte(words[0]), nil})
 	return spec.Group
 }
 
@@ -79,23 +81,23 @@ func groupOfTranscript(family string) string {
 }
 
 // events returns the events that a subscriber receives before the message on the channel "end".
-func (r *redisClient) events() (all string) {
-	r.t.Helper()
+func events(r *machinetest.RedisClient) (all string) {
+	r.T.Helper()
 	for {
 		var out reply.Recorder
-		r.receive(&out)
+		r.Receive(&out)
 		lines := strings.Split(out.String(), "\n")
 		if len(lines) < 5 || !strings.Contains(lines[1], "pmessage") {
 			continue // the reply to PSUBSCRIBE
 		}
-		channel, _ := unquote(lines[3])
+		channel, _ := machinetest.Unquote(lines[3])
 		if channel == "end" {
 			return all
 		}
 		if strings.HasSuffix(channel, "__:expired") {
 			continue // its time depends on the clock of redis-server; see TestEventsWithoutCommand
 		}
-		key, _ := unquote(lines[4])
+		key, _ := machinetest.Unquote(lines[4])
 		all += channel + " " + key + "\n"
 	}
 }
@@ -104,8 +106,8 @@ func (r *redisClient) events() (all string) {
 // elements that are moved to blocked clients.
 func TestEventsWithoutCommand(t *testing.T) {
 	t.Parallel()
-	l, events := newLog(t), ""
-	l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
+	l, events := machinetest.NewLog(t), ""
+	l.M.Observe(machinetest.ObserveAll(func(class fsm.EventClass, event string, db int, key []byte) {
 		events += fmt.Sprintf("%c %s %d %s\n", class, event, db, key)
 	}))
 	expect := func(want string) {
@@ -115,17 +117,17 @@ func TestEventsWithoutCommand(t *testing.T) {
 		}
 		events = ""
 	}
-	l.db = 2
-	l.ask("SET", "k", "v", "PX", "10")
+	l.DB = 2
+	l.Ask("SET", "k", "v", "PX", "10")
 	expect("n new 2 k\n$ set 2 k\ng expire 2 k\n")
-	l.stamp += 10
-	l.apply(nil)
+	l.Stamp += 10
+	l.Apply(nil)
 	expect("x expired 2 k\n")
-	l.ask("SET", "k", "v")
-	l.ask("MOVE", "k", "3")
+	l.Ask("SET", "k", "v")
+	l.Ask("MOVE", "k", "3")
 	expect("n new 2 k\n$ set 2 k\nn new 3 k\ng move_from 2 k\ng move_to 3 k\n")
-	l.client(1).ask("BLPOP", "list", "0")
-	l.client(2).ask("BLMOVE", "list", "other", "LEFT", "RIGHT", "0")
-	l.ask("RPUSH", "list", "1", "2")
+	l.NewClient(1).Ask("BLPOP", "list", "0")
+	l.NewClient(2).Ask("BLMOVE", "list", "other", "LEFT", "RIGHT", "0")
+	l.Ask("RPUSH", "list", "1", "2")
 	expect("n new 2 list\nl rpush 2 list\nl lpop 2 list\nn new 2 other\nl rpush 2 other\nl lpop 2 list\ng del 2 list\n")
 }

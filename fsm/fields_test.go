@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -13,20 +13,22 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
 // timedHash creates a hash with n fields f0, f1, and so on. The deadline of field i is at + i.
-func timedHash(l *testLog, key string, n int, at int64) {
+func timedHash(l *machinetest.Log, key string, n int, at int64) {
 	words := []string{"HSET", key}
 	for i := range n {
 		words = append(words, "f"+strconv.Itoa(i), "v")
 	}
-	l.ask(words...)
+	l.Ask(words...)
 	for i := range n {
-		l.ask("HPEXPIREAT", key, strconv.FormatInt(at+int64(i), 10), "FIELDS", "1", "f"+strconv.Itoa(i))
+		l.Ask("HPEXPIREAT", key, strconv.FormatInt(at+int64(i), 10), "FIELDS", "1", "f"+strconv.Itoa(i))
 	}
 }
 
@@ -35,34 +37,34 @@ func timedHash(l *testLog, key string, n int, at int64) {
 // fields are missing for all reads except HLEN, as in Redis.
 func TestFieldExpiryIsBounded(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	const keys, small, large = 300, 100, 1500
-	timedHash(l, "small", small, l.stamp+10_000)
-	timedHash(l, "large", large, l.stamp+10_000)
-	l.ask("HSET", "large", "stays", "1")
+	timedHash(l, "small", small, l.Stamp+10_000)
+	timedHash(l, "large", large, l.Stamp+10_000)
+	l.Ask("HSET", "large", "stays", "1")
 	for i := range keys {
-		l.ask("SET", strconv.Itoa(i), "v", "PX", "10000")
+		l.Ask("SET", strconv.Itoa(i), "v", "PX", "10000")
 	}
-	if got, want := l.m.Due(), l.stamp+10_000; got != want {
+	if got, want := l.M.Due(), l.Stamp+10_000; got != want {
 		t.Fatalf("Due: got %d, want %d", got, want)
 	}
-	other := &testLog{t: t, m: l.m, index: l.index, stamp: l.stamp}
-	other.restart()
-	l.stamp += 1_000_000
+	other := &machinetest.Log{T: t, M: l.M, Index: l.Index, Stamp: l.Stamp}
+	other.Restart()
+	l.Stamp += 1_000_000
 	for round := range 3 {
-		other.stamp = l.stamp
-		l.apply(nil)
-		other.apply(nil)
-		compare(t, l, other)
-		l.check()
-		removed := min(keys+small+large, (round+1)*expirePerEntry)
+		other.Stamp = l.Stamp
+		l.Apply(nil)
+		other.Apply(nil)
+		machinetest.RequireEqual(t, l, other)
+		l.Check()
+		removed := min(keys+small+large, (round+1)*machinetest.ExpirePerEntry)
 		left := keys + small + large - removed
 		fields := 0
 		for _, key := range []string{"small", "large"} {
-			fields += asInt(t, l.ask("HLEN", key))
+			fields += asInt(t, l.Ask("HLEN", key))
 		}
-		if fields != left+1 || l.m.state.Databases[0].Len() != 1 {
-			t.Fatalf("round %d: got %d fields, want %d; got %d keys, want 1", round, fields, left+1, l.m.state.Databases[0].Len())
+		if fields != left+1 || l.State().Databases[0].Len() != 1 {
+			t.Fatalf("round %d: got %d fields, want %d; got %d keys, want 1", round, fields, left+1, l.State().Databases[0].Len())
 		}
 		for line, want := range map[string]string{
 			"HGETALL large": "%1\n  \"stays\"\n  \"1\"\n", "HKEYS large": "*1\n  \"stays\"\n", "HVALS large": "*1\n  \"1\"\n",
@@ -71,13 +73,13 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 			"HSTRLEN large f1499": ":0\n", "HTTL large FIELDS 2 f1499 stays": "*2\n  :-2\n  :-1\n",
 			"HSCAN large 0 COUNT 10000": "*2\n  \"0\"\n  *2\n    \"stays\"\n    \"1\"\n",
 		} {
-			if got := l.ask(strings.Fields(line)...); got != want {
+			if got := l.Ask(strings.Fields(line)...); got != want {
 				t.Errorf("round %d: %s: got %s, want %s", round, line, got, want)
 			}
 		}
-		other.restart()
+		other.Restart()
 	}
-	if due := l.m.Due(); due != 0 {
+	if due := l.M.Due(); due != 0 {
 		t.Errorf("Due: got %d, want 0", due)
 	}
 }
@@ -97,36 +99,36 @@ func asInt(t *testing.T, answer string) int {
 func TestWritesToExpiredFields(t *testing.T) {
 	t.Parallel()
 	for _, large := range []bool{false, true} {
-		l := newLog(t)
-		timedHash(l, "a", expirePerEntry+400, l.stamp+10_000) // these fields are removed first
-		l.ask("HSET", "h", "due", "5", "stays", "7")
+		l := machinetest.NewLog(t)
+		timedHash(l, "a", machinetest.ExpirePerEntry+400, l.Stamp+10_000) // these fields are removed first
+		l.Ask("HSET", "h", "due", "5", "stays", "7")
 		if large {
-			l.ask("HSET", "h", "long", strings.Repeat("x", 100))
+			l.Ask("HSET", "h", "long", strings.Repeat("x", 100))
 		}
-		l.ask("HPEXPIRE", "h", "50000", "FIELDS", "1", "due")
-		l.stamp += 1_000_000
+		l.Ask("HPEXPIRE", "h", "50000", "FIELDS", "1", "due")
+		l.Stamp += 1_000_000
 		for line, want := range map[string]string{
 			"HSET h due 1": ":1", "HSETNX h due 1": ":1", "HINCRBY h due 1": ":1", "HINCRBYFLOAT h due 1": `"1"`, "HDEL h due": ":0",
 			"HPERSIST h FIELDS 1 due": "*1\n  :-2", "HEXPIRE h 10 FIELDS 1 due": "*1\n  :-2", "HGETDEL h FIELDS 1 due": "*1\n  _",
 			"HGETEX h EX 10 FIELDS 1 due": "*1\n  _", "HSETEX h FNX FIELDS 1 due 1": ":1", "HSETEX h FXX FIELDS 1 due 1": ":0",
 			"HSETEX h KEEPTTL FIELDS 1 due 1": ":1", "COPY h copy": ":1", "RENAME h other": "+OK", "PERSIST h": ":0",
 		} {
-			m := &testLog{t: t, m: New(), index: l.index, stamp: l.stamp}
-			if err := m.m.Restore(bytes.NewReader(l.image())); err != nil {
+			m := &machinetest.Log{T: t, M: fsm.New(), Index: l.Index, Stamp: l.Stamp}
+			if err := m.M.Restore(bytes.NewReader(l.Image())); err != nil {
 				t.Fatal(err)
 			}
 			words := strings.Fields(line)
-			if got := m.ask(words...); got != want+"\n" {
+			if got := m.Ask(words...); got != want+"\n" {
 				t.Errorf("large %v: %s: got %s, want %s", large, line, got, want)
 			}
-			m.check()
+			m.Check()
 			if set := strings.HasPrefix(line, "HSET") && want == ":1" || strings.HasPrefix(line, "HINCR"); set {
-				if got := m.ask("HTTL", "h", "FIELDS", "1", "due"); got != "*1\n  :-1\n" {
+				if got := m.Ask("HTTL", "h", "FIELDS", "1", "due"); got != "*1\n  :-1\n" {
 					t.Errorf("large %v: after %s, the field has a deadline: %s", large, line, got)
 				}
 			}
-			m.apply(nil)
-			m.check()
+			m.Apply(nil)
+			m.Check()
 		}
 	}
 }
@@ -135,8 +137,8 @@ func TestWritesToExpiredFields(t *testing.T) {
 // same ones in the same order.
 func TestFieldEvents(t *testing.T) {
 	t.Parallel()
-	l, got := newLog(t), ""
-	l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
+	l, got := machinetest.NewLog(t), ""
+	l.M.Observe(machinetest.ObserveAll(func(class fsm.EventClass, event string, db int, key []byte) {
 		got += fmt.Sprintf(" %c:%s:%d:%s", class, event, db, key)
 	}))
 	for _, step := range []struct{ line, want string }{
@@ -164,22 +166,22 @@ func TestFieldEvents(t *testing.T) {
 	} {
 		got = ""
 		if step.line == "" {
-			l.stamp += 100_000
-			l.apply(nil)
+			l.Stamp += 100_000
+			l.Apply(nil)
 		} else {
-			l.ask(strings.Fields(step.line)...)
+			l.Ask(strings.Fields(step.line)...)
 		}
 		if got != step.want {
 			t.Errorf("%q: got events%s, want%s", step.line, got, step.want)
 		}
 	}
-	l.check()
+	l.Check()
 }
 
 // TestFieldChanges checks that commands on fields count as many changes as in Redis.
 func TestFieldChanges(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for _, step := range []struct {
 		line string
 		want uint64
@@ -187,9 +189,9 @@ func TestFieldChanges(t *testing.T) {
 		{"HSETEX h FIELDS 3 a 1 b 2 c 3", 3}, {"HSETEX h FNX FIELDS 1 a 1", 0}, {"HEXPIRE h 10 FIELDS 3 a b none", 2},
 		{"HPERSIST h FIELDS 2 a b", 1}, {"HGETEX h EX 10 FIELDS 2 a b", 2}, {"HGETEX h FIELDS 1 a", 0}, {"HGETDEL h FIELDS 3 a b none", 2},
 	} {
-		before := l.m.Stats().Changes
-		l.ask(strings.Fields(step.line)...)
-		if n := l.m.Stats().Changes - before; n != step.want {
+		before := l.M.Stats().Changes
+		l.Ask(strings.Fields(step.line)...)
+		if n := l.M.Stats().Changes - before; n != step.want {
 			t.Errorf("%s: got %d changes, want %d", step.line, n, step.want)
 		}
 	}
@@ -199,58 +201,58 @@ func TestFieldChanges(t *testing.T) {
 // deadlines, and must load all fields without them. A restored machine must have both.
 func TestFieldsInRedis(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	timedHash(l, "small", 20, 4_000_000_000_000)
 	timedHash(l, "large", 3000, 4_000_000_000_000)
 	timedHash(l, "long field", 200, 4_000_000_000_000)
-	l.ask("HSETEX", "long field", "EXAT", "4000000000", "FIELDS", "1", strings.Repeat("y", 64<<10), "v")
-	l.ask("HSETEX", "persisted", "EXAT", "4000000000", "FIELDS", "1", "f", "v")
-	l.ask("HPERSIST", "persisted", "FIELDS", "1", "f")
-	l.ask("EXPIREAT", "small", "5000000000")
-	l.ask("SET", "string", "v")
-	l.db = 3
+	l.Ask("HSETEX", "long field", "EXAT", "4000000000", "FIELDS", "1", strings.Repeat("y", 64<<10), "v")
+	l.Ask("HSETEX", "persisted", "EXAT", "4000000000", "FIELDS", "1", "f", "v")
+	l.Ask("HPERSIST", "persisted", "FIELDS", "1", "f")
+	l.Ask("EXPIREAT", "small", "5000000000")
+	l.Ask("SET", "string", "v")
+	l.DB = 3
 	timedHash(l, "last", 20, 4_000_000_000_000)
-	image := l.image()
+	image := l.Image()
 	if n := bytes.Count(image, []byte(keyspace.AuxFields)); n < 7 {
 		t.Fatalf("the snapshot has %d records of deadlines, want at least 7", n)
 	}
-	b := &testLog{t: t, m: l.m, index: l.index, stamp: l.stamp}
-	b.restart()
-	compare(t, l, b)
-	b.check()
+	b := &machinetest.Log{T: t, M: l.M, Index: l.Index, Stamp: l.Stamp}
+	b.Restart()
+	machinetest.RequireEqual(t, l, b)
+	b.Check()
 
 	dir := t.TempDir()
 	file := filepath.Join(dir, "dump.rdb")
 	if err := os.WriteFile(file, image, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command(redisTool(t, "redis-check-rdb"), file).CombinedOutput()
+	out, err := exec.Command(machinetest.RedisTool(t, "redis-check-rdb"), file).CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte("RDB looks OK")) {
 		t.Fatalf("redis-check-rdb: %v\n%s", err, out)
 	}
-	c := dialRedis(t, startRedis(t, dir))
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, dir))
 	for _, db := range []int{0, 3} {
-		l.db = db
-		c.selectDB(db)
-		keys := elements(l.ask("KEYS", "*"), 1)
-		if got := elements(c.ask("KEYS", "*"), 1); !slices.Equal(got, keys) {
+		l.DB = db
+		selectDB(c, db)
+		keys := elements(l.Ask("KEYS", "*"), 1)
+		if got := elements(c.Ask("KEYS", "*"), 1); !slices.Equal(got, keys) {
 			t.Errorf("Redis has the keys %q, want %q", got, keys)
 		}
 		for _, line := range keys {
-			key, _ := unquote(line)
+			key, _ := machinetest.Unquote(line)
 			var ours resp2
-			l.do(&ours, "HGETALL", key)
-			if theirs := c.ask("HGETALL", key); key != "string" && !sameSet(ours.String(), theirs, 2) {
+			l.Do(&ours, "HGETALL", key)
+			if theirs := c.Ask("HGETALL", key); key != "string" && !sameSet(ours.String(), theirs, 2) {
 				t.Errorf("%s: Redis has\n%.300s\nwant\n%.300s", key, theirs, ours.String())
 			}
-			if a, b := l.ask("PEXPIRETIME", key), c.ask("PEXPIRETIME", key); a != b {
+			if a, b := l.Ask("PEXPIRETIME", key), c.Ask("PEXPIRETIME", key); a != b {
 				t.Errorf("%s: deadline %s, in Redis %s", key, a, b)
 			}
-			payload, _ := unquote(l.ask("DUMP", key))
-			if got := c.ask("RESTORE", key, "0", payload, "REPLACE"); got != "+OK\n" {
+			payload, _ := machinetest.Unquote(l.Ask("DUMP", key))
+			if got := c.Ask("RESTORE", key, "0", payload, "REPLACE"); got != "+OK\n" {
 				t.Errorf("RESTORE of %s: Redis replies %s", key, got)
 			}
-			if theirs := c.ask("HGETALL", key); key != "string" && !sameSet(ours.String(), theirs, 2) {
+			if theirs := c.Ask("HGETALL", key); key != "string" && !sameSet(ours.String(), theirs, 2) {
 				t.Errorf("%s: after RESTORE, Redis has\n%.300s", key, theirs)
 			}
 		}
@@ -284,7 +286,7 @@ func TestFieldDeadlinesOfOtherKeys(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		m := New()
+		m := fsm.New()
 		err := m.Restore(&b)
 		if err == nil && m.Due() != 7 {
 			t.Errorf("Due: got %d, want 7", m.Due())
@@ -313,34 +315,34 @@ func TestFieldsMove(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 12))
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for i := range 300 {
-		timedHash(l, fmt.Sprintf("h%d", i), 3, l.stamp+1_000_000)
+		timedHash(l, fmt.Sprintf("h%d", i), 3, l.Stamp+1_000_000)
 	}
-	timedHash(l, "h0", 2000, l.stamp+1_000_000)
-	l.ask("HSET", "h1", "long", strings.Repeat("x", 20000))
+	timedHash(l, "h0", 2000, l.Stamp+1_000_000)
+	l.Ask("HSET", "h1", "long", strings.Repeat("x", 20000))
 	for range 3000 {
 		key, other := fmt.Sprintf("h%d", rnd.IntN(300)), fmt.Sprintf("h%d", rnd.IntN(300))
 		all := [][]string{
 			{"COPY", key, other, "REPLACE"}, {"COPY", key, other, "DB", "1", "REPLACE"}, {"RENAME", key, other}, {"MOVE", key, "1"},
 			{"EXPIRE", key, "100000"}, {"PERSIST", key}, {"SET", key, "v"}, {"DEL", key}, {"HDEL", key, "f0", "f1", "f2"}, {"APPEND", key, "x"},
 		}
-		l.db = rnd.IntN(2)
-		l.ask(all[rnd.IntN(len(all))]...)
+		l.DB = rnd.IntN(2)
+		l.Ask(all[rnd.IntN(len(all))]...)
 	}
-	l.check()
-	want := l.m.DebugDigest()
-	l.m.state.reseed(12345)
-	l.check()
-	if got := l.m.DebugDigest(); got != want {
+	l.Check()
+	want := l.M.DebugDigest()
+	l.State().Reseed(12345)
+	l.Check()
+	if got := l.M.DebugDigest(); got != want {
 		t.Errorf("after a change of the seed: got digest %s, want %s", got, want)
 	}
-	l.stamp += 1_000_000_000
-	for n := 0; l.m.Due() != 0 && n < 1000; n++ { // the copies of h0 have so many fields that it takes several entries to remove them
-		l.apply(nil)
+	l.Stamp += 1_000_000_000
+	for n := 0; l.M.Due() != 0 && n < 1000; n++ { // the copies of h0 have so many fields that it takes several entries to remove them
+		l.Apply(nil)
 	}
-	l.check()
-	if due := l.m.Due(); due != 0 {
+	l.Check()
+	if due := l.M.Due(); due != 0 {
 		t.Errorf("Due: got %d, want 0", due)
 	}
 }
@@ -351,26 +353,26 @@ func TestFieldsMove(t *testing.T) {
 func TestFieldsStayWithoutActiveExpiry(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{20, 2000} {
-		l := newLog(t)
-		at := l.stamp + 10_000
+		l := machinetest.NewLog(t)
+		at := l.Stamp + 10_000
 		timedHash(l, "h", n, at)
-		l.apply(nil, SetParameters(Setting{ParamActiveExpire, "0"}))
-		l.stamp = at + 5
-		l.apply(nil)
-		if got := asInt(t, l.ask("HLEN", "h")); got != n {
+		l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: fsm.ParamActiveExpire, Value: "0"}))
+		l.Stamp = at + 5
+		l.Apply(nil)
+		if got := asInt(t, l.Ask("HLEN", "h")); got != n {
 			t.Errorf("HLEN: got %d, want %d", got, n)
 		}
-		if got := l.ask("HMGET", "h", "f5", "f6"); got != "*2\n  _\n  \"v\"\n" {
+		if got := l.Ask("HMGET", "h", "f5", "f6"); got != "*2\n  _\n  \"v\"\n" {
 			t.Errorf("HMGET of an expired field and of another: got %s", got)
 		}
-		if due := l.m.Due(); due != at+6 {
+		if due := l.M.Due(); due != at+6 {
 			t.Errorf("Due: got %d, want %d", due, at+6)
 		}
-		l.stamp = at + int64(n)
-		l.apply(nil)
-		if due := l.m.Due(); due != 0 {
+		l.Stamp = at + int64(n)
+		l.Apply(nil)
+		if due := l.M.Due(); due != 0 {
 			t.Errorf("Due after the last deadline: got %d, want 0", due)
 		}
-		l.check()
+		l.Check()
 	}
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -23,8 +25,10 @@ type fileKeys struct {
 	reports  []string // of what was skipped
 }
 
+var defaultLimits = machinetest.Core(fsm.New()).Settings().Data.Limits
+
 func foreignOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: defaultParameters().data.Limits, Foreign: true, StreamExtras: true}
+	return keyspace.ReadOptions{Limits: defaultLimits, Foreign: true, StreamExtras: true}
 }
 
 // readKeys reads a file into a new database. skip says whether unsupported content is skipped.
@@ -193,18 +197,18 @@ func TestFormatsDamagedFiles(t *testing.T) {
 
 // TestFormatsDamagedPayloads does the same with payloads. If RESTORE REPLACE refuses one, the key must keep its value.
 func TestFormatsDamagedPayloads(t *testing.T) {
-	d, l := newDamageReader(t), newestLog(t)
-	l.ask("SET", "k", "before")
+	d, l := newDamageReader(t), machinetest.NewLatestLog(t)
+	l.Ask("SET", "k", "before")
 	try := func(damaged []byte) (refused bool) {
 		err := d.payload(damaged)
 		var answer reply.Recorder
-		l.apply([]reply.Sink{&answer}, l.itemOf("RESTORE", "k", "0", string(damaged), "REPLACE"))
+		l.Apply([]reply.Sink{&answer}, l.ItemOf("RESTORE", "k", "0", string(damaged), "REPLACE"))
 		switch {
 		case (err == nil) != (answer.String() == "+OK\n"):
 			t.Errorf("%q: got error %v, and RESTORE answers %s", damaged, err, answer.String())
 		case err == nil:
-			l.ask("SET", "k", "before")
-		case l.ask("GET", "k") != "\"before\"\n":
+			l.Ask("SET", "k", "before")
+		case l.Ask("GET", "k") != "\"before\"\n":
 			t.Fatalf("%q has changed the key", damaged)
 		}
 		return err != nil
@@ -223,25 +227,25 @@ func TestFormatsDamagedPayloads(t *testing.T) {
 			}
 		}
 	}
-	l.check()
+	l.Check()
 }
 
 // TestFormatsDamageKeepsData: a machine keeps its data if a file turns out to be damaged, however much of it was read.
 func TestFormatsDamageKeepsData(t *testing.T) {
 	t.Parallel()
 	l := logOfVersion(t, snapshot.Version)
-	before := l.image()
+	before := l.Image()
 	file := rdbData(t, "redis-7.4.rdb")
 	for n := len(file) - 1; n > 0; n -= 23 {
 		flipped := bytes.Clone(file)
 		flipped[n] ^= 0xff
 		for _, damaged := range [][]byte{flipped, file[:n]} {
-			if err := l.m.Restore(bytes.NewReader(damaged)); !strings.Contains(fmt.Sprint(err), "at byte ") {
+			if err := l.M.Restore(bytes.NewReader(damaged)); !strings.Contains(fmt.Sprint(err), "at byte ") {
 				t.Errorf("damage at byte %d: got error %v", n, err)
 			}
 		}
 	}
-	if !bytes.Equal(l.image(), before) {
+	if !bytes.Equal(l.Image(), before) {
 		t.Error("the data have changed")
 	}
 }
@@ -268,23 +272,23 @@ func FuzzForeignPayload(f *testing.F) {
 	f.Fuzz(func(t *testing.T, version byte, value []byte) {
 		payload := payloadOf(int(version), string(value))
 		if len(value) > 0 && snapshot.Op(value[0]) == snapshot.OpFunction2 {
-			newestLog(t).ask(restoreWords("functions", payload)...)
+			machinetest.NewLatestLog(t).Ask(restoreWords("functions", payload)...)
 		}
 		if newDamageReader(t).payload([]byte(payload)) != nil {
 			return // most inputs end here, and a machine takes long to create
 		}
-		l := newestLog(t)
-		if l.ask("RESTORE", "k", "0", payload) != "+OK\n" {
+		l := machinetest.NewLatestLog(t)
+		if l.Ask("RESTORE", "k", "0", payload) != "+OK\n" {
 			return
 		}
-		l.config(ParamRDBVersion, "12")
-		l.describeKey()
-		digest := l.m.DebugDigest()
-		if again, ok := bulk(l.ask("DUMP", "k")); ok && l.ask(restoreWords("k", again)...) != "+OK\n" {
+		l.Config(fsm.ParamRDBVersion, "12")
+		describeKey(l)
+		digest := l.M.DebugDigest()
+		if again, ok := machinetest.Bulk(l.Ask("DUMP", "k")); ok && l.Ask(restoreWords("k", again)...) != "+OK\n" {
 			t.Fatalf("RESTORE refuses %q, which DUMP returned", again)
 		}
-		l.restart()
-		if l.m.DebugDigest() != digest {
+		l.Restart()
+		if l.M.DebugDigest() != digest {
 			t.Fatal("the value has changed")
 		}
 	})

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/pierrec/lz4/v4"
-
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -24,7 +25,9 @@ const (
 )
 
 func rdbTime(ms int64) string { return string(binary.LittleEndian.AppendUint64(nil, uint64(ms))) }
+
 func rdbLong(n uint64) string { return string(binary.BigEndian.AppendUint64([]byte{0x81}, n)) }
+
 func rdbID(ms, seq uint64) string {
 	b := snapshot.StreamID{MS: ms, Seq: seq}.Binary()
 	return string(b[:])
@@ -43,7 +46,7 @@ func rdbStrings(all ...string) (b string) {
 
 // rdbPack returns a string with a listpack of the words in a text.
 func rdbPack(text string) string {
-	return rdbStrings(string(listpack.New(nil).Append(nil, bytesOf(strings.Fields(text))...)))
+	return rdbStrings(string(listpack.New(nil).Append(nil, machinetest.Args(strings.Fields(text))...)))
 }
 
 func rdbFile(version int, entries string) []byte {
@@ -127,15 +130,15 @@ func laterValues() []laterValue {
 }
 
 // describeKey returns all that there is to know about the key "k".
-func (l *testLog) describeKey() string {
-	l.apply(nil) // removes expired fields
-	l.check()
-	text := l.m.DebugDigestValue(0, []byte("k"))
+func describeKey(l *machinetest.Log) string {
+	l.Apply(nil) // removes expired fields
+	l.Check()
+	text := l.M.DebugDigestValue(0, []byte("k"))
 	for _, line := range []string{"OBJECT ENCODING k", "PEXPIRETIME k", "HPEXPIRETIME k FIELDS 3 a b c", "XPENDING k g - + 9", "XINFO GROUPS k"} {
-		text += l.ask(strings.Fields(line)...)
+		text += l.Ask(strings.Fields(line)...)
 	}
-	if strings.Contains(l.ask("OBJECT", "ENCODING", "k"), "listpack") {
-		text += l.ask("HKEYS", "k")
+	if strings.Contains(l.Ask("OBJECT", "ENCODING", "k"), "listpack") {
+		text += l.Ask("HKEYS", "k")
 	}
 	return text
 }
@@ -145,18 +148,18 @@ func TestFormatsLater(t *testing.T) {
 	t.Parallel()
 	for _, v := range laterValues() {
 		t.Run(v.name, func(t *testing.T) {
-			model := newestLog(t)
+			model := machinetest.NewLatestLog(t)
 			for line := range strings.SplitSeq(v.want, ";") {
-				model.ask(strings.Split(line, " ")...)
+				model.Ask(strings.Split(line, " ")...)
 			}
-			want := model.describeKey()
+			want := describeKey(model)
 			loaded := logOfFile(t, v.file())
-			if got := loaded.describeKey(); got != want || loaded.ask("GET", "next") != "\"v\"\n" {
+			if got := describeKey(loaded); got != want || loaded.Ask("GET", "next") != "\"v\"\n" {
 				t.Errorf("from a file: got\n%s\nwant\n%s", got, want)
 			}
 			if payload, ok := v.payload(); ok {
-				l := newestLog(t)
-				if answer, got := l.ask("RESTORE", "k", "0", payload), l.describeKey(); answer != "+OK\n" || got != want {
+				l := machinetest.NewLatestLog(t)
+				if answer, got := l.Ask("RESTORE", "k", "0", payload), describeKey(l); answer != "+OK\n" || got != want {
 					t.Errorf("from a payload: got %s\n%s\nwant\n%s", answer, got, want)
 				}
 			}
@@ -184,7 +187,7 @@ func unsupportedValues() (skippable, unknown []laterValue) {
 func TestFormatsUnsupported(t *testing.T) {
 	t.Parallel()
 	skippable, unknown := unsupportedValues()
-	l := newestLog(t)
+	l := machinetest.NewLatestLog(t)
 	for i, v := range append(skippable, unknown...) {
 		want := fmt.Sprintf(`at byte %d: key "k" holds %s`, len("REDIS0000\xfe\x00"+v.before), v.want)
 		if _, err := readKeys(v.file(), false); !errors.Is(err, snapshot.ErrUnsupported) || !strings.Contains(err.Error(), want) {
@@ -198,7 +201,8 @@ func TestFormatsUnsupported(t *testing.T) {
 		case err != nil || got.skipped != snapshot.Skipped{Keys: 1} || got.db.Len() != 1 || got.db.Expires() != 0:
 			t.Errorf("%s with skipping: got %+v, error %v", v.name, got, err)
 		}
-		if got := l.ask("RESTORE", "k", "0", payloadOf(v.version, v.value)); !strings.HasPrefix(got, "-"+errBadData) || !strings.Contains(got, v.want) {
+		if got := l.Ask("RESTORE", "k", "0", payloadOf(v.version, v.value)); !strings.HasPrefix(got, "-"+errBadData) ||
+			!strings.Contains(got, v.want) {
 			t.Errorf("%s: RESTORE answers %s", v.name, got)
 		}
 	}
@@ -243,7 +247,7 @@ func TestFormatsCommand(t *testing.T) {
 	if want := `[["APPEND" "k" ""]]`; err != nil || fmt.Sprintf("%q", got.commands) != want || got.db.Len() != 2 {
 		t.Errorf("got the commands %q and error %v, want %s", got.commands, err, want)
 	}
-	if err := New().Restore(bytes.NewReader(fileWithCommand())); err == nil {
+	if err := fsm.New().Restore(bytes.NewReader(fileWithCommand())); err == nil {
 		t.Error("a snapshot with a command was accepted")
 	}
 }
@@ -251,7 +255,7 @@ func TestFormatsCommand(t *testing.T) {
 // TestFormatsEmptyValues: keys without elements in an old file are passed over.
 func TestFormatsEmptyValues(t *testing.T) {
 	t.Parallel()
-	loader, err := New().NewLoader(LoadOptions{Now: 1, Seed: 1})
+	loader, err := fsm.New().NewLoader(fsm.LoadOptions{Now: 1, Seed: 1})
 	if err == nil {
 		_, err = loader.ReadRDB(bytes.NewReader(rdbFile(9, "\x0e\x01l\x00"+"\x05\x01z\x00"+"\x00\x01k\x01v")))
 	}
@@ -267,7 +271,7 @@ func TestFormatsEarlyFunctions(t *testing.T) {
 	t.Parallel()
 	_, source, _ := strings.Cut(rdbLibrary, "\n")
 	l := logOfFile(t, rdbFile(10, "\xf6"+rdbStrings("lib", "LUA")+"\x01"+rdbStrings("about it", source)))
-	if got := l.ask("FCALL", "one", "0"); got != ":1\n" {
+	if got := l.Ask("FCALL", "one", "0"); got != ":1\n" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -275,10 +279,10 @@ func TestFormatsEarlyFunctions(t *testing.T) {
 // TestFormatsWithoutChecksum: only the versions of Redis that send payloads without a checksum may do so.
 func TestFormatsWithoutChecksum(t *testing.T) {
 	t.Parallel()
-	l := newestLog(t)
+	l := machinetest.NewLatestLog(t)
 	for version, want := range map[int]bool{10: false, 12: false, 15: true, 80: false} {
 		payload := payloadOf(version, "\x00\x01v")[:5] + rdbTime(0)
-		if got := l.ask("RESTORE", "k", "0", payload, "REPLACE"); (got == "+OK\n") != want {
+		if got := l.Ask("RESTORE", "k", "0", payload, "REPLACE"); (got == "+OK\n") != want {
 			t.Errorf("version %d: got %s", version, got)
 		}
 	}
@@ -288,11 +292,11 @@ func TestFormatsWithoutChecksum(t *testing.T) {
 func TestFormatsCompressed(t *testing.T) {
 	t.Parallel()
 	l := logOfVersion(t, snapshot.VersionValkey)
-	l.ask("SETRANGE", "long", "300000", "end")
-	l.config(ParamRDBVersion, "80")
-	plain := l.exportFile()
+	l.Ask("SETRANGE", "long", "300000", "end")
+	l.Config(fsm.ParamRDBVersion, "80")
+	plain := exportFile(l)
 	file := compressedFile(t, plain)
-	logOfFile(t, file).requireSame(l)
+	requireSame(logOfFile(t, file), l)
 	for _, b := range [][]byte{plain, file} {
 		if err := snapshot.VerifyAny(bytes.NewReader(b)); err != nil || snapshot.Verify(bytes.NewReader(b)) == nil {
 			t.Errorf("%.9q: VerifyAny returns %v, and Verify must fail", b, err)

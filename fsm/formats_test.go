@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -13,7 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -60,74 +62,68 @@ func (s realServer) payloads(t testing.TB) (all [][2]string) {
 	return all
 }
 
-func newestLog(t testing.TB) *testLog {
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
-	return l
-}
-
 // logOfVersion returns a machine that has run the same commands as a server that writes a version of RDB.
-func logOfVersion(t testing.TB, version int) *testLog {
-	l := newestLog(t)
+func logOfVersion(t testing.TB, version int) *machinetest.Log {
+	l := machinetest.NewLatestLog(t)
 	for line := range strings.Lines(string(rdbData(t, "commands"))) {
 		switch words := strings.Fields(line); {
 		case words[0] == "SELECT":
-			l.db, _ = strconv.Atoi(words[1])
+			l.DB, _ = strconv.Atoi(words[1])
 		case words[0] != "HPEXPIREAT" || version >= snapshot.VersionFieldDeadlines:
-			l.ask(words...)
+			l.Ask(words...)
 		}
 	}
-	l.db = 0
+	l.DB = 0
 	if version >= snapshot.Version {
-		l.ask("FUNCTION", "LOAD", rdbLibrary)
+		l.Ask("FUNCTION", "LOAD", rdbLibrary)
 	} else {
-		l.ask("XGROUP", "SETID", "stream", "group", "1-2") // forgets how many entries the group has read
+		l.Ask("XGROUP", "SETID", "stream", "group", "1-2") // forgets how many entries the group has read
 	}
 	return l
 }
 
 // logOfFile returns a machine that has loaded a file.
-func logOfFile(t testing.TB, file []byte) *testLog {
+func logOfFile(t testing.TB, file []byte) *machinetest.Log {
 	t.Helper()
-	l := newLog(t)
-	if err := l.m.Restore(bytes.NewReader(file)); err != nil {
+	l := machinetest.NewLog(t)
+	if err := l.M.Restore(bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
-	l.check()
+	l.Check()
 	return l
 }
 
 // details returns what DEBUG DIGEST leaves out of the data of the file "commands".
-func (l *testLog) details() (text string) {
+func details(l *machinetest.Log) (text string) {
 	for _, line := range []string{
 		"HPEXPIRETIME timed FIELDS 3 z a m", "HPEXPIRETIME large:timed FIELDS 3 f g h", "XINFO STREAM stream", "XINFO GROUPS stream",
 		"XPENDING stream group - + 10", "FUNCTION LIST WITHCODE", "HKEYS hash",
 	} {
-		text += line + "\n" + l.ask(strings.Fields(line)...)
+		text += line + "\n" + l.Ask(strings.Fields(line)...)
 	}
 	for _, key := range strings.Fields("text number wide intset set hash large:hash zset large:zset timed large:timed") {
-		text += key + " " + l.ask("OBJECT", "ENCODING", key)
+		text += key + " " + l.Ask("OBJECT", "ENCODING", key)
 	}
 	return text
 }
 
-func (l *testLog) requireSame(want *testLog) {
-	l.t.Helper()
-	if got, want := l.m.DebugDigest(), want.m.DebugDigest(); got != want {
-		l.t.Errorf("got the digest %s, want %s", got, want)
+func requireSame(l *machinetest.Log, want *machinetest.Log) {
+	l.T.Helper()
+	if got, want := l.M.DebugDigest(), want.M.DebugDigest(); got != want {
+		l.T.Errorf("got the digest %s, want %s", got, want)
 	}
-	if got, want := l.details(), want.details(); got != want {
-		l.t.Errorf("got\n%s\nwant\n%s", got, want)
+	if got, want := details(l), details(want); got != want {
+		l.T.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	l.check()
+	l.Check()
 }
 
 // addWhatPayloadsLack completes the data of the file "commands" after the keys of database 0 were restored.
-func (l *testLog) addWhatPayloadsLack() {
-	l.ask("PEXPIREAT", "text", "4102444800000")
-	l.db = 9
-	l.ask("SET", "other", "database")
-	l.db = 0
+func addWhatPayloadsLack(l *machinetest.Log) {
+	l.Ask("PEXPIREAT", "text", "4102444800000")
+	l.DB = 9
+	l.Ask("SET", "other", "database")
+	l.DB = 0
 }
 
 func restoreWords(key, payload string) []string {
@@ -144,20 +140,20 @@ func TestFormatsOfRealServers(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			want := logOfVersion(t, s.version)
 			loaded := logOfFile(t, rdbData(t, s.name+".rdb"))
-			if got := loaded.m.DebugDigest(); got != s.digest {
+			if got := loaded.M.DebugDigest(); got != s.digest {
 				t.Errorf("got the digest %s, the server had %s", got, s.digest)
 			}
-			loaded.requireSame(want)
+			requireSame(loaded, want)
 
-			restored := newestLog(t)
+			restored := machinetest.NewLatestLog(t)
 			for _, p := range s.payloads(t) {
-				if got := restored.ask(restoreWords(p[0], p[1])...); got != "+OK\n" || snapshot.PayloadVersion([]byte(p[1])) != s.version {
+				if got := restored.Ask(restoreWords(p[0], p[1])...); got != "+OK\n" || snapshot.PayloadVersion([]byte(p[1])) != s.version {
 					t.Errorf("%s: got %s", p[0], got)
 				}
 			}
-			restored.addWhatPayloadsLack()
-			restored.restart()
-			restored.requireSame(want)
+			addWhatPayloadsLack(restored)
+			restored.Restart()
+			requireSame(restored, want)
 		})
 	}
 }
@@ -171,12 +167,12 @@ func payloadOf(version int, value string) string {
 // pass CheckItem here, as if a newer node had proposed them.
 func TestFormatsBelowTheLevel(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
-	l.apply(nil, SetLevel(call.LevelMigration-1))
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(call.LevelMigration-1))
 	refused := func(want string, words ...string) {
 		t.Helper()
 		var out reply.Recorder
-		l.apply([]reply.Sink{&out}, l.itemOf(words...))
+		l.Apply([]reply.Sink{&out}, l.ItemOf(words...))
 		if out.String() != "-"+want+"\n" {
 			t.Errorf("%q: got %s, want %s", words, out.String(), want)
 		}
@@ -190,22 +186,22 @@ func TestFormatsBelowTheLevel(t *testing.T) {
 		}
 	}
 	refused(errBadData, restoreWords("module", payloadOf(snapshot.Version, "\x07"+moduleID+moduleParts))...)
-	l.apply(nil, SetParameters(Setting{ParamRDBVersion, "12"}))
-	if l.m.parameters.Load().data.RDBVersion != snapshot.Version || bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
-		t.Errorf("the parameter %s exists below its level", ParamRDBVersion)
+	l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: fsm.ParamRDBVersion, Value: "12"}))
+	if l.Core().Settings().Data.RDBVersion != snapshot.Version || bytes.Contains(l.Image(), []byte(fsm.ParamRDBVersion)) {
+		t.Errorf("the parameter %s exists below its level", fsm.ParamRDBVersion)
 	}
 }
 
-func (l *testLog) exportFile() []byte {
-	l.t.Helper()
-	e, err := l.m.Export()
+func exportFile(l *machinetest.Log) []byte {
+	l.T.Helper()
+	e, err := l.M.Export()
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	defer e.Release()
 	var b bytes.Buffer
-	if err := e.Write(&b, ExportOptions{}); err != nil {
-		l.t.Fatal(err)
+	if err := e.Write(&b, fsm.ExportOptions{}); err != nil {
+		l.T.Fatal(err)
 	}
 	return b.Bytes()
 }
@@ -215,29 +211,29 @@ func (l *testLog) exportFile() []byte {
 func TestFormatsWritten(t *testing.T) {
 	t.Parallel()
 	headers := map[int]string{9: "REDIS0009", 10: "REDIS0010", 11: "REDIS0011", 12: "REDIS0012", 80: "VALKEY080"}
-	lost := map[int]LeftOut{9: {FieldDeadlines: 4, Functions: 1}, 10: {FieldDeadlines: 4}, 11: {FieldDeadlines: 4}}
+	lost := map[int]fsm.LeftOut{9: {FieldDeadlines: 4, Functions: 1}, 10: {FieldDeadlines: 4}, 11: {FieldDeadlines: 4}}
 	for version, header := range headers {
 		t.Run(header, func(t *testing.T) {
 			l, want := logOfVersion(t, snapshot.VersionFieldDeadlines), logOfVersion(t, version)
-			var reported LeftOut
-			l.config(ParamRDBVersion, strconv.Itoa(version))
-			l.restart()
-			if image := l.image(); !bytes.HasPrefix(image, []byte("REDIS0010")) || !bytes.Contains(image, []byte("redraft-fields")) {
+			var reported fsm.LeftOut
+			l.Config(fsm.ParamRDBVersion, strconv.Itoa(version))
+			l.Restart()
+			if image := l.Image(); !bytes.HasPrefix(image, []byte("REDIS0010")) || !bytes.Contains(image, []byte("redraft-fields")) {
 				t.Errorf("the snapshot has changed: %.20q", image)
 			}
-			l.m.OnLeftOut(func(_ int, what LeftOut) {
+			l.M.OnLeftOut(func(_ int, what fsm.LeftOut) {
 				reported.FieldDeadlines += what.FieldDeadlines
 				reported.Functions += what.Functions
 			})
-			file := l.exportFile()
+			file := exportFile(l)
 			if !bytes.HasPrefix(file, []byte(header)) || bytes.Contains(file, []byte("redraft")) || reported != lost[version] {
 				t.Errorf("the export has left out %+v: %q", reported, file)
 			}
-			logOfFile(t, file).requireSame(want)
+			requireSame(logOfFile(t, file), want)
 
-			reported = LeftOut{}
-			l.copyByPayloads(version).requireSame(want)
-			if reported != (LeftOut{FieldDeadlines: lost[version].FieldDeadlines}) {
+			reported = fsm.LeftOut{}
+			requireSame(copyByPayloads(l, version), want)
+			if reported != (fsm.LeftOut{FieldDeadlines: lost[version].FieldDeadlines}) {
 				t.Errorf("DUMP has left out %+v", reported)
 			}
 		})
@@ -245,19 +241,19 @@ func TestFormatsWritten(t *testing.T) {
 }
 
 // copyByPayloads returns a machine that has got the data of the file "commands" from l, by DUMP in a version and RESTORE.
-func (l *testLog) copyByPayloads(version int) *testLog {
-	to := newestLog(l.t)
+func copyByPayloads(l *machinetest.Log, version int) *machinetest.Log {
+	to := machinetest.NewLatestLog(l.T)
 	for _, key := range keySample(l, 1000) {
-		payload, _ := bulk(l.ask("DUMP", key))
-		if got := to.ask(restoreWords(key, payload)...); got != "+OK\n" || snapshot.PayloadVersion([]byte(payload)) != version {
-			l.t.Errorf("%s: got %s for %q", key, got, payload)
+		payload, _ := machinetest.Bulk(l.Ask("DUMP", key))
+		if got := to.Ask(restoreWords(key, payload)...); got != "+OK\n" || snapshot.PayloadVersion([]byte(payload)) != version {
+			l.T.Errorf("%s: got %s for %q", key, got, payload)
 		}
 	}
 	if version >= snapshot.Version {
-		payload, _ := bulk(l.ask("FUNCTION", "DUMP"))
-		to.ask(restoreWords("functions", payload)...)
+		payload, _ := machinetest.Bulk(l.Ask("FUNCTION", "DUMP"))
+		to.Ask(restoreWords("functions", payload)...)
 	}
-	to.addWhatPayloadsLack()
+	addWhatPayloadsLack(to)
 	return to
 }
 
@@ -265,9 +261,9 @@ func (l *testLog) copyByPayloads(version int) *testLog {
 func TestFormatsVersion9(t *testing.T) {
 	t.Parallel()
 	l := logOfVersion(t, 9)
-	l.config(ParamRDBVersion, "9")
+	l.Config(fsm.ParamRDBVersion, "9")
 	for _, p := range realServers()[0].payloads(t) {
-		got, _ := bulk(l.ask("DUMP", p[0]))
+		got, _ := machinetest.Bulk(l.Ask("DUMP", p[0]))
 		if got[0] != p[1][0] {
 			t.Errorf("%s: got type %d, want %d", p[0], got[0], p[1][0])
 		}
@@ -295,29 +291,29 @@ func TestFormatsManyDeadlines(t *testing.T) {
 	t.Parallel()
 	const fields = 3000
 	deadlines := []string{"HPEXPIRETIME", "h", "FIELDS", strconv.Itoa(fields)}
-	l := newestLog(t)
+	l := machinetest.NewLatestLog(t)
 	for i := range fields {
 		field := strconv.Itoa(i) + strings.Repeat("x", i%100/99*70_000)
 		deadlines = append(deadlines, field)
-		l.ask("HSET", "h", field, "v")
+		l.Ask("HSET", "h", field, "v")
 		if i%3 == 0 {
-			l.ask("HPEXPIREAT", "h", strconv.Itoa(4e12+i*7919%1000), "FIELDS", "1", field)
+			l.Ask("HPEXPIREAT", "h", strconv.Itoa(4e12+i*7919%1000), "FIELDS", "1", field)
 		}
 	}
-	want := l.ask(deadlines...)
-	e, err := l.m.Export()
+	want := l.Ask(deadlines...)
+	e, err := l.M.Export()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer e.Release()
-	l.ask("HPERSIST", "h", "FIELDS", "2", "0", "3")
-	l.ask("HDEL", "h", "6", "7")
+	l.Ask("HPERSIST", "h", "FIELDS", "2", "0", "3")
+	l.Ask("HDEL", "h", "6", "7")
 	for _, e.Version = range []int{snapshot.VersionFieldDeadlines, snapshot.VersionValkey} {
 		var b bytes.Buffer
-		if err := e.Write(&b, ExportOptions{}); err != nil {
+		if err := e.Write(&b, fsm.ExportOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if got := logOfFile(t, b.Bytes()).ask(deadlines...); got != want {
+		if got := logOfFile(t, b.Bytes()).Ask(deadlines...); got != want {
 			t.Errorf("version %d: the deadlines have changed", e.Version)
 		}
 	}

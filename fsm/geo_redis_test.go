@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
@@ -19,12 +21,12 @@ func TestSearchesAgainstRedis(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 22))
-	c := dialRedis(t, startRedis(t, t.TempDir()))
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir()))
 	for round := range 12 {
-		l := newLog(t)
-		c.ask("FLUSHALL")
+		l := machinetest.NewLog(t)
+		c.Ask("FLUSHALL")
 		if round%3 == 0 {
-			l.apply(nil, SetParameters(Setting{paramZSetEntries, "1000"}))
+			l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "zset-max-listpack-entries", Value: "1000"}))
 		}
 		step := []float64{0.001, 0.1, 5, 30}[round%4] // the distance between positions, in degrees
 		words := []string{"GEOADD", "g"}
@@ -40,8 +42,8 @@ func TestSearchesAgainstRedis(t *testing.T) {
 			p := places[rnd.IntN(len(places))]
 			words = append(words, p[0], p[1], "m"+strconv.Itoa(i))
 		}
-		l.ask(words...)
-		c.ask(words...)
+		l.Ask(words...)
+		c.Ask(words...)
 		units := []string{"m", "km", "ft", "mi"}
 		size := func() string { return fmt.Sprintf("%.2f", step*200_000*math.Pow10(rnd.IntN(6)-3)*rnd.Float64()) }
 		for range testsize.Of(75, 300) {
@@ -65,7 +67,7 @@ func TestSearchesAgainstRedis(t *testing.T) {
 			if strings.Contains(strings.Join(words, " "), "COUNT") && rnd.IntN(3) == 0 {
 				words = append(words, "ANY")
 			}
-			if a, b := l.ask(words...), c.ask(words...); a != b && !sameButForRounding(a, b) {
+			if a, b := l.Ask(words...), c.Ask(words...); a != b && !sameButForRounding(a, b) {
 				t.Fatalf("%q: got\n%.2000s\nRedis replies\n%.2000s", words, a, b)
 			}
 		}
@@ -99,15 +101,15 @@ func TestStoredDistances(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 23))
-	c, l := dialRedis(t, startRedis(t, t.TempDir())), newLog(t)
+	c, l := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir())), machinetest.NewLog(t)
 	words := []string{"GEOADD", "g"}
 	for i := range 3000 {
 		words = append(words, fmt.Sprint(rnd.Float64()*360-180), fmt.Sprint(rnd.Float64()*170-85), "m"+strconv.Itoa(i))
 	}
 	store := []string{"GEORADIUS", "g", "10", "20", "30000", "km", "STOREDIST", "d"}
-	l.ask(words...)
-	c.ask(words...)
-	if a, b := l.ask(store...), c.ask(store...); a != b || a != ":3000\n" {
+	l.Ask(words...)
+	c.Ask(words...)
+	if a, b := l.Ask(store...), c.Ask(store...); a != b || a != ":3000\n" {
 		t.Fatalf("GEORADIUS STOREDIST: got %s, Redis replies %s", a, b)
 	}
 	var requests [][]string
@@ -115,9 +117,9 @@ func TestStoredDistances(t *testing.T) {
 		requests = append(requests, []string{"ZSCORE", "d", "m" + strconv.Itoa(i)})
 	}
 	differ := 0
-	for i, theirs := range c.askAll(requests) {
+	for i, theirs := range askAll(c, requests) {
 		member := requests[i][2]
-		a, errA := strconv.ParseFloat(strings.Trim(l.ask("ZSCORE", "d", member), ",\n"), 64)
+		a, errA := strconv.ParseFloat(strings.Trim(l.Ask("ZSCORE", "d", member), ",\n"), 64)
 		b, errB := strconv.ParseFloat(strings.Trim(theirs, "\"\n"), 64)
 		if errA != nil || errB != nil || math.Abs(a-b) > 4e-15*b+rounding(b) {
 			t.Fatalf("%s: got distance %v, Redis has %v", member, a, b)

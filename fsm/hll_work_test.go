@@ -1,21 +1,26 @@
-package fsm
+package fsm_test
 
 import (
 	"runtime"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
+const errSketch = "INVALIDOBJ Corrupted HLL object detected"
+
 // newLongSketch returns a machine with a string k that begins like a sparse HyperLogLog. size is the index of its
 // last byte.
-func newLongSketch(t *testing.T, level uint64, size string) *testLog {
-	l := newLog(t)
-	l.apply(nil, SetLevel(level))
-	l.ask("SET", "k", "HYLL\x01")
-	l.ask("SETRANGE", "k", size, "x")
+func newLongSketch(t *testing.T, level uint64, size string) *machinetest.Log {
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(level))
+	l.Ask("SET", "k", "HYLL\x01")
+	l.Ask("SETRANGE", "k", size, "x")
 	return l
 }
 
@@ -27,17 +32,17 @@ func TestLongSketch(t *testing.T) {
 		"PFDEBUG DECODE k", "PFDEBUG GETREG k", "PFDEBUG TODENSE k", "PFDEBUG ENCODING k"}
 	const longest = "32783" // the index of its last byte
 	for _, size := range []string{"32784", "1000000"} {
-		l := newLongSketch(t, NewestLevel, size)
+		l := newLongSketch(t, fsm.NewestLevel, size)
 		for _, words := range commands {
-			if got := l.ask(strings.Fields(words)...); got != "-"+errSketch+"\n" {
+			if got := l.Ask(strings.Fields(words)...); got != "-"+errSketch+"\n" {
 				t.Errorf("%s, %s bytes: got %.100s, want an error", words, size, got)
 			}
 		}
 	}
-	if got := newLongSketch(t, NewestLevel, longest).ask("PFDEBUG", "ENCODING", "k"); got != "+sparse\n" {
+	if got := newLongSketch(t, fsm.NewestLevel, longest).Ask("PFDEBUG", "ENCODING", "k"); got != "+sparse\n" {
 		t.Errorf("sketch of the maximum length: got %.100s", got)
 	}
-	if got := newLongSketch(t, call.LevelBoundedWork, "100000").ask("PFDEBUG", "DECODE", "k"); !strings.HasPrefix(got, `"z:1 z:1 `) {
+	if got := newLongSketch(t, call.LevelBoundedWork, "100000").Ask("PFDEBUG", "DECODE", "k"); !strings.HasPrefix(got, `"z:1 z:1 `) {
 		t.Errorf("below the feature level that refuses it: got %.100s, want runs as in earlier versions", got)
 	}
 }
@@ -46,14 +51,14 @@ func TestLongSketch(t *testing.T) {
 // before. Copying does not count as work, and an entry could contain any number of such commands.
 func TestStoppedPFADDCopiesNothing(t *testing.T) {
 	l := newLongSketch(t, call.LevelBoundedWork, "16000000")
-	l.apply(nil, SetParameters(Setting{paramWork, "10000"}, Setting{paramLuaSteps, "10000"}))
-	add := item("PFADD", "k", "a")
+	l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "max-command-work", Value: "10000"}, fsm.Setting{Name: "lua-max-steps", Value: "10000"}))
+	add := machine.Item("PFADD", "k", "a")
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	out := errorSink{Sink: reply.Discard}
-	l.apply([]reply.Sink{&out}, add)
+	l.Apply([]reply.Sink{&out}, add)
 	runtime.ReadMemStats(&after)
-	if n := after.TotalAlloc - before.TotalAlloc; !isTooMuchWork(out.text) || n > 1<<20 {
+	if n := after.TotalAlloc - before.TotalAlloc; !machinetest.IsTooMuchWork(out.text) || n > 1<<20 {
 		t.Errorf("allocated %d bytes, want at most 1 MiB; got the error %q", n, out.text)
 	}
 }

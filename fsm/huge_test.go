@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -23,7 +25,7 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 	if _, err := io.ReadFull(rand.NewChaCha8([32]byte{}), huge); err != nil {
 		t.Fatal(err)
 	}
-	run := func(t *testing.T, l *testLog, commands string) {
+	run := func(t *testing.T, l *machinetest.Log, commands string) {
 		for line := range strings.SplitSeq(commands, ", ") {
 			var args [][]byte
 			for _, word := range strings.Fields(line) {
@@ -33,7 +35,7 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 				}
 			}
 			item := logitem.Append(nil, 0, args)
-			checkPreemption(t, line, func() { l.apply(nil, item) })
+			checkPreemption(t, line, func() { l.Apply(nil, item) })
 		}
 	}
 	for name, commands := range map[string]string{
@@ -48,17 +50,17 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 		"stream": "XADD k * f HUGE, XADD k * f 1, COPY k k2, DEL k2, XGROUP CREATE k HUGE 0",
 	} {
 		t.Run(name+" with the change feed", func(t *testing.T) {
-			l := newLog(t)
-			l.apply(nil, SetLevel(NewestLevel), SetParameters(Setting{paramFeedBytes, "1gb"}))
+			l := machinetest.NewLog(t)
+			l.Apply(nil, fsm.SetLevel(fsm.NewestLevel), fsm.SetParameters(fsm.Setting{Name: "changes-keep-bytes", Value: "1gb"}))
 			run(t, l, commands)
 		})
 		t.Run(name, func(t *testing.T) {
-			l := newLog(t)
+			l := machinetest.NewLog(t)
 			run(t, l, commands)
-			checkPreemption(t, "the digest", func() { l.m.DebugDigest() })
-			file := l.image()
+			checkPreemption(t, "the digest", func() { l.M.DebugDigest() })
+			file := l.Image()
 			checkPreemption(t, "loading", func() {
-				if err := New().Restore(shortReads{bytes.NewReader(file)}); err != nil {
+				if err := fsm.New().Restore(shortReads{bytes.NewReader(file)}); err != nil {
 					t.Error(err)
 				}
 			})

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -15,9 +18,10 @@ import (
 // TestLongStringForms: a machine whose string is in pages answers and counts work like one whose string is in one piece.
 func TestLongStringForms(t *testing.T) {
 	t.Parallel()
-	paged, flat := newLog(t), newLog(t)
-	for _, l := range []*testLog{paged, flat} {
-		l.apply(nil, SetLevel(NewestLevel), item("SET", "k", strings.Repeat("ab", value.LongString/2+3)), item("RPUSH", "l", "k", "k"))
+	paged, flat := machinetest.NewLog(t), machinetest.NewLog(t)
+	for _, l := range []*machinetest.Log{paged, flat} {
+		l.Apply(nil, fsm.SetLevel(fsm.NewestLevel), machine.Item("SET", "k", strings.Repeat("ab", value.LongString/2+3)),
+			machine.Item("RPUSH", "l", "k", "k"))
 	}
 	for _, words := range []string{
 		"SETBIT k 9 0", "APPEND k xyz", "SETRANGE k 4300000 end", "STRLEN k", "GETRANGE k 32760 32780", "GETRANGE k 4194300 4194320",
@@ -26,20 +30,20 @@ func TestLongStringForms(t *testing.T) {
 		"MEMORY USAGE k", "OBJECT ENCODING k", "EXPIRE k 100", "COPY k c", "RENAME c d", "BITOP XOR d k d", "BITCOUNT d", "SORT l BY * ALPHA",
 		"EVAL return(redis.sha1hex(redis.call('dump','k')..redis.call('get','k')..redis.call('mget','x','k')[2])) 0",
 	} {
-		db := flat.m.state.Databases[0]
+		db := flat.State().Databases[0]
 		ref, _ := db.Find([]byte("k"))
 		db.PutRaw([]byte("k"), db.StringAt(ref, nil), ref.Deadline())
-		paged.m.state.Databases[0].Freeze()
-		items := [][]byte{item(strings.Fields(words)...)}
+		paged.State().Databases[0].Freeze()
+		items := [][]byte{machine.Item(strings.Fields(words)...)}
 		if strings.HasPrefix(words, "EVAL") {
-			items[0] = ForScript("default", items[0])
+			items[0] = fsm.ForScript("default", items[0])
 		}
-		if got, want := replies(paged, items), replies(flat, items); got != want || paged.m.worked != flat.m.worked {
-			t.Errorf("%s: got %q with %d units, want %q with %d", words, got, paged.m.worked, want, flat.m.worked)
+		if got, want := machinetest.Replies(paged, items), machinetest.Replies(flat, items); got != want || paged.Work() != flat.Work() {
+			t.Errorf("%s: got %q with %d units, want %q with %d", words, got, paged.Work(), want, flat.Work())
 		}
 	}
-	paged.check()
-	if !bytes.Equal(paged.image(), flat.image()) || paged.m.DebugDigest() != flat.m.DebugDigest() {
+	paged.Check()
+	if !bytes.Equal(paged.Image(), flat.Image()) || paged.M.DebugDigest() != flat.M.DebugDigest() {
 		t.Error("the snapshots or the digests differ")
 	}
 }
@@ -88,16 +92,16 @@ func TestLongStringViews(t *testing.T) {
 
 // TestLongStringIsNotCopied measures allocations, so it does not run in parallel.
 func TestLongStringIsNotCopied(t *testing.T) {
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for _, key := range []string{"a", "b", "c", "d"} {
-		l.ask("SET", key, strings.Repeat("x", value.LongString))
+		l.Ask("SET", key, strings.Repeat("x", value.LongString))
 	}
 	for _, words := range []string{"SETBIT a 7 1", "APPEND b x", "EXPIRE c 100", "RENAME d e", "SETRANGE a 536870910 x", "APPEND a y",
 		fmt.Sprint("SETBIT new ", 1<<32-1, " 1"), "STRLEN a", "GETRANGE a -5 -1", "PFADD a x", "BITFIELD a INCRBY u8 0 1"} {
-		_, release, _ := l.m.Snapshot()
+		_, release, _ := l.M.Snapshot()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		l.ask(strings.Fields(words)...)
+		l.Ask(strings.Fields(words)...)
 		runtime.ReadMemStats(&after)
 		release()
 		if after.TotalAlloc-before.TotalAlloc > 1<<20 {

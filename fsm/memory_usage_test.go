@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -6,43 +6,47 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 )
 
 // TestMemoryUsage checks that MEMORY USAGE depends only on the contents of a value. It compares values that have
 // grown and shrunk with the same values on a restored machine.
 func TestMemoryUsage(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for i := range 5000 {
-		l.ask("HSET", "hash", strconv.Itoa(i), "v")
+		l.Ask("HSET", "hash", strconv.Itoa(i), "v")
 	}
 	for i := range 3000 {
-		l.ask("HDEL", "hash", strconv.Itoa(i))
+		l.Ask("HDEL", "hash", strconv.Itoa(i))
 	}
-	l.ask("SET", "long", string(bytes.Repeat([]byte("x"), 20000)))
+	l.Ask("SET", "long", string(bytes.Repeat([]byte("x"), 20000)))
 	for range 100 {
-		l.ask("APPEND", "long", string(bytes.Repeat([]byte("x"), 100)))
+		l.Ask("APPEND", "long", string(bytes.Repeat([]byte("x"), 100)))
 	}
 	for i := range 5000 {
-		l.ask("RPUSH", "list", strconv.Itoa(i))
-		l.ask("LPUSH", "list", strconv.Itoa(i))
-		l.ask("SADD", "set", strconv.Itoa(i))
+		l.Ask("RPUSH", "list", strconv.Itoa(i))
+		l.Ask("LPUSH", "list", strconv.Itoa(i))
+		l.Ask("SADD", "set", strconv.Itoa(i))
 	}
 	for i := range 5000 {
-		l.ask("ZADD", "zset", strconv.Itoa(i*i%1000), strconv.Itoa(i))
+		l.Ask("ZADD", "zset", strconv.Itoa(i*i%1000), strconv.Itoa(i))
 	}
-	l.ask("ZREMRANGEBYSCORE", "zset", "100", "700")
-	l.ask("LTRIM", "list", "100", "3000")
+	l.Ask("ZREMRANGEBYSCORE", "zset", "100", "700")
+	l.Ask("LTRIM", "list", "100", "3000")
 	for i := range 200 {
-		l.ask("LINSERT", "list", "BEFORE", strconv.Itoa(4000-i), "some more")
-		l.ask("SREM", "set", strconv.Itoa(20*i))
+		l.Ask("LINSERT", "list", "BEFORE", strconv.Itoa(4000-i), "some more")
+		l.Ask("SREM", "set", strconv.Itoa(20*i))
 	}
-	restored := &testLog{t: t, m: New(), index: l.index, stamp: l.stamp}
-	if err := restored.m.Restore(bytes.NewReader(l.image())); err != nil {
+	restored := &machinetest.Log{T: t, M: fsm.New(), Index: l.Index, Stamp: l.Stamp}
+	if err := restored.M.Restore(bytes.NewReader(l.Image())); err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range []string{"hash", "long", "list", "set", "zset"} {
-		if a, b := l.ask("MEMORY", "USAGE", key), restored.ask("MEMORY", "USAGE", key); a != b {
+		if a, b := l.Ask("MEMORY", "USAGE", key), restored.Ask("MEMORY", "USAGE", key); a != b {
 			t.Errorf("MEMORY USAGE %s: got %s, and %s after a restore", key, a, b)
 		}
 	}
@@ -52,18 +56,19 @@ func TestMemoryUsage(t *testing.T) {
 // renamed before LevelSizes.
 func TestSizeAfterRename(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint64{LevelPipelines, LevelSizes} {
-		l, long := newLog(t), strings.Repeat("k", 5000)
-		l.apply(nil, SetLevel(level), item("SET", "temporary", strings.Repeat("v", 16355), "EX", "99"), item("RENAME", "temporary", "a"),
-			item("HSET", long, "f", "v"), item("HEXPIRE", long, "99", "FIELDS", "1", "f"), item("RENAMENX", long, "b"))
-		if got := l.ask("MEMORY", "USAGE", "a"); level < LevelSizes && got != ":16494\n" {
+	for _, level := range []uint64{fsm.LevelPipelines, fsm.LevelSizes} {
+		l, long := machinetest.NewLog(t), strings.Repeat("k", 5000)
+		l.Apply(nil, fsm.SetLevel(level), machine.Item("SET", "temporary", strings.Repeat("v", 16355), "EX", "99"),
+			machine.Item("RENAME", "temporary", "a"),
+			machine.Item("HSET", long, "f", "v"), machine.Item("HEXPIRE", long, "99", "FIELDS", "1", "f"), machine.Item("RENAMENX", long, "b"))
+		if got := l.Ask("MEMORY", "USAGE", "a"); level < fsm.LevelSizes && got != ":16494\n" {
 			t.Errorf("level %d has changed: the key takes %s", level, got)
 		}
-		l.apply(nil, SetLevel(LevelSizes))
+		l.Apply(nil, fsm.SetLevel(fsm.LevelSizes))
 		restored := *l
-		restored.restart()
-		compare(t, l, &restored)
-		l.check()
+		restored.Restart()
+		machinetest.RequireEqual(t, l, &restored)
+		l.Check()
 	}
 }
 
@@ -87,17 +92,17 @@ func TestSizesOfLevel8(t *testing.T) {
 		{"c('xadd', k, i, 'f', v) c('xgroup', 'create', k, i, 0) c('xreadgroup', 'group', i, 'c', 'count', 2, 'streams', k, '>')",
 			"EVAL redis.call('set','d','v') 0", 4416740, 126},
 	} {
-		l := newLog(t)
-		l.apply(nil, SetLevel(LevelSizes))
-		filled := l.ask("EVAL", `local c = redis.call for k, n in pairs{small = 9, large = 600} do for i = 1, n do
+		l := machinetest.NewLog(t)
+		l.Apply(nil, fsm.SetLevel(fsm.LevelSizes))
+		filled := l.Ask("EVAL", `local c = redis.call for k, n in pairs{small = 9, large = 600} do for i = 1, n do
 			local v = string.rep('v', i + i * i / 20) `+c.fill+" end end return 1", "0")
-		store := item(strings.Fields(c.store)...)
-		if !l.m.NeedsLimit(store) {
-			store = ForScript("default", store)
+		store := machine.Item(strings.Fields(c.store)...)
+		if !l.M.NeedsLimit(store) {
+			store = fsm.ForScript("default", store)
 		}
-		got := replies(l, [][]byte{Limited(store, 1, "")})
-		if filled != ":1\n" || l.dataBytes() != c.data || !strings.Contains(got, fmt.Sprintf(" %d bytes", c.data+c.needed)) {
-			t.Errorf("%+v: got %q, %d bytes and %q", c, filled, l.dataBytes(), got)
+		got := machinetest.Replies(l, [][]byte{fsm.Limited(store, 1, "")})
+		if filled != ":1\n" || l.DataBytes() != c.data || !strings.Contains(got, fmt.Sprintf(" %d bytes", c.data+c.needed)) {
+			t.Errorf("%+v: got %q, %d bytes and %q", c, filled, l.DataBytes(), got)
 		}
 	}
 }

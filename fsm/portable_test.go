@@ -1,9 +1,13 @@
-package fsm
+package fsm_test
 
 import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 )
 
 // TestPortableResults calculates with all mathematical functions in a script and in a library, and compares the
@@ -25,13 +29,13 @@ func TestPortableResults(t *testing.T) {
 		for _, f in ipairs({math.asin(i / 300), math.acos(i / 300), math.atan2(i, 7), math.pow(x, 0.3), x ^ 0.3, 2 ^ 0.8}) do all[#all + 1] = f end
 		for _, f in ipairs(all) do redis.call('rpush', KEYS[1], string.format('%.17g', f)) end
 	end`
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
-	l.apply(nil, ForScript("default", item("EVAL", compute, "1", "script")))
-	l.apply(nil, item("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(KEYS) "+compute+" end)"))
-	l.apply(nil, ForScript("default", item("FCALL", "f", "1", "function")))
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+	l.Apply(nil, fsm.ForScript("default", machine.Item("EVAL", compute, "1", "script")))
+	l.Apply(nil, machine.Item("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(KEYS) "+compute+" end)"))
+	l.Apply(nil, fsm.ForScript("default", machine.Item("FCALL", "f", "1", "function")))
 	for _, key := range []string{"script", "function"} {
-		if got := l.m.DebugDigestValue(0, []byte(key)); got != want {
+		if got := l.M.DebugDigestValue(0, []byte(key)); got != want {
 			t.Errorf("results of the %s: got digest %s, want %s", key, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"regexp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 )
 
 // compareBeforeNextCommand reports whether a reply must be compared before another command changes the data.
@@ -21,8 +22,8 @@ func compareBeforeNextCommand(s *command.Spec) bool {
 }
 
 // compareStep fails the test unless the replies to a command are equivalent.
-func (d *differential) compareStep(c *redisClient, s *step) {
-	d.lag = max(d.lag, time.Now().UnixMilli()-d.log.stamp)
+func (d *differential) compareStep(c *machinetest.RedisClient, s *step) {
+	d.lag = max(d.lag, time.Now().UnixMilli()-d.log.Stamp)
 	d.Helper()
 	if errorLine(s.ours, s.words) == errorLine(s.theirs, s.words) {
 		return
@@ -57,7 +58,7 @@ func errorLine(answer string, words []string) string {
 const sharedObject = ":2147483647\n"
 
 // equivalentReplies compares replies that may differ between two servers with the same data, such as times and random members.
-func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
+func (d *differential) equivalentReplies(c *machinetest.RedisClient, s *step) bool {
 	tolerance := 10_000 + d.lag // ms
 	switch s.spec.FullName() {
 	case "ttl", "expiretime":
@@ -70,7 +71,7 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 		return slices.EqualFunc(strings.Fields(s.ours), strings.Fields(s.theirs), equalOrNear(tolerance))
 	case "object|idletime":
 		// In seconds, by two different clocks. The idle time of a shared object says nothing about the key.
-		return near(s.ours, s.theirs, tolerance/1000) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
+		return near(s.ours, s.theirs, tolerance/1000) || s.ours[0] == ':' && c.Ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
 	case "object|refcount":
 		sharedWithReply := d.with.is86 && s.theirs[0] == ':' // Redis 8.6 does not copy a long string into replies that wait
 		return (s.theirs == sharedObject || sharedWithReply) && s.ours == ":1\n"
@@ -91,8 +92,8 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 	case "hgetall":
 		return !d.packed(s.words[1]) && sameSet(s.ours, s.theirs, 2)
 	case "randomkey":
-		key, ok := unquote(s.ours)
-		return ok && s.theirs != "_\n" && c.ask("EXISTS", key) == ":1\n"
+		key, ok := machinetest.Unquote(s.ours)
+		return ok && s.theirs != "_\n" && c.Ask("EXISTS", key) == ":1\n"
 	case "scan", "sscan":
 		return d.sameScan(c, s, 1)
 	case "hscan", "zscan":
@@ -124,13 +125,7 @@ func equalOrNear(tolerance int64) func(a, b string) bool {
 
 // packed reports whether a hash is a listpack, which has a defined order.
 func (d *differential) packed(key string) bool {
-	return d.log.ask("OBJECT", "ENCODING", key) == "\"listpack\"\n"
-}
-
-// unquote returns the string in a line of a recorded reply.
-func unquote(line string) (string, bool) {
-	s, err := strconv.Unquote(strings.TrimSpace(line))
-	return s, err == nil
+	return d.log.Ask("OBJECT", "ENCODING", key) == "\"listpack\"\n"
 }
 
 // elements returns the lines of a recorded reply except the first, in sorted order. It joins as many lines as
@@ -152,7 +147,7 @@ func sameSet(a, b string, together int) bool {
 }
 
 // sameScan compares complete scans with the options of a step, from cursor 0 to the end.
-func (d *differential) sameScan(c *redisClient, s *step, together int) bool {
+func (d *differential) sameScan(c *machinetest.RedisClient, s *step, together int) bool {
 	all := func(ask func(words ...string) string) []string {
 		words := slices.Clone(s.words)
 		at := 1
@@ -168,7 +163,7 @@ func (d *differential) sameScan(c *redisClient, s *step, together int) bool {
 				return []string{answer}
 			}
 			found = append(found, elements(lines[2], together)...)
-			words[at], _ = unquote(lines[1])
+			words[at], _ = machinetest.Unquote(lines[1])
 			if words[at] == "0" {
 				break
 			}
@@ -176,7 +171,7 @@ func (d *differential) sameScan(c *redisClient, s *step, together int) bool {
 		slices.Sort(found)
 		return slices.Compact(found)
 	}
-	return slices.Equal(all(d.log.ask), all(c.ask))
+	return slices.Equal(all(d.log.Ask), all(c.Ask))
 }
 
 // sameRandomFields compares replies to HRANDFIELD or ZRANDMEMBER. They must have the same form and number of
@@ -186,14 +181,14 @@ func (d *differential) sameRandomFields(s *step) bool {
 	if len(a) != len(b) || a[0] != b[0] && len(s.words) > 2 {
 		return false
 	}
-	fields, pairs := d.log.ask("HKEYS", s.words[1]), d.log.ask("HGETALL", s.words[1])
+	fields, pairs := d.log.Ask("HKEYS", s.words[1]), d.log.Ask("HGETALL", s.words[1])
 	if s.spec.Name == "zrandmember" {
-		fields = d.log.ask("ZRANGE", s.words[1], "0", "-1")
+		fields = d.log.Ask("ZRANGE", s.words[1], "0", "-1")
 		pairs = d.run([]string{"ZRANGE", s.words[1], "0", "-1", "WITHSCORES"}, false)
 		for i, line := range a { // use strings for scores, as in RESP2
 			if m := doubleLine.FindStringSubmatch(line); m != nil {
 				score, _ := strconv.ParseFloat(m[2], 64)
-				a[i] = m[1] + strconv.Quote(string(d.log.m.Dialect().AppendDouble(nil, score)))
+				a[i] = m[1] + strconv.Quote(string(d.log.M.Dialect().AppendDouble(nil, score)))
 			}
 		}
 	}
@@ -229,7 +224,7 @@ func (d *differential) sameMembers(s *step) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	all := d.log.ask("SMEMBERS", s.words[1])
+	all := d.log.Ask("SMEMBERS", s.words[1])
 	if len(s.words) == 2 {
 		return strings.Contains(all, "  "+a[0]+"\n")
 	}

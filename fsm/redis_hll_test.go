@@ -1,9 +1,11 @@
-package fsm
+package fsm_test
 
 import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 )
 
 // TestSketchesInRedis adds elements to HyperLogLogs, up to some thousands at a time, on a machine and in
@@ -13,11 +15,11 @@ func TestSketchesInRedis(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 20))
-	c := dialRedis(t, startRedis(t, t.TempDir()))
-	l := newLog(t)
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir()))
+	l := machinetest.NewLog(t)
 	both := func(words ...string) {
 		t.Helper()
-		if a, b := l.ask(words...), c.ask(words...); a != b {
+		if a, b := l.Ask(words...), c.Ask(words...); a != b {
 			t.Fatalf("%.60q: got %.200s, Redis replies %.200s", words, a, b)
 		}
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bufio"
@@ -15,15 +15,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
-	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/fsm/value"
-	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 var (
@@ -42,28 +40,29 @@ func TestRedisAsReplica(t *testing.T) {
 	}
 	t.Logf("repeat with -replica.seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel), SetParameters(Setting{paramLuaSteps, "20000"}, Setting{paramWork, "20000"},
-		Setting{paramLuaMemory, "1048576"}, Setting{paramBacklogTTL, "0"}), StartReplication())
-	specs := growStreams(replicatedCommands(l.m.table), 1)
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel),
+		fsm.SetParameters(fsm.Setting{Name: "lua-max-steps", Value: "20000"}, fsm.Setting{Name: "max-command-work", Value: "20000"},
+			fsm.Setting{Name: "lua-max-memory", Value: "1048576"}, fsm.Setting{Name: "repl-backlog-ttl", Value: "0"}), fsm.StartReplication())
+	specs := machinetest.GrowStreams(machinetest.ReplicatedCommands(l.Commands()), 1)
 	specs = slices.DeleteFunc(specs, func(s *command.Spec) bool { return s.InModule() }) // Debian's server has no modules
-	wrapped := wrapper{rnd: rnd, l: l}
+	wrapped := machinetest.ItemWrapper{Rand: rnd, Log: l}
 	entries := func(commands int) {
 		for done := 0; done < commands; {
 			var items [][]byte
 			for range 1 + rnd.IntN(20) {
-				items = append(items, logitem.Append(nil, rnd.IntN(2), withoutGaps(replicatedCommand(rnd, specs))))
+				items = append(items, logitem.Append(nil, rnd.IntN(2), withoutGaps(machinetest.ReplicatedCommand(rnd, specs))))
 				done++
 			}
-			l.stamp += int64(rnd.IntN(3000))
-			l.apply(nil, wrapped.wrap(items)...)
+			l.Stamp += int64(rnd.IntN(3000))
+			l.Apply(nil, wrapped.Wrap(items)...)
 		}
 	}
 	entries(1000)
 	r := startReplica(t, l)
 	const round = 1000
 	for range *replicaCommands / round {
-		l.apply(nil, PingReplicas(), SetParameters(Setting{ParamActiveExpire, strconv.Itoa(rnd.IntN(2))}))
+		l.Apply(nil, fsm.PingReplicas(), fsm.SetParameters(fsm.Setting{Name: fsm.ParamActiveExpire, Value: strconv.Itoa(rnd.IntN(2))}))
 		entries(round)
 		r.compare()
 	}
@@ -73,66 +72,34 @@ func TestRedisAsReplica(t *testing.T) {
 // TestStreamOptionsForReplicas covers that.
 func withoutGaps(args [][]byte) [][]byte {
 	for i, arg := range args {
-		if command.IsWord(arg, "ACKED") && isOneOf(args[0], "XADD", "XTRIM") {
+		if command.IsWord(arg, "ACKED") && (command.IsWord(args[0], "XADD") || command.IsWord(args[0], "XTRIM")) {
 			args[i] = []byte("DELREF")
 		}
 	}
 	return args
 }
 
-// replicatedCommands returns the commands of writes, and the subcommands of XGROUP.
-func replicatedCommands(table *command.Table) []*command.Spec {
-	xgroup, _ := table.Lookup([][]byte{[]byte("xgroup")})
-	pfcount, _ := table.Lookup([][]byte{[]byte("pfcount"), nil})
-	return append(slices.DeleteFunc(slices.Concat(writes(table), xgroup.Sub), func(s *command.Spec) bool { return !s.IsLogged() }), pfcount)
-}
-
-// replicatedCommand is randomCommand with so few keys and fields that most commands change something, and with deadlines that are near.
-func replicatedCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
-	if rnd.IntN(4) == 0 {
-		return randomCommand(rnd, specs)
-	}
-	spec := specs[rnd.IntN(len(specs))]
-	return spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
-		if spec.Group == "stream" {
-			if arg := streamArgument(rnd, spec, a); arg != nil {
-				return arg
-			}
-		}
-		switch {
-		case a.Type == usage.Key:
-			key := randomArgument(rnd, spec, a)
-			return fmt.Appendf(key[:bytes.IndexByte(key, ':')+1], "%d", rnd.IntN(6))
-		case a.Type == usage.UnixTime, strings.HasSuffix(a.Name, "seconds"):
-			return soonTime(rnd, a.Name)
-		case a.Name == "field":
-			return fmt.Appendf(nil, "field:%d", rnd.IntN(8))
-		}
-		return randomArgument(rnd, spec, a)
-	})
-}
-
 // A testReplica is a redis-server that gets the replication stream of a machine.
 type testReplica struct {
 	*testing.T
-	log    *testLog
+	log    *machinetest.Log
 	dir    string
-	client *redisClient
+	client *machinetest.RedisClient
 	link   net.Conn
 	stream []byte // not sent yet
 }
 
 // startReplica starts a redis-server, and gives it a full sync.
-func startReplica(t *testing.T, l *testLog) *testReplica {
+func startReplica(t *testing.T, l *machinetest.Log) *testReplica {
 	r := &testReplica{T: t, log: l, dir: t.TempDir()}
-	r.client = dialRedis(t, startRedis(t, r.dir))
+	r.client = machinetest.DialRedis(t, machinetest.StartRedis(t, r.dir))
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	r.client.ask("CONFIG", "SET", "repl-timeout", "3600")
-	r.client.ask("REPLICAOF", "127.0.0.1", strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
+	r.client.Ask("CONFIG", "SET", "repl-timeout", "3600")
+	r.client.Ask("REPLICAOF", "127.0.0.1", strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
 	r.link, err = listener.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -140,24 +107,24 @@ func startReplica(t *testing.T, l *testLog) *testReplica {
 	t.Cleanup(func() { r.link.Close() })
 	for in := bufio.NewReader(r.link); ; _, _ = fmt.Fprint(r.link, "+OK\r\n") {
 		var request reply.Recorder
-		if err := readReply(in, &request); err != nil {
+		if err := machinetest.ReadReply(in, &request); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(request.String(), "PSYNC") {
 			break
 		}
 	}
-	export, err := l.m.Export()
+	export, err := l.M.Export()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer export.Release()
 	var file bytes.Buffer
-	if err := export.Write(&file, ExportOptions{ReplicationID: export.Position.ID}); err != nil {
+	if err := export.Write(&file, fsm.ExportOptions{ReplicationID: export.Position.ID}); err != nil {
 		t.Fatal(err)
 	}
 	r.stream = fmt.Appendf(nil, "+FULLRESYNC %s %d\r\n$%d\r\n%s", export.Position.ID, export.Position.Offset, file.Len(), file.Bytes())
-	l.m.OnReplication(func(_ ReplicationPosition, data []byte) { r.stream = append(r.stream, data...) })
+	l.M.OnReplication(func(_ fsm.ReplicationPosition, data []byte) { r.stream = append(r.stream, data...) })
 	return r
 }
 
@@ -169,70 +136,44 @@ func (r *testReplica) compare() {
 		r.Fatal(err)
 	}
 	r.stream = nil
-	want := fmt.Sprintf("slave_repl_offset:%d\\r", r.log.m.Replication().Offset)
+	want := fmt.Sprintf("slave_repl_offset:%d\\r", r.log.M.Replication().Offset)
 	redistest.Eventually(r, "the replica to reach "+want, func() error {
-		if info := r.client.ask("INFO", "replication"); !strings.Contains(info, want) {
+		if info := r.client.Ask("INFO", "replication"); !strings.Contains(info, want) {
 			return fmt.Errorf("it has %s", info)
 		}
 		return nil
 	})
-	if !strings.Contains(r.client.ask("INFO", "stats"), `unexpected_error_replies:0\r`) {
+	if !strings.Contains(r.client.Ask("INFO", "stats"), `unexpected_error_replies:0\r`) {
 		r.Fatalf("commands have failed on the replica: %s", regexp.MustCompile(`cmdstat_[^\\]*failed_calls=[1-9]\d*`).FindAllString(
-			r.client.ask("INFO", "commandstats"), -1))
+			r.client.Ask("INFO", "commandstats"), -1))
 	}
-	r.client.ask("SAVE")
+	r.client.Ask("SAVE")
 	file, err := os.ReadFile(filepath.Join(r.dir, "dump.rdb"))
-	theirs := newLog(r.T)
+	theirs := machinetest.NewLog(r.T)
 	if err == nil {
-		err = theirs.m.Restore(bytes.NewReader(file))
+		err = theirs.M.Restore(bytes.NewReader(file))
 	}
 	if err != nil {
 		r.Fatal(err)
 	}
-	a, b := describeKeys(r.log.m), describeKeys(theirs.m)
+	a, b := machinetest.DescribeKeys(r.log.M), machinetest.DescribeKeys(theirs.M)
 	for _, keys := range []map[string]string{a, b} {
 		for key := range keys {
 			if a[key] != b[key] {
-				r.Fatalf("entry %d, key %s:\nthe machine has %.3000s\nthe replica has %.3000s", r.log.index, key, a[key], b[key])
+				r.Fatalf("entry %d, key %s:\nthe machine has %.3000s\nthe replica has %.3000s", r.log.Index, key, a[key], b[key])
 			}
 		}
 	}
 }
 
-// describeKeys returns a description of each key of a machine, expired or not. It leaves out what replicas are not told: encodings,
-// deadlines of fields, and when consumers were seen.
-func describeKeys(m *Machine) map[string]string {
-	all := map[string]string{}
-	for number, db := range m.state.Databases {
-		db.Each(func(ref keyspace.Ref) {
-			all[fmt.Sprintf("%q of database %d", db.Key(ref), number)] = fmt.Sprintf("deadline %d, %s", ref.Deadline(), describeValue(db, ref))
-		})
-	}
-	return all
-}
-
-func describeValue(db *keyspace.Database, ref keyspace.Ref) string {
-	var parts []string
-	switch ref.Type() {
-	case keyspace.TypeHash:
-		h := db.HashAt(ref)
-		h.Each(func(field, v value.Value) bool {
-			parts = append(parts, fmt.Sprintf("%q=%q", field, v))
-			return true
-		})
-		slices.Sort(parts)
-		return strings.Join(parts, " ")
-	case keyspace.TypeStream:
-		s := db.StreamAt(ref)
-		parts = append(parts, fmt.Sprint(s.Len(), s.FirstID, s.LastID, s.MaxDeletedID, s.EntriesAdded))
-		s.EachGroup(func(g *stream.Group) {
-			parts = append(parts, fmt.Sprint("group ", g.Name(), g.LastID, g.EntriesRead))
-			g.EachConsumer(func(c *stream.Consumer) { parts = append(parts, c.Name()) })
-			g.EachPending(nil, stream.ID{}, func(p stream.Pending) bool {
-				parts = append(parts, fmt.Sprint(p.ID, p.Consumer(), p.DeliveryTime, p.DeliveryCount))
-				return true
-			})
-		})
-	}
-	return fmt.Sprintf("digest %x %s", db.DigestValue(ref), parts)
+func TestRedisWithoutModulesFollowsIndexes(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	l.Apply(nil, fsm.StartReplication())
+	r := startReplica(t, l)
+	l.FillHashes(20)
+	l.Says("OK", "FT.CREATE i PREFIX 1 doc:1 SCHEMA n NUMERIC")
+	l.Says("OK", "EVAL redis.call('set','k','v');return(redis.call('ft.create','j','SCHEMA','n','TAG')) 0")
+	l.Says("OK", "FT.DROPINDEX i DD")
+	r.compare()
 }

@@ -1,10 +1,11 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
@@ -15,8 +16,8 @@ func TestSortAndRedis(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 30))
-	c := dialRedis(t, startRedis(t, t.TempDir()))
-	l := newLog(t)
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir()))
+	l := machinetest.NewLog(t)
 	var requests [][]string
 	both := func(words ...string) { requests = append(requests, words) }
 	weights := rnd.Perm(200)
@@ -60,10 +61,10 @@ func TestSortAndRedis(t *testing.T) {
 		}
 		both("LRANGE", "stored", "0", "-1")
 	}
-	for i, theirs := range c.askAll(requests) {
-		if ours := l.ask(requests[i]...); ours != theirs {
+	for i, theirs := range askAll(c, requests) {
+		if ours := l.Ask(requests[i]...); ours != theirs {
 			t.Fatalf("%q: got %s, Redis replies %s", requests[i], ours, theirs)
 		}
 	}
-	l.check()
+	l.Check()
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
@@ -23,14 +25,14 @@ func TestDamagedStreamsAndRedis(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 21))
-	c := dialRedis(t, startRedis(t, t.TempDir()))
-	c.ask("CONFIG", "SET", "sanitize-dump-payload", "yes")
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir()))
+	c.Ask("CONFIG", "SET", "sanitize-dump-payload", "yes")
 	valid := validStream(t)
-	l, accepted := newLog(t), 0
+	l, accepted := machinetest.NewLog(t), 0
 	for range testsize.Of(2000, 5000) {
 		b := damagedStream(rnd, valid)
-		l.ask("DEL", "s")
-		db := l.m.state.Databases[0]
+		l.Ask("DEL", "s")
+		db := l.State().Databases[0]
 		s, err := stream.Decode(snapshot.NewReader(bytes.NewReader(b), snapshot.Limits{}), snapshot.TypeStreamListpacks2, db.Memory())
 		if err != nil {
 			continue
@@ -44,9 +46,9 @@ func TestDamagedStreamsAndRedis(t *testing.T) {
 			{"XRANGE", "s", "-", "+"}, {"XREVRANGE", "s", "+", "-"}, {"XINFO", "STREAM", "s", "FULL", "COUNT", "0"},
 			{"XADD", "s", "18446744073709551614-*", "f", "v"}, {"XTRIM", "s", "MAXLEN", "2"}, {"XPENDING", "s", "g"},
 		}
-		for i, theirs := range c.askAll(requests) {
+		for i, theirs := range askAll(c, requests) {
 			var ours resp2
-			l.do(&ours, requests[i]...)
+			l.Do(&ours, requests[i]...)
 			if ours.String() != theirs {
 				t.Fatalf("%q: %q: got %s, Redis replies %s", b, requests[i], ours.String(), theirs)
 			}
@@ -56,11 +58,11 @@ func TestDamagedStreamsAndRedis(t *testing.T) {
 }
 
 // restoreStream runs RESTORE on redis-server for a serialized stream. The key is "s". It returns the reply.
-func restoreStream(c *redisClient, kind snapshot.Type, value []byte) string {
+func restoreStream(c *machinetest.RedisClient, kind snapshot.Type, value []byte) string {
 	payload := append([]byte{byte(kind)}, value...)
 	payload = binary.LittleEndian.AppendUint16(payload, snapshot.Version)
 	payload = binary.LittleEndian.AppendUint64(payload, snapshot.Checksum(0, payload))
-	return c.ask("RESTORE", "s", "0", string(payload), "REPLACE")
+	return c.Ask("RESTORE", "s", "0", string(payload), "REPLACE")
 }
 
 // TestOldStream reads a stream in the format before Redis 7.0. The values that the format lacks must be the same
@@ -72,7 +74,7 @@ func TestOldStream(t *testing.T) {
 		elements = append(elements, []byte(e))
 	}
 	first, last := stream.ID{MS: 5, Seq: 1}, stream.ID{MS: 5, Seq: 6}
-	c := dialRedis(t, startRedis(t, t.TempDir()))
+	c := machinetest.DialRedis(t, machinetest.StartRedis(t, t.TempDir()))
 	for _, read := range []stream.ID{{}, first, {MS: 5, Seq: 3}, last, {MS: 6}} {
 		var b bytes.Buffer
 		w := snapshot.NewWriter(&b)
@@ -95,8 +97,8 @@ func TestOldStream(t *testing.T) {
 		if err := w.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		l := newLog(t)
-		db := l.m.state.Databases[0]
+		l := machinetest.NewLog(t)
+		db := l.State().Databases[0]
 		s, err := stream.Decode(snapshot.NewReader(bytes.NewReader(b.Bytes()), snapshot.Limits{}), snapshot.TypeStreamListpacks, db.Memory())
 		if err != nil {
 			t.Fatal(err)
@@ -107,9 +109,9 @@ func TestOldStream(t *testing.T) {
 		}
 		words := []string{"XINFO", "STREAM", "s", "FULL", "COUNT", "0"}
 		var ours resp2
-		l.do(&ours, words...)
-		if ours.String() != c.ask(words...) {
-			t.Errorf("last delivered ID %v: got %s, Redis has %s", read, ours.String(), c.ask(words...))
+		l.Do(&ours, words...)
+		if ours.String() != c.Ask(words...) {
+			t.Errorf("last delivered ID %v: got %s, Redis has %s", read, ours.String(), c.Ask(words...))
 		}
 	}
 }
@@ -118,13 +120,13 @@ func TestOldStream(t *testing.T) {
 // commands count.
 func TestStreamEvents(t *testing.T) {
 	t.Parallel()
-	socket := startRedis(t, t.TempDir())
-	c, listener := dialRedis(t, socket), dialRedis(t, socket)
-	c.ask("CONFIG", "SET", "notify-keyspace-events", "Egtnm")
-	listener.ask("PSUBSCRIBE", "__keyevent@0__:*")
-	l := newLog(t)
+	socket := machinetest.StartRedis(t, t.TempDir())
+	c, listener := machinetest.DialRedis(t, socket), machinetest.DialRedis(t, socket)
+	c.Ask("CONFIG", "SET", "notify-keyspace-events", "Egtnm")
+	listener.Ask("PSUBSCRIBE", "__keyevent@0__:*")
+	l := machinetest.NewLog(t)
 	var ours []string
-	l.m.Observe(always(func(_ EventClass, event string, _ int, key []byte) {
+	l.M.Observe(machinetest.ObserveAll(func(_ fsm.EventClass, event string, _ int, key []byte) {
 		ours = append(ours, "__keyevent@0__:"+event, string(key))
 	}))
 	for _, line := range []string{
@@ -137,14 +139,14 @@ func TestStreamEvents(t *testing.T) {
 	} {
 		words := strings.Fields(line)
 		ours = nil
-		before, theirsBefore := l.m.Stats().Changes, changesOf(c)
-		l.ask(words...)
-		c.ask(words...)
-		if a, b := l.m.Stats().Changes-before, changesOf(c)-theirsBefore; a != b {
+		before, theirsBefore := l.M.Stats().Changes, changesOf(c)
+		l.Ask(words...)
+		c.Ask(words...)
+		if a, b := l.M.Stats().Changes-before, changesOf(c)-theirsBefore; a != b {
 			t.Errorf("%s: got %d changes, Redis counts %d", line, a, b)
 		}
-		c.ask("DEL", "end")
-		c.ask("SET", "end", "1", "PX", "100000") // the last event of this command is expire
+		c.Ask("DEL", "end")
+		c.Ask("SET", "end", "1", "PX", "100000") // the last event of this command is expire
 		if theirs := eventsUntilEnd(listener); !slices.Equal(ours, theirs) {
 			t.Errorf("%s: got events %q, Redis has %q", line, ours, theirs)
 		}
@@ -152,21 +154,21 @@ func TestStreamEvents(t *testing.T) {
 }
 
 // changesOf returns the number of changes that redis-server has counted since it last saved.
-func changesOf(c *redisClient) (n uint64) {
-	_, text, _ := strings.Cut(c.ask("INFO", "persistence"), "rdb_changes_since_last_save:")
+func changesOf(c *machinetest.RedisClient) (n uint64) {
+	_, text, _ := strings.Cut(c.Ask("INFO", "persistence"), "rdb_changes_since_last_save:")
 	digits, _, _ := strings.Cut(text, `\r`)
 	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return n
 }
 
 // eventsUntilEnd returns events and their keys up to the event expire for the key "end".
-func eventsUntilEnd(listener *redisClient) (events []string) {
+func eventsUntilEnd(listener *machinetest.RedisClient) (events []string) {
 	for {
 		var out reply.Recorder
-		listener.receive(&out)
+		listener.Receive(&out)
 		parts := strings.Fields(strings.ReplaceAll(out.String(), `"`, "")) // the words are: *4 pmessage pattern event key
 		switch event, key := parts[3], parts[4]; {
 		case key != "end":
@@ -179,18 +181,18 @@ func eventsUntilEnd(listener *redisClient) (events []string) {
 
 // validStream returns a serialized stream with several nodes, deleted entries, groups and pending entries.
 func validStream(t *testing.T) []byte {
-	l := newLog(t)
-	l.apply(nil, SetParameters(Setting{paramStreamEntries, "4"}))
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "stream-node-max-entries", Value: "4"}))
 	for i := range 10 {
-		l.ask("XADD", "s", "5-"+strconv.Itoa(i+1), "field", strconv.Itoa(i*100))
+		l.Ask("XADD", "s", "5-"+strconv.Itoa(i+1), "field", strconv.Itoa(i*100))
 	}
-	l.ask("XADD", "s", "6-1", "other", "v", "field", "w")
-	l.ask("XDEL", "s", "5-3", "5-9")
-	l.ask("XGROUP", "CREATE", "s", "g", "0")
-	l.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "3", "STREAMS", "s", ">")
-	l.ask("XREADGROUP", "GROUP", "g", "d", "COUNT", "2", "STREAMS", "s", ">")
-	l.ask("XGROUP", "CREATE", "s", "h", "$")
-	db := l.m.state.Databases[0]
+	l.Ask("XADD", "s", "6-1", "other", "v", "field", "w")
+	l.Ask("XDEL", "s", "5-3", "5-9")
+	l.Ask("XGROUP", "CREATE", "s", "g", "0")
+	l.Ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "3", "STREAMS", "s", ">")
+	l.Ask("XREADGROUP", "GROUP", "g", "d", "COUNT", "2", "STREAMS", "s", ">")
+	l.Ask("XGROUP", "CREATE", "s", "h", "$")
+	db := l.State().Databases[0]
 	ref, _ := db.Find([]byte("s"))
 	var b bytes.Buffer
 	w := snapshot.NewWriter(&b)

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"flag"
@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -20,11 +22,6 @@ var (
 	differentialCommands = flag.Int("differential.commands", 5000, "number of random commands in TestDifferential")
 	differentialSeed     = flag.Uint64("differential.seed", 0, "seed of TestDifferential; 0 means a random one")
 	differentialOnly     = flag.String("differential.only", "", "regular expression for the groups of commands in TestDifferential")
-)
-
-const (
-	differentialDatabases = 3
-	differentialKeys      = 40
 )
 
 // TestDifferential runs random commands, valid and invalid ones, on a machine and on redis-server. The replies
@@ -53,15 +50,16 @@ type comparison struct {
 }
 
 func compareWith70(t *testing.T, choose choice) {
-	program := redisTool(t, "redis-server")
+	program := machinetest.RedisTool(t, "redis-server")
 	t.Run("first level", func(t *testing.T) { comparison{program: program}.run(t, choose) })
 	t.Run("newest level", func(t *testing.T) {
-		comparison{program: program, level: NewestLevel, unknown: redistest.UnknownTo70}.run(t, choose)
+		comparison{program: program, level: fsm.NewestLevel, unknown: redistest.UnknownTo70}.run(t, choose)
 	})
 }
 
 func compareWith86(t *testing.T, choose choice) {
-	comparison{program: redistest.Redis86.Program(t, "server"), level: NewestLevel, is86: true, unknown: redistest.UnknownTo86}.run(t, choose)
+	comparison{program: redistest.Redis86.Program(t, "server"), level: fsm.NewestLevel, is86: true, unknown: redistest.UnknownTo86}.run(t,
+		choose)
 }
 
 func (c comparison) run(t *testing.T, choose choice) {
@@ -70,24 +68,24 @@ func (c comparison) run(t *testing.T, choose choice) {
 		seed = rand.Uint64()
 	}
 	t.Logf("repeat with -differential.seed %d", seed)
-	socket := startServer(t, c.program, t.TempDir())
+	socket := machinetest.StartServer(t, c.program, t.TempDir())
 	d := &differential{
-		T: t, with: c, log: newLog(t), commands: rand.New(rand.NewPCG(seed, 2)),
-		redis: [2]*redisClient{dialRedis(t, socket), dialRedis(t, socket)},
+		T: t, with: c, log: machinetest.NewLog(t), commands: rand.New(rand.NewPCG(seed, 2)),
+		redis: [2]*machinetest.RedisClient{machinetest.DialRedis(t, socket), machinetest.DialRedis(t, socket)},
 	}
-	d.redis[1].ask("HELLO", "3")
-	d.log.stamp = time.Now().UnixMilli()
-	d.log.apply(nil, SetLevel(c.level))
+	d.redis[1].Ask("HELLO", "3")
+	d.log.Stamp = time.Now().UnixMilli()
+	d.log.Apply(nil, fsm.SetLevel(c.level))
 	if c.is86 {
-		d.log.apply(nil, SetParameters(Setting{ParamRedisVersion, "8.6"}))
+		d.log.Apply(nil, fsm.SetParameters(fsm.Setting{Name: fsm.ParamRedisVersion, Value: "8.6"}))
 	}
 	only := regexp.MustCompile(*differentialOnly)
 	// This parameter must not become smaller later. redis-server 7.0.15 may then lose a new node, if its listpack
 	// grows into memory that the previous one has just freed, and crash.
-	d.set(Setting{paramStreamBytes, strconv.Itoa(d.commands.IntN(2) * d.commands.IntN(5000))})
-	specs := choose(slices.DeleteFunc(dataCommands(d.log.m.table), func(s *command.Spec) bool {
+	d.set(fsm.Setting{Name: "stream-node-max-bytes", Value: strconv.Itoa(d.commands.IntN(2) * d.commands.IntN(5000))})
+	specs := choose(slices.DeleteFunc(dataCommands(d.log.Commands()), func(s *command.Spec) bool {
 		// SPOP removes random members, so the data would differ.
-		return s.Name == "spop" || !only.MatchString(s.Group) || d.redis[0].ask("COMMAND", "INFO", s.FullName()) == "*1\n  _\n"
+		return s.Name == "spop" || !only.MatchString(s.Group) || d.redis[0].Ask("COMMAND", "INFO", s.FullName()) == "*1\n  _\n"
 	}))
 	for done := 0; done < *differentialCommands; {
 		until := min(done+500, *differentialCommands)
@@ -97,7 +95,7 @@ func (c comparison) run(t *testing.T, choose choice) {
 		d.compareAllKeys()
 		d.newLimits()
 	}
-	d.log.check()
+	d.log.Check()
 }
 
 // dataCommands returns all commands on data that a client can send, with subcommands instead of their containers.
@@ -116,21 +114,12 @@ func dataCommands(table *command.Table) []*command.Spec {
 	})
 }
 
-// unknownToRedis70 reports whether redis-server 7.0.15 lacks a command.
-func unknownToRedis70(s *command.Spec) bool {
-	if s.Is(command.Own) {
-		return true
-	}
-	major, minor, _ := strings.Cut(s.Since, ".")
-	return len(major) > 1 || major > "7" || major == "7" && !strings.HasPrefix(minor, "0.")
-}
-
 // differential is a machine and a redis-server that execute the same commands.
 type differential struct {
 	*testing.T
 	with     comparison
-	log      *testLog
-	redis    [2]*redisClient // connections with RESP2 and with RESP3
+	log      *machinetest.Log
+	redis    [2]*machinetest.RedisClient // connections with RESP2 and with RESP3
 	commands *rand.Rand
 	history  []step
 	lag      int64 // the most that the machine's clock has been behind that of redis-server, in ms
@@ -152,8 +141,8 @@ func (s *step) String() string { return fmt.Sprintf("[%d] %.200q", s.db, s.words
 func (d *differential) batch(specs []*command.Spec, n int) int {
 	proto3 := d.commands.IntN(2)
 	c := d.redis[proto3]
-	db := d.commands.IntN(differentialDatabases)
-	c.selectDB(db)
+	db := d.commands.IntN(machinetest.DifferentialDatabases)
+	selectDB(c, db)
 	var steps []step
 	for len(steps) < n {
 		s := step{db: db, words: d.command(specs)}
@@ -167,11 +156,11 @@ func (d *differential) batch(specs []*command.Spec, n int) int {
 		}
 	}
 	for i := range steps {
-		c.queue(steps[i].words...)
+		c.Queue(steps[i].words...)
 	}
-	d.log.stamp = max(d.log.stamp, time.Now().UnixMilli())
-	c.send()
-	d.log.db = db
+	d.log.Stamp = max(d.log.Stamp, time.Now().UnixMilli())
+	c.Send()
+	d.log.DB = db
 	for i := range steps {
 		s := &steps[i]
 		s.ours, s.theirs = d.run(s.words, proto3 == 1), d.receive(c, proto3 == 1)
@@ -190,8 +179,8 @@ func (d *differential) accepted(words []string) *command.Spec {
 	for i, w := range words {
 		args[i] = []byte(w)
 	}
-	spec, result := d.log.m.table.Lookup(args)
-	if result != command.Found || !d.log.m.Accepts(spec, len(args)) || spec.Name == "help" {
+	spec, result := d.log.Commands().Lookup(args)
+	if result != command.Found || !d.log.M.Accepts(spec, len(args)) || spec.Name == "help" {
 		return nil
 	}
 	if strings.HasPrefix(spec.Name, "sort") {
@@ -219,18 +208,18 @@ func (d *differential) accepted(words []string) *command.Spec {
 func (d *differential) run(words []string, proto3 bool) string {
 	if proto3 {
 		out := resp3{reply.Recorder{Protocol3: true}}
-		d.log.do(&out, words...)
+		d.log.Do(&out, words...)
 		return out.String()
 	}
 	var out resp2
-	d.log.do(&out, words...)
+	d.log.Do(&out, words...)
 	return out.String()
 }
 
 // receive reads a reply of redis-server and returns it as text.
-func (d *differential) receive(c *redisClient, proto3 bool) string {
+func (d *differential) receive(c *machinetest.RedisClient, proto3 bool) string {
 	out := reply.Recorder{Protocol3: proto3}
-	c.receive(&out)
+	c.Receive(&out)
 	return out.String()
 }
 
@@ -255,35 +244,35 @@ func sharesWord(a, b []string) bool {
 // compareAllKeys compares all databases, key by key and by digest.
 func (d *differential) compareAllKeys() {
 	c := d.redis[0]
-	d.log.stamp++
-	d.log.apply(nil)
-	for db := range differentialDatabases {
-		c.selectDB(db)
-		d.log.db = db
+	d.log.Stamp++
+	d.log.Apply(nil)
+	for db := range machinetest.DifferentialDatabases {
+		selectDB(c, db)
+		d.log.DB = db
 		d.compareDatabase(c, db)
 	}
-	if a, b := d.log.m.DebugDigest(), c.ask("DEBUG", "DIGEST"); "+"+a+"\n" != b {
+	if a, b := d.log.M.DebugDigest(), c.Ask("DEBUG", "DIGEST"); "+"+a+"\n" != b {
 		d.Fatalf("got digest %s, Redis has %s", a, b)
 	}
 }
 
 // compareDatabase compares a database key by key. The scan makes redis-server remove all keys that have expired.
-func (d *differential) compareDatabase(c *redisClient, db int) {
+func (d *differential) compareDatabase(c *machinetest.RedisClient, db int) {
 	scan := step{db: db, words: []string{"scan", "0", "COUNT", "100000"}}
 	scan.spec = d.accepted(scan.words)
-	scan.ours, scan.theirs = d.log.ask(scan.words...), c.ask(scan.words...)
+	scan.ours, scan.theirs = d.log.Ask(scan.words...), c.Ask(scan.words...)
 	d.compareStep(c, &scan)
-	size := step{db: db, words: []string{"DBSIZE"}, ours: d.log.ask("DBSIZE"), theirs: c.ask("DBSIZE")}
+	size := step{db: db, words: []string{"DBSIZE"}, ours: d.log.Ask("DBSIZE"), theirs: c.Ask("DBSIZE")}
 	size.spec = d.accepted(size.words)
 	d.compareStep(c, &size)
 	var requests [][]string
-	for _, line := range elements(d.log.ask("KEYS", "*"), 1) {
-		key, _ := unquote(line)
+	for _, line := range elements(d.log.Ask("KEYS", "*"), 1) {
+		key, _ := machinetest.Unquote(line)
 		requests = append(requests, [][]string{{"OBJECT", "ENCODING", key}, {"PEXPIRETIME", key}, {"GET", key}, {"HGETALL", key},
 			{"LRANGE", key, "0", "-1"}, {"SMEMBERS", key}, {"ZRANGE", key, "0", "-1", "WITHSCORES"}, {"XRANGE", key, "-", "+"},
 			{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}}...)
 	}
-	for i, theirs := range c.askAll(requests) {
+	for i, theirs := range askAll(c, requests) {
 		words := requests[i]
 		d.compareStep(c, &step{db: db, words: words, spec: d.accepted(words), ours: d.run(words, false), theirs: theirs})
 	}
@@ -292,38 +281,41 @@ func (d *differential) compareDatabase(c *redisClient, db int) {
 // newLimits sets new random limits for encodings and nodes on both sides.
 func (d *differential) newLimits() {
 	intset := d.commands.IntN(20)
-	limits := []Setting{
-		{paramHashEntries, strconv.Itoa(d.commands.IntN(30))}, {paramHashValue, strconv.Itoa(d.commands.IntN(100))},
-		{paramIntset, strconv.Itoa(intset)}, {paramListFill, strconv.Itoa(d.commands.IntN(20) - 5)},
-		{paramHLLSparse, strconv.Itoa(d.commands.IntN(1000))},
-		{paramZSetEntries, strconv.Itoa(d.commands.IntN(30))}, {paramZSetValue, strconv.Itoa(d.commands.IntN(100))},
-		{paramStreamEntries, strconv.Itoa(d.commands.IntN(20))},
+	limits := []fsm.Setting{
+		{Name: "hash-max-listpack-entries", Value: strconv.Itoa(d.commands.IntN(30))},
+		{Name: "hash-max-listpack-value", Value: strconv.Itoa(d.commands.IntN(100))},
+		{Name: "set-max-intset-entries", Value: strconv.Itoa(intset)},
+		{Name: "list-max-listpack-size", Value: strconv.Itoa(d.commands.IntN(20) - 5)},
+		{Name: "hll-sparse-max-bytes", Value: strconv.Itoa(d.commands.IntN(1000))},
+		{Name: "zset-max-listpack-entries", Value: strconv.Itoa(d.commands.IntN(30))},
+		{Name: "zset-max-listpack-value", Value: strconv.Itoa(d.commands.IntN(100))},
+		{Name: "stream-node-max-entries", Value: strconv.Itoa(d.commands.IntN(20))},
 	}
 	if d.with.is86 {
 		// A quicklist of Redis keeps the size of its nodes, which decides when it becomes a listpack. So no list may outlive the limit.
 		if d.commands.IntN(20) == 0 {
-			d.log.ask("FLUSHALL")
-			d.redis[0].ask("FLUSHALL")
+			d.log.Ask("FLUSHALL")
+			d.redis[0].Ask("FLUSHALL")
 		} else {
-			limits = slices.DeleteFunc(limits, func(s Setting) bool { return s.Name == paramListFill })
+			limits = slices.DeleteFunc(limits, func(s fsm.Setting) bool { return s.Name == "list-max-listpack-size" })
 		}
 		// With a higher limit than that of intsets, the encoding of a union depends on the order of a hash table.
-		limits = append(limits, Setting{paramSetEntries, strconv.Itoa(d.commands.IntN(intset + 1))},
-			Setting{paramSetValue, strconv.Itoa(d.commands.IntN(100))})
+		limits = append(limits, fsm.Setting{Name: "set-max-listpack-entries", Value: strconv.Itoa(d.commands.IntN(intset + 1))},
+			fsm.Setting{Name: "set-max-listpack-value", Value: strconv.Itoa(d.commands.IntN(100))})
 	}
 	packed := []string{"1073741824", "5", "100"}[d.commands.IntN(3)]
-	d.log.apply(nil, SetParameters(Setting{ParamListPacked, packed}))
+	d.log.Apply(nil, fsm.SetParameters(fsm.Setting{Name: fsm.ParamListPacked, Value: packed}))
 	if d.with.is86 && packed == "1073741824" {
 		packed = "0" // the default of that server
 	}
-	d.redis[0].ask("DEBUG", "QUICKLIST-PACKED-THRESHOLD", packed)
+	d.redis[0].Ask("DEBUG", "QUICKLIST-PACKED-THRESHOLD", packed)
 	d.set(limits...)
 }
 
 // set sets parameters on both sides.
-func (d *differential) set(settings ...Setting) {
-	d.log.apply(nil, SetParameters(settings...))
+func (d *differential) set(settings ...fsm.Setting) {
+	d.log.Apply(nil, fsm.SetParameters(settings...))
 	for _, s := range settings {
-		d.redis[0].ask("CONFIG", "SET", s.Name, s.Value)
+		d.redis[0].Ask("CONFIG", "SET", s.Name, s.Value)
 	}
 }

@@ -1,10 +1,12 @@
-package fsm
+package fsm_test
 
 import (
 	"math"
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -14,34 +16,34 @@ import (
 // to run, because its seeds are fixed.
 func TestHrandfieldIsUniform(t *testing.T) {
 	t.Parallel()
-	testUniform(t, "HRANDFIELD", func(l *testLog, i int) { l.ask("HSET", "key", strconv.Itoa(i), "v") })
+	testUniform(t, "HRANDFIELD", func(l *machinetest.Log, i int) { l.Ask("HSET", "key", strconv.Itoa(i), "v") })
 }
 
 // TestSrandmemberIsUniform is TestHrandfieldIsUniform for sets.
 func TestSrandmemberIsUniform(t *testing.T) {
 	t.Parallel()
-	testUniform(t, "SRANDMEMBER", func(l *testLog, i int) { l.ask("SADD", "key", strconv.Itoa(i)) })
+	testUniform(t, "SRANDMEMBER", func(l *machinetest.Log, i int) { l.Ask("SADD", "key", strconv.Itoa(i)) })
 }
 
 // TestZrandmemberIsUniform is TestHrandfieldIsUniform for sorted sets.
 func TestZrandmemberIsUniform(t *testing.T) {
 	t.Parallel()
-	testUniform(t, "ZRANDMEMBER", func(l *testLog, i int) { l.ask("ZADD", "key", "0", strconv.Itoa(i)) })
+	testUniform(t, "ZRANDMEMBER", func(l *machinetest.Log, i int) { l.Ask("ZADD", "key", "0", strconv.Itoa(i)) })
 }
 
-func testUniform(t *testing.T, command string, add func(l *testLog, i int)) {
+func testUniform(t *testing.T, command string, add func(l *machinetest.Log, i int)) {
 	for _, fields := range []int{40, 600} {
-		l := newLog(t)
+		l := machinetest.NewLog(t)
 		for i := range fields {
 			add(l, i)
 		}
-		spec := l.m.table.Named(command)
+		spec := l.Commands().Named(command)
 		for _, count := range []int{1, fields / 20, fields / 2, fields - 1, -fields} {
 			counts, draws := map[string]int{}, testsize.Of(30_000, 200_000)/max(count, -count)
 			for seed := range draws {
 				var out reply.Recorder
 				args := [][]byte{[]byte(command), []byte("key"), strconv.AppendInt(nil, int64(count), 10)}
-				l.m.Read(0, uint64(seed), []Call{{Spec: spec, Args: args, Out: &out}})
+				l.M.Read(0, uint64(seed), []fsm.Call{{Spec: spec, Args: args, Out: &out}})
 				selected := elements(out.String(), 1)
 				if len(selected) != max(count, -count) {
 					t.Fatalf("got %d fields for the count %d", len(selected), count)

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -22,8 +24,8 @@ func TestScanFindsWhatStays(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
 			rnd := rand.New(rand.NewPCG(seed, 4))
-			l := newLog(t)
-			w := &scanned{testLog: l, fields: name == "fields"}
+			l := machinetest.NewLog(t)
+			w := &scanned{Log: l, fields: name == "fields"}
 			if name == "keys of one slot" {
 				w.prefix = "{slot}"
 			}
@@ -42,7 +44,7 @@ func TestScanFindsWhatStays(t *testing.T) {
 					t.Errorf("%s existed during the whole scan, but was not returned", key)
 				}
 			}
-			w.check()
+			w.Check()
 		})
 	}
 }
@@ -50,7 +52,7 @@ func TestScanFindsWhatStays(t *testing.T) {
 // scanned is a machine with a database or, if fields is set, a hash that is scanned. prefix is the beginning of
 // all keys.
 type scanned struct {
-	*testLog
+	*machinetest.Log
 	fields bool
 	prefix string
 }
@@ -64,9 +66,9 @@ func (w *scanned) add(name string, from, to int) {
 		if w.fields {
 			args = [][]byte{[]byte("HSET"), []byte("hash"), name, []byte("value")}
 		}
-		items = append(items, logitem.Append(nil, w.db, args))
+		items = append(items, logitem.Append(nil, w.DB, args))
 	}
-	w.apply(nil, items...)
+	w.Apply(nil, items...)
 }
 
 // step scans count elements, adds them to seen, and returns the next cursor.
@@ -75,12 +77,12 @@ func (w *scanned) step(cursor string, count int, seen map[string]bool) string {
 	if w.fields {
 		words, together = []string{"HSCAN", "hash", cursor, "COUNT", strconv.Itoa(count)}, 2
 	}
-	lines := strings.SplitN(w.ask(words...), "\n", 3)
+	lines := strings.SplitN(w.Ask(words...), "\n", 3)
 	for _, part := range elements(lines[2], together) {
-		name, _ := unquote(strings.SplitN(part, "\n", 2)[0])
+		name, _ := machinetest.Unquote(strings.SplitN(part, "\n", 2)[0])
 		seen[name] = true
 	}
-	next, _ := unquote(lines[1])
+	next, _ := machinetest.Unquote(lines[1])
 	return next
 }
 
@@ -97,16 +99,16 @@ func (w *scanned) disturb(rnd *rand.Rand) {
 		for i := rnd.IntN(3000); i < 3000; i++ {
 			words = append(words, w.prefix+"goes"+strconv.Itoa(i))
 		}
-		w.ask(append(words, "one")...)
+		w.Ask(append(words, "one")...)
 	case 3:
-		w.ask("SWAPDB", "0", "3")
-		w.ask("SET", "other", "value")
-		w.ask("FLUSHDB")
-		w.ask("SWAPDB", "3", "0")
+		w.Ask("SWAPDB", "0", "3")
+		w.Ask("SET", "other", "value")
+		w.Ask("FLUSHDB")
+		w.Ask("SWAPDB", "3", "0")
 	case 4:
-		w.restart()
+		w.Restart()
 	case 5:
-		if _, release, err := w.m.Snapshot(); err == nil {
+		if _, release, err := w.M.Snapshot(); err == nil {
 			w.add("goes", 100, 200)
 			release()
 		}
@@ -117,11 +119,11 @@ func (w *scanned) disturb(rnd *rand.Rand) {
 // end.
 func TestScanAfterFlush(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
-	w := &scanned{testLog: l}
+	l := machinetest.NewLog(t)
+	w := &scanned{Log: l}
 	w.add("a", 0, 1000)
 	cursor := w.step("0", 500, map[string]bool{})
-	l.ask("FLUSHDB")
+	l.Ask("FLUSHDB")
 	if got := w.step(cursor, 10, map[string]bool{}); got != "0" {
 		t.Errorf("scan of an empty database: got cursor %s, want 0", got)
 	}
@@ -145,23 +147,23 @@ func TestScanAfterFlush(t *testing.T) {
 // all nodes must get the same replies.
 func TestScanCursorAfterRestore(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
-	w := &scanned{testLog: l}
+	l := machinetest.NewLog(t)
+	w := &scanned{Log: l}
 	w.add("goes", 0, 1000)
 	w.add("stays", 0, 100)
 	for i := range 1000 {
-		l.ask("DEL", "goes"+strconv.Itoa(i))
+		l.Ask("DEL", "goes"+strconv.Itoa(i))
 	}
-	restored := newLog(t)
-	if err := restored.m.Restore(bytes.NewReader(l.image())); err != nil {
+	restored := machinetest.NewLog(t)
+	if err := restored.M.Restore(bytes.NewReader(l.Image())); err != nil {
 		t.Fatal(err)
 	}
 	for cursor, ended := "0", false; !ended; ended = cursor == "0" {
-		a, b := l.ask("SCAN", cursor, "COUNT", "1"), restored.ask("SCAN", cursor, "COUNT", "1")
+		a, b := l.Ask("SCAN", cursor, "COUNT", "1"), restored.Ask("SCAN", cursor, "COUNT", "1")
 		if a != b {
 			t.Fatalf("SCAN %s: got %s, and %s after a restore", cursor, a, b)
 		}
-		cursor, _ = unquote(strings.SplitN(a, "\n", 3)[1])
+		cursor, _ = machinetest.Unquote(strings.SplitN(a, "\n", 3)[1])
 	}
 }
 
@@ -169,20 +171,20 @@ func TestScanCursorAfterRestore(t *testing.T) {
 // same hash slot. The result of the test does not change from run to run, because its seeds are fixed.
 func TestRandomKeyIsUniform(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	const keys, draws = 200, 100_000
 	for i := range keys {
 		key := fmt.Sprintf("%d", i)
 		if i%4 != 0 {
 			key = "{one slot}" + key
 		}
-		l.ask("SET", key, "")
+		l.Ask("SET", key, "")
 	}
-	spec := l.m.table.Named("randomkey")
+	spec := l.Commands().Named("randomkey")
 	counts := map[string]int{}
 	for i := range draws {
 		var out reply.Recorder
-		l.m.Read(0, uint64(i), []Call{{Spec: spec, Args: [][]byte{[]byte("RANDOMKEY")}, Out: &out}})
+		l.M.Read(0, uint64(i), []fsm.Call{{Spec: spec, Args: [][]byte{[]byte("RANDOMKEY")}, Out: &out}})
 		counts[out.String()]++
 	}
 	chi := 0.0

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 )
 
 // TestSpop removes random members from sets, sometimes while there is a view. The removed and the remaining
@@ -16,7 +18,7 @@ func TestSpop(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 16))
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for range 300 {
 		all, words := []string{}, []string{"SADD", "set"}
 		for i := range 1 + rnd.IntN(700) {
@@ -28,11 +30,11 @@ func TestSpop(t *testing.T) {
 			all, words = append(all, `  "text"`), append(words, "text")
 		}
 		slices.Sort(all)
-		l.ask(words...)
-		before := l.ask("OBJECT", "ENCODING", "set")
+		l.Ask(words...)
+		before := l.Ask("OBJECT", "ENCODING", "set")
 		release := func() {}
 		if rnd.IntN(2) == 0 {
-			_, end, err := l.m.Snapshot()
+			_, end, err := l.M.Snapshot()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -42,8 +44,8 @@ func TestSpop(t *testing.T) {
 		if rnd.IntN(3) == 0 {
 			n = max(len(all)-1-rnd.IntN(3), 1)
 		}
-		removed := elements(l.ask("SPOP", "set", strconv.Itoa(n)), 1)
-		left := elements(l.ask("SMEMBERS", "set"), 1)
+		removed := elements(l.Ask("SPOP", "set", strconv.Itoa(n)), 1)
+		left := elements(l.Ask("SMEMBERS", "set"), 1)
 		if len(removed) != n || !slices.Equal(slices.Sorted(slices.Values(append(removed, left...))), all) {
 			t.Fatalf("removed %d of %d members, but %d are left", len(removed), len(all), len(left))
 		}
@@ -54,16 +56,16 @@ func TestSpop(t *testing.T) {
 		case len(left)*5 <= n && len(left) <= 512 && !slices.Contains(left, `  "text"`):
 			want = fmt.Sprintf("%q\n", "intset")
 		}
-		if got := l.ask("OBJECT", "ENCODING", "set"); got != want {
+		if got := l.Ask("OBJECT", "ENCODING", "set"); got != want {
 			t.Fatalf("removed %d of %d members: the encoding was %s, got %s, want %s", n, len(all), before, got, want)
 		}
-		l.check()
-		l.ask("DEL", "set")
+		l.Check()
+		l.Ask("DEL", "set")
 		release()
 		for range 10 {
-			l.apply(nil)
+			l.Apply(nil)
 		}
-		if cells := l.m.state.Databases[0].Memory().Arena.Stats().Cells; cells != 0 {
+		if cells := l.State().Databases[0].Memory().Arena.Stats().Cells; cells != 0 {
 			t.Fatalf("there are still %d cells after the set was deleted", cells)
 		}
 	}

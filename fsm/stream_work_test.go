@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -7,27 +7,29 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 // wideStream returns a machine with a stream "s" of small entries, among them 50-1 with many fields. A group has
 // read them all. The stream "one" has a single entry with as many fields.
-func wideStream(t *testing.T, fields int) *testLog {
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
+func wideStream(t *testing.T, fields int) *machinetest.Log {
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
 	wide := slices.Repeat([]string{"f", "v"}, fields)
 	for i := 1; i <= 100; i++ {
 		pairs := []string{"f", "v"}
 		if i == 50 {
 			pairs = wide
 		}
-		l.ask(append([]string{"XADD", "s", fmt.Sprint(i, "-1")}, pairs...)...)
+		l.Ask(append([]string{"XADD", "s", fmt.Sprint(i, "-1")}, pairs...)...)
 	}
-	l.ask(append([]string{"XADD", "one", "1-1"}, wide...)...)
-	l.ask("XGROUP", "CREATE", "s", "new", "49")
-	l.ask("XGROUP", "CREATE", "s", "g", "0")
-	l.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "1000", "STREAMS", "s", ">")
+	l.Ask(append([]string{"XADD", "one", "1-1"}, wide...)...)
+	l.Ask("XGROUP", "CREATE", "s", "new", "49")
+	l.Ask("XGROUP", "CREATE", "s", "g", "0")
+	l.Ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "1000", "STREAMS", "s", ">")
 	return l
 }
 
@@ -39,7 +41,7 @@ func TestWideEntryIsCounted(t *testing.T) {
 	t.Parallel()
 	const fields = 10_000
 	l := wideStream(t, fields)
-	image := l.image()
+	image := l.Image()
 	for _, c := range []struct {
 		line  string
 		times int64 // how often it reads the fields
@@ -63,18 +65,18 @@ func TestWideEntryIsCounted(t *testing.T) {
 	} {
 		var worked [2]int64
 		for i := range worked {
-			if err := l.m.Restore(bytes.NewReader(image)); err != nil {
+			if err := l.M.Restore(bytes.NewReader(image)); err != nil {
 				t.Fatal(err)
 			}
 			if i == 0 { // the same stream, but not restored
 				l = wideStream(t, fields)
 			}
 			out := errorSink{Sink: reply.Discard}
-			l.apply([]reply.Sink{&out}, l.itemOf(strings.Fields(c.line)...))
+			l.Apply([]reply.Sink{&out}, l.ItemOf(strings.Fields(c.line)...))
 			if out.text != "" {
 				t.Fatalf("%s: got the error %s", c.line, out.text)
 			}
-			worked[i] = l.m.worked
+			worked[i] = l.Work()
 		}
 		if least := c.times * fields / 2; worked[0] < least || worked[0] > 3*least+5000 {
 			t.Errorf("%s: counted %d units of work, want about %d", c.line, worked[0], c.times*fields)
@@ -88,20 +90,20 @@ func TestWideEntryIsCounted(t *testing.T) {
 // TestTrimTime checks that trimming a long stream by at most one node takes no longer than trimming a short one.
 // Visiting all nodes would stop every server for a time that the command does not count.
 func TestTrimTime(t *testing.T) {
-	if raceDetector || poisoned {
+	if machinetest.RaceDetector || machinetest.Poisoned {
 		t.Skip("measures time")
 	}
 	const nodes = 50_000
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
-	l.m.state.parameters.data.StreamNode.Entries = 1
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+	l.State().Settings.Data.StreamNode.Entries = 1
 	items := make([][]byte, nodes)
 	for i := range items {
-		items[i] = l.itemOf("XADD", "s", fmt.Sprint(i+1, "-1"), "f", "v")
+		items[i] = l.ItemOf("XADD", "s", fmt.Sprint(i+1, "-1"), "f", "v")
 	}
-	l.apply(nil, items...)
-	trim := l.itemOf("XTRIM", "s", "MINID", "~", "999999", "LIMIT", "1")
-	if took := leastTime(10, func() { l.apply(nil, trim) }); took > 300_000 { // visiting all nodes takes much longer
+	l.Apply(nil, items...)
+	trim := l.ItemOf("XTRIM", "s", "MINID", "~", "999999", "LIMIT", "1")
+	if took := machinetest.LeastTime(10, func() { l.Apply(nil, trim) }); took > 300_000 { // visiting all nodes takes much longer
 		t.Errorf("XTRIM took %d ns, want at most 300,000", took)
 	}
 }
@@ -110,17 +112,17 @@ func TestTrimTime(t *testing.T) {
 // the correct one.
 func TestFirstEntryOfPayload(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for i := range 9 {
-		l.ask("XADD", "s", fmt.Sprintf("%d-0", i+1), "a", "b")
+		l.Ask("XADD", "s", fmt.Sprintf("%d-0", i+1), "a", "b")
 	}
-	db := l.m.state.Databases[0]
+	db := l.State().Databases[0]
 	ref, _ := db.Find([]byte("s"))
 	db.StreamAt(ref).FirstID = stream.ID{MS: 5}
-	payload, _ := bulk(l.ask("DUMP", "s"))
-	l.ask("RESTORE", "x", "0", payload)
-	l.ask("XDEL", "x", "5-0")
-	if got := l.ask("XINFO", "STREAM", "x"); !strings.Contains(got, "\"recorded-first-entry-id\"\n  \"1-0\"") {
+	payload, _ := machinetest.Bulk(l.Ask("DUMP", "s"))
+	l.Ask("RESTORE", "x", "0", payload)
+	l.Ask("XDEL", "x", "5-0")
+	if got := l.Ask("XINFO", "STREAM", "x"); !strings.Contains(got, "\"recorded-first-entry-id\"\n  \"1-0\"") {
 		t.Errorf("got %s, want the first entry 1-0", got)
 	}
 }

@@ -1,36 +1,28 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// logAtLevel returns a log whose machine has a feature level and some settings.
-func logAtLevel(t *testing.T, level uint64, settings ...Setting) *testLog {
-	l := newLog(t)
-	l.apply(nil, SetLevel(level))
-	for _, s := range settings {
-		l.config(s.Name, s.Value)
-	}
-	return l
-}
-
 // expectEach runs the commands in front of each arrow, which semicolons separate. It compares the words behind the arrow with those that
 // show returns for the last reply.
-func (l *testLog) expectEach(show func(answer string) string, script string) {
-	l.t.Helper()
+func expectEach(l *machinetest.Log, show func(answer string) string, script string) {
+	l.T.Helper()
 	for line := range strings.Lines(strings.TrimSpace(script)) {
 		commands, want, _ := strings.Cut(line, "→")
 		var got string
 		for text := range strings.SplitSeq(commands, ";") {
-			got = strings.Join(strings.Fields(show(l.ask(strings.Fields(text)...))), " ")
+			got = strings.Join(strings.Fields(show(l.Ask(strings.Fields(text)...))), " ")
 		}
 		want = strings.TrimSpace(want)
 		if got != want {
-			l.t.Errorf("%s: got %s, want %s", strings.TrimSpace(commands), got, want)
+			l.T.Errorf("%s: got %s, want %s", strings.TrimSpace(commands), got, want)
 		}
 	}
 }
@@ -38,7 +30,7 @@ func (l *testLog) expectEach(show func(answer string) string, script string) {
 // TestIncrex has no reference: neither Redis 8.6 nor Valkey 9.1 has the command.
 func TestIncrex(t *testing.T) {
 	t.Parallel()
-	logAtLevel(t, LevelRedis8).expectEach(strings.TrimSpace, `
+	expectEach(machinetest.NewLogAt(t, fsm.LevelRedis8), strings.TrimSpace, `
 		INCREX n XX → *2 :0 :0
 		INCREX n UBOUND 0; INCREX n PXAT 1; EXISTS n → :0
 		INCREX n NX EX 10 ENX → *2 :1 :1
@@ -79,24 +71,25 @@ func TestIncrex(t *testing.T) {
 // TestStringOptionsNeedLevel: below LevelRedis8, the later options and values of parameters must be as unknown as in earlier versions.
 func TestStringOptionsNeedLevel(t *testing.T) {
 	t.Parallel()
-	for level, known := range map[uint64]bool{LevelRedis8 - 1: false, LevelRedis8: true} {
-		l := logAtLevel(t, level)
-		l.ask("SET", "k", "v")
+	for level, known := range map[uint64]bool{fsm.LevelRedis8 - 1: false, fsm.LevelRedis8: true} {
+		l := machinetest.NewLogAt(t, level)
+		l.Ask("SET", "k", "v")
 		for text, earlier := range map[string]string{
 			"SET k v IFEQ v": "syntax error", "BITOP ONE to k": "syntax error", "BITCOUNT k 0": "syntax error", "PFDEBUG SIMD on": "not exist",
 		} {
-			if got := l.ask(strings.Fields(text)...); known && got[0] == '-' || !known && !strings.Contains(got, earlier) {
+			if got := l.Ask(strings.Fields(text)...); known && got[0] == '-' || !known && !strings.Contains(got, earlier) {
 				t.Errorf("%s at level %d: %s", text, level, got)
 			}
 		}
-		for _, s := range []Setting{{ParamEvents, "Eo"}, {ParamEvents, "c"}, {ParamPolicy, "allkeys-lrm"}, {paramScanExpire, "no"}} {
+		for _, s := range []fsm.Setting{{Name: fsm.ParamEvents, Value: "Eo"}, {Name: fsm.ParamEvents, Value: "c"},
+			{Name: fsm.ParamPolicy, Value: "allkeys-lrm"}, {Name: "lazyexpire-nested-arbitrary-keys", Value: "no"}} {
 			var out reply.Recorder
-			l.apply([]reply.Sink{&out}, SetParameters(s))
+			l.Apply([]reply.Sink{&out}, fsm.SetParameters(s))
 			if (out.String() == "+OK\n") != known {
 				t.Errorf("%v at level %d: %s", s, level, out.String())
 			}
-			for _, p := range Parameters() {
-				if p.Name == s.Name && p.LevelOf(s.Value) != LevelRedis8 {
+			for _, p := range fsm.Parameters() {
+				if p.Name == s.Name && p.LevelOf(s.Value) != fsm.LevelRedis8 {
 					t.Errorf("%v needs level %d", s, p.LevelOf(s.Value))
 				}
 			}
@@ -106,7 +99,7 @@ func TestStringOptionsNeedLevel(t *testing.T) {
 
 func TestLaterStringsToReplicas(t *testing.T) {
 	t.Parallel()
-	newStreamLog(t).expect(`
+	machinetest.NewReplicationLog(t).ExpectStream(`
 		SET a 1 IFNE 0 → SELECT 0; SET a 1
 		SET a 2 IFEQ 0; DELEX a IFNE 1; DELIFEQ a 0; MSETEX 1 a 2 NX; INCREX a UBOUND 1 →
 		INCREX a EX 10 → SET a 2 PXAT 1700000010000
@@ -114,36 +107,37 @@ func TestLaterStringsToReplicas(t *testing.T) {
 		BITOP DIFF c a b → RESTORE c 0 v10 REPLACE ABSTTL
 		BITOP ONE c none → DEL c
 		DELEX a IFEQ 3; DELIFEQ b 4 → DEL a; DEL b`)
-	newStreamLog(t, Setting{paramReplVersion, "8.6"}).expect(`SET a 1; BITOP ONE b a → SELECT 0; SET a 1; bitop ONE b a`)
+	machinetest.NewReplicationLog(t,
+		fsm.Setting{Name: "repl-redis-version", Value: "8.6"}).ExpectStream(`SET a 1; BITOP ONE b a → SELECT 0; SET a 1; bitop ONE b a`)
 }
 
 // TestRewrittenStringCommands runs forms that no client may send, but that Redis 8.6 writes into its stream.
 func TestRewrittenStringCommands(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
+	l := machinetest.NewLog(t)
 	for _, words := range [][]string{
 		{"MSETEX", "1", "a", "1", "EX", "5", "PXAT", "1800000000000"},
 		{"SET", "b", "2", "IFEQ"},
 		{"RESTORE", "c", "0", "\x00\x01v\n\x00" + strings.Repeat("\x00", 8)},
 	} {
-		if err := l.m.RunForeign(new(ForeignStream), l.stamp, bytesOf(words)); err != nil {
+		if err := l.M.RunForeign(new(fsm.ForeignStream), l.Stamp, machinetest.Args(words)); err != nil {
 			t.Error(err)
 		}
 	}
-	l.expectEach(strings.TrimSpace, `
+	expectEach(l, strings.TrimSpace, `
 		MGET a b c → *3 "1" "2" "v"
 		PEXPIRETIME a → :1800000000000`)
 }
 
 func TestOverwriteEvents(t *testing.T) {
 	t.Parallel()
-	l, events := logAtLevel(t, LevelRedis8), ""
-	l.m.Observe(always(func(class EventClass, event string, _ int, _ []byte) {
-		if class != EventNew && class != EventMiss {
+	l, events := machinetest.NewLogAt(t, fsm.LevelRedis8), ""
+	l.M.Observe(machinetest.ObserveAll(func(class fsm.EventClass, event string, _ int, _ []byte) {
+		if class != fsm.EventNew && class != fsm.EventMiss {
 			events += " " + event
 		}
 	}))
-	l.expectEach(func(string) (all string) { all, events = events, ""; return all }, `
+	expectEach(l, func(string) (all string) { all, events = events, ""; return all }, `
 		SADD set 1; SET k 1 → set
 		SET k 2 EX 9 → overwritten set expire
 		INCREX k PERSIST → incrby persist
@@ -161,8 +155,8 @@ func TestOverwriteEvents(t *testing.T) {
 // TestModificationTime: with an LRM policy, only a change ends the idle time of a key.
 func TestModificationTime(t *testing.T) {
 	t.Parallel()
-	l := logAtLevel(t, LevelRedis8, Setting{ParamPolicy, "allkeys-lrm"})
-	l.ask("XADD", "k", "1", "f", "v")
+	l := machinetest.NewLogAt(t, fsm.LevelRedis8, fsm.Setting{Name: fsm.ParamPolicy, Value: "allkeys-lrm"})
+	l.Ask("XADD", "k", "1", "f", "v")
 	for _, step := range []struct {
 		command string
 		idle    int
@@ -170,9 +164,9 @@ func TestModificationTime(t *testing.T) {
 		{"XLEN k", 10}, {"TOUCH k", 20}, {"SET k v NX", 30}, {"XADD k 2 f v", 0}, {"XGROUP CREATE k g 0", 0}, {"EXPIRE k 99", 0},
 		{"SET k v", 0}, {"GET k", 10}, {"SETRANGE k 0 w", 0},
 	} {
-		l.stamp += 10_000
-		l.ask(strings.Fields(step.command)...)
-		if got := l.at(100, "OBJECT", "IDLETIME", "k"); got != fmt.Sprintf(":%d\n", step.idle) {
+		l.Stamp += 10_000
+		l.Ask(strings.Fields(step.command)...)
+		if got := l.ReadAt(100, "OBJECT", "IDLETIME", "k"); got != fmt.Sprintf(":%d\n", step.idle) {
 			t.Errorf("after %s: got idle time %s, want %d", step.command, got, step.idle)
 		}
 	}
@@ -181,10 +175,10 @@ func TestModificationTime(t *testing.T) {
 func TestDeepPatterns(t *testing.T) {
 	t.Parallel()
 	for version, deeper := range map[string]string{"7.0": "*1", "8.6": "*0"} {
-		l := logAtLevel(t, LevelRedis8, Setting{ParamRedisVersion, version})
-		l.ask("SET", strings.Repeat("a", 1001), "v")
+		l := machinetest.NewLogAt(t, fsm.LevelRedis8, fsm.Setting{Name: fsm.ParamRedisVersion, Value: version})
+		l.Ask("SET", strings.Repeat("a", 1001), "v")
 		for depth, want := range map[int]string{1000: "*1", 1001: deeper} {
-			if got := l.ask("KEYS", strings.Repeat("**[*a]", depth)+"*"); !strings.HasPrefix(got, want) {
+			if got := l.Ask("KEYS", strings.Repeat("**[*a]", depth)+"*"); !strings.HasPrefix(got, want) {
 				t.Errorf("version %s, depth %d: got %.2s, want %s", version, depth, got, want)
 			}
 		}

@@ -1,17 +1,13 @@
-package fsm
+package fsm_test
 
 import (
-	"flag"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/fsm/transcript"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write the replies of the machine into the transcripts")
 
 // TestTranscripts runs the transcripts in testdata on a machine, and compares the replies.
 func TestTranscripts(t *testing.T) {
@@ -26,45 +22,5 @@ func TestTranscripts(t *testing.T) {
 }
 
 func runTranscript(t *testing.T, file string) {
-	runTranscriptWith(t, file, func(l partsLog, out *reply.Recorder, words []string) { l.do(out, words...) })
-}
-
-// runTranscriptWith runs each command of a transcript with do.
-func runTranscriptWith(t *testing.T, file string, do typeCheck) {
-	f, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	steps, err := transcript.Parse(f)
-	f.Close()
-	if err != nil {
-		t.Fatalf("%s: %v", file, err)
-	}
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel)) // as in a new cluster
-	for i := range steps {
-		s := &steps[i]
-		l.stamp += s.Advance.Milliseconds()
-		if s.Args == nil {
-			continue
-		}
-		out := reply.Recorder{Protocol3: strings.HasSuffix(file, "_resp3.txt")}
-		do(partsLog{l}, &out, s.Args)
-		if !out.Complete() {
-			t.Errorf("%s:%d: %q: the reply is incomplete:\n%s", file, s.Line, s.Args, out.String())
-		}
-		if got := out.String(); got != s.Want {
-			if *rewrite {
-				s.Want = got
-				continue
-			}
-			t.Errorf("%s:%d: %q: got\n%swant\n%s", file, s.Line, s.Args, got, s.Want)
-		}
-	}
-	if *rewrite {
-		if err := os.WriteFile(file, []byte(transcript.Format(steps)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	l.check()
+	machinetest.RunTranscript(t, file, func(l *machinetest.Log, out *reply.Recorder, words []string) { l.Do(out, words...) })
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -7,8 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
@@ -27,14 +30,14 @@ type twinItems struct {
 }
 
 func newTwinItems(seed uint64) *twinItems {
-	w := &twinItems{rnd: rand.New(rand.NewPCG(seed, 0)), table: New().table, now: 1_700_000_000_000}
+	w := &twinItems{rnd: rand.New(rand.NewPCG(seed, 0)), table: machinetest.Core(fsm.New()).Commands(), now: 1_700_000_000_000}
 	for _, s := range w.table.Public() {
 		onKeys := s.HasKeys() || s.IsRead() && s.Group == "generic"
-		if onKeys && (s.IsLogged() || s.IsRead()) && !s.Container() && s.Script == 0 && !RepliesDiffer(s) {
+		if onKeys && (s.IsLogged() || s.IsRead()) && !s.Container() && s.Script == 0 && !fsm.RepliesDiffer(s) {
 			w.specs = append(w.specs, s)
 		}
 	}
-	w.specs = growStreams(w.specs, 1)
+	w.specs = machinetest.GrowStreams(w.specs, 1)
 	return w
 }
 
@@ -45,7 +48,7 @@ func (w *twinItems) key(group string) string {
 	switch {
 	case group == "generic" || group == "server" || w.rnd.IntN(40) == 0:
 		group = w.oneOf("string", "hash", "list", "set", "zset", "stream", "json", "bloom")
-	case isZSetGroup(group):
+	case machinetest.IsZSetGroup(group):
 		group = "zset"
 	}
 	return fmt.Sprintf("{%s}%s:%d", w.tag, group, w.rnd.IntN(2))
@@ -67,11 +70,11 @@ func (w *twinItems) argument(spec *command.Spec, a *usage.Argument) []byte {
 	case a.Name == "field":
 		return fmt.Append(nil, "field:", w.rnd.IntN(6))
 	case spec.Group == "stream":
-		return streamArgument(w.rnd, spec, a)
+		return machinetest.StreamArgument(w.rnd, spec, a)
 	case a.Type == usage.Integer && !spec.InModule() && a.Name != "bit":
 		return fmt.Append(nil, w.rnd.IntN(8)-2)
 	}
-	return randomArgument(w.rnd, spec, a)
+	return machinetest.RandomArgument(w.rnd, spec, a)
 }
 
 // keepPayload remembers the value of a random key.
@@ -92,7 +95,7 @@ func (w *twinItems) unlikelyCommand() string {
 		w.oneOf("HSET "+w.key("hash"), "RPUSH "+w.key("list"), "SADD "+w.key("set"), "ZADD "+w.key("zset"))+pairs.String(),
 		"SET "+w.key("expiring")+" v PX 1000",
 		"HSET "+w.key("hash")+w.oneOf("", vector[:1])+" field:0 two field:2 1 v "+vector,
-		"JSON.SET "+w.key("json")+" $ "+documentOf(w.rnd.IntN(60)),
+		"JSON.SET "+w.key("json")+" $ "+machinetest.DocumentOf(w.rnd.IntN(60)),
 		"XGROUP CREATE "+w.key("stream")+" g0 0 MKSTREAM",
 		"XREADGROUP GROUP g0 c0 BLOCK 3000 CLAIM 500 STREAMS "+w.key("stream")+" >",
 		w.oneOf("FT.INFO "+index, "FT.SEARCH "+index+" tw* WITHSCORES", "FT.AGGREGATE "+index+" * LOAD *",
@@ -117,19 +120,19 @@ func (w *twinItems) command() (args [][]byte) {
 }
 
 // entry returns items of clients, as the leader m proposes them.
-func (w *twinItems) entry(m *Machine) (items [][]byte) {
+func (w *twinItems) entry(m *fsm.Machine) (items [][]byte) {
 	for range 1 + w.rnd.IntN(8) {
 		items = append(items, w.clientItem())
 	}
 	if len(w.uploaded) == 0 {
-		parts, last := Split(fmt.Sprint(w.serial), item("APPEND", w.key("string"), strings.Repeat("u", 1200)), 1024)
+		parts, last := fsm.Split(fmt.Sprint(w.serial), machine.Item("APPEND", w.key("string"), strings.Repeat("u", 1200)), 1024)
 		w.uploaded = append(slices.Collect(parts), last)
 	} else if w.rnd.IntN(4) == 0 {
 		items, w.uploaded = append(items, w.uploaded[0]), w.uploaded[1:]
 	}
 	for i, it := range items {
 		if m.NeedsLimit(it) {
-			items[i] = LimitedWithTokens(it, m.state.dataBytes()+1<<w.rnd.IntN(40), 1<<w.rnd.IntN(60), "")
+			items[i] = fsm.LimitedWithTokens(it, machinetest.Core(m).State().DataBytes()+1<<w.rnd.IntN(40), 1<<w.rnd.IntN(60), "")
 		}
 	}
 	return items
@@ -147,18 +150,18 @@ func (w *twinItems) clientItem() []byte {
 		if w.rnd.IntN(3) == 0 {
 			call[0], call[1] = "FCALL", "f"
 		}
-		it = ForScript(w.oneOf("default", "default", "a"), logitem.Append(nil, 0, append(bytesOf(call), args...)))
+		it = fsm.ForScript(w.oneOf("default", "default", "a"), logitem.Append(nil, 0, append(machinetest.Args(call), args...)))
 	case n < 6 && spec.Is(command.Blocking|command.Write):
-		return Blocking(logitem.Origin{Node: w.oneOf("m", "n"), Incarnation: 1, Session: 1, Request: w.serial}, 0, args)
-	case n < 6 && MayTravel(spec):
+		return fsm.Blocking(logitem.Origin{Node: w.oneOf("m", "n"), Incarnation: 1, Session: 1, Request: w.serial}, 0, args)
+	case n < 6 && fsm.MayTravel(spec):
 		return logitem.Header{Travels: true}.Append(nil, args)
 	case n < 2 || !spec.IsLogged():
-		it = Transaction(nil, nil, [][]byte{it, logitem.Append(nil, 0, w.command())})
+		it = fsm.Transaction(nil, nil, [][]byte{it, logitem.Append(nil, 0, w.command())})
 	}
 	if w.rnd.IntN(3) > 0 {
 		return it
 	}
-	token := NewToken(fmt.Append(nil, w.rnd.IntN(300)), "default")
+	token := fsm.NewToken(fmt.Append(nil, w.rnd.IntN(300)), "default")
 	token.Add(spec, 0, args)
 	return token.AppendItem(nil, 0, w.rnd.IntN(2) == 0, it)
 }
@@ -167,25 +170,30 @@ func (w *twinItems) clientItem() []byte {
 func (w *twinItems) sharedChange() []byte {
 	const library = "#!lua name=l\nlocal n = 0 " +
 		"redis.register_function('f', function(_, args) n = n + 1 return {n, redis.pcall(unpack(args))} end)"
-	set := func(name string, values ...string) []byte { return SetParameters(Setting{name, w.oneOf(values...)}) }
+	set := func(name string, values ...string) []byte {
+		return fsm.SetParameters(fsm.Setting{Name: name, Value: w.oneOf(values...)})
+	}
 	work := w.oneOf("30000", "10000000")
-	all := append(indexesOnAll(), randomEncodings(w.rnd), randomUserItem(w.rnd), randomUserItem(w.rnd),
-		set(paramOnceKeep, "1", "1", "3"), set(ParamActiveExpire, "0", "1", "1", "1"), set(paramFeedBytes, "0", "50000", "1gb"),
-		set(paramHashEntries, "2", "512"), set(paramZSetEntries, "2", "128"), set("stream-node-max-entries", "2", "100"),
-		set(ParamPolicy, "noeviction", "allkeys-lfu"), SetParameters(Setting{paramWork, work}, Setting{paramLuaSteps, work}),
-		item("FUNCTION", "LOAD", "REPLACE", library), item("SCRIPT", "FLUSH"),
-		item(strings.Fields("FT.CREATE vectors SCHEMA v VECTOR HNSW 8 M 2 TYPE INT8 DIM 2 DISTANCE_METRIC L2")...),
-		item(strings.Fields(w.oneOf("FT.DROPINDEX hashes", "FT.DROPINDEX vectors", "FT.ALTER vectors SKIPINITIALSCAN SCHEMA ADD field:0 TEXT"))...))
+	all := append(indexesOnAll(), machinetest.RandomEncodings(w.rnd), machinetest.RandomUserItem(w.rnd), machinetest.RandomUserItem(w.rnd),
+		set("once-keep-seconds", "1", "1", "3"), set(fsm.ParamActiveExpire, "0", "1", "1", "1"), set("changes-keep-bytes", "0", "50000", "1gb"),
+		set("hash-max-listpack-entries", "2", "512"), set("zset-max-listpack-entries", "2", "128"), set("stream-node-max-entries", "2", "100"),
+		set(fsm.ParamPolicy, "noeviction", "allkeys-lfu"),
+		fsm.SetParameters(fsm.Setting{Name: "max-command-work", Value: work}, fsm.Setting{Name: "lua-max-steps", Value: work}),
+		machine.Item("FUNCTION", "LOAD", "REPLACE", library), machine.Item("SCRIPT", "FLUSH"),
+		machine.Item(strings.Fields("FT.CREATE vectors SCHEMA v VECTOR HNSW 8 M 2 TYPE INT8 DIM 2 DISTANCE_METRIC L2")...),
+		machine.Item(strings.Fields(w.oneOf("FT.DROPINDEX hashes", "FT.DROPINDEX vectors",
+			"FT.ALTER vectors SKIPINITIALSCAN SCHEMA ADD field:0 TEXT"))...))
 	return all[w.rnd.IntN(len(all))]
 }
 
 // housekeeping returns an item of a node or an operator, for any group.
 func (w *twinItems) housekeeping() []byte {
 	if w.rnd.IntN(50) == 0 {
-		return logitem.Header{Partial: true}.Append(nil, bytesOf(strings.Fields(w.oneOf("FLUSHALL", "FLUSHDB 0-9000", "SWAPDB 0 1"))))
+		return logitem.Header{Partial: true}.Append(nil, machinetest.Args(strings.Fields(w.oneOf("FLUSHALL", "FLUSHDB 0-9000", "SWAPDB 0 1"))))
 	}
 	node := w.oneOf("m", "n")
-	all := [][]byte{BuildIndexes(), PingReplicas(), TakeDigest(), NodeAway(node), NodeReturned(node, 1), NodeReturned(node, 1),
-		Evict(0, [][]byte{[]byte(w.key("generic"))})}
+	all := [][]byte{fsm.BuildIndexes(), fsm.PingReplicas(), fsm.TakeDigest(), fsm.NodeAway(node), fsm.NodeReturned(node, 1),
+		fsm.NodeReturned(node, 1),
+		fsm.Evict(0, [][]byte{[]byte(w.key("generic"))})}
 	return all[w.rnd.IntN(len(all))]
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
+	"github.com/redraftdb/redraft/fsm/internal/once"
+	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -39,28 +43,29 @@ func TestTwins(t *testing.T) {
 
 // A twin is one copy of a group, with its change feed and its replication stream.
 type twin struct {
-	*testLog
-	feed   *feedLog
-	stream *streamLog
+	*machinetest.Log
+	feed   *machinetest.FeedLog
+	stream *machinetest.ReplicationLog
 }
 
-func newTwin(t *testing.T, m *Machine) twin {
-	l := &testLog{t: t, m: m}
-	c := twin{l, &feedLog{testLog: l}, &streamLog{testLog: l}}
-	ChangeFeedOf(m).SetSink(c.feed)
-	c.stream.listen()
+func newTwin(t *testing.T, m *fsm.Machine) twin {
+	l := &machinetest.Log{T: t, M: m}
+	c := twin{l, &machinetest.FeedLog{Log: l}, &machinetest.ReplicationLog{Log: l}}
+	fsm.ChangeFeedOf(m).SetSink(c.feed)
+	c.stream.Listen()
 	return c
 }
 
 // outcome describes the last entry, as far as that is cheap.
 func (c twin) outcome(applied int) string {
-	st := c.m.state
-	text := fmt.Sprintf("%d items, %d units of work, %d bytes, %d keys, %d tokens, %d blocked, feed and stream %x", applied, c.m.worked,
-		st.dataBytes(), st.keys(), st.tokens.Len(), st.Blocked.Len(), sumOf([][]byte{c.feed.frames, c.stream.data}))
-	if st.digest.index == st.index {
-		text += ", state digest " + st.digest.ofState
+	st := c.State()
+	text := fmt.Sprintf("%d items, %d units of work, %d bytes, %d keys, %d tokens, %d blocked, feed and stream %x", applied, c.Work(),
+		st.DataBytes(), st.Keys(), state.Of[once.Store](st).Len(), st.Blocked.Len(),
+		machinetest.Checksum([][]byte{c.feed.Frames, c.stream.Data}))
+	if st.Digest.Index == st.Index {
+		text += ", state digest " + st.Digest.OfState
 	}
-	c.feed.frames, c.stream.data = nil, nil
+	c.feed.Frames, c.stream.Data = nil, nil
 	return text
 }
 
@@ -74,12 +79,12 @@ type twinGroup struct {
 }
 
 func newTwinGroup(t *testing.T, number int, now *int64) *twinGroup {
-	root := New()
+	root := fsm.New()
 	g := &twinGroup{t: t, term: 1, now: now, releaseView: func() {}}
 	for _, c := range []*twin{&g.leader, &g.restored, &g.silent} {
 		*c = newTwin(t, root.NewSibling(number))
 	}
-	g.leader.m.Observe(func(string, bool) Observer { return func(EventClass, string, int, []byte) {} })
+	g.leader.M.Observe(func(string, bool) fsm.Observer { return func(fsm.EventClass, string, int, []byte) {} })
 	return g
 }
 
@@ -91,7 +96,7 @@ func (g *twinGroup) applyTo(c twin, items [][]byte) (applied int, replies string
 		recorders[i].Protocol3 = true
 		sinks = append(sinks, &recorders[i])
 	}
-	applied = c.m.Apply(g.index, g.term, *g.now, g.index*0x9e3779b97f4a7c15, items, sinks)
+	applied = c.M.Apply(g.index, g.term, *g.now, g.index*0x9e3779b97f4a7c15, items, sinks)
 	for i := range recorders {
 		replies += recorders[i].String()
 	}
@@ -108,7 +113,7 @@ func (g *twinGroup) apply(items ...[]byte) string {
 		got := c.outcome(n)
 		if got != want || c != g.silent && answered != replies {
 			g.t.Fatalf("group %d, entry %d: %.300q\nthe leader: %s\n%.999q\ncopy %d: %s\n%.999q",
-				c.m.group, g.index, items, want, replies, i+2, got, answered)
+				c.Core().Group(), g.index, items, want, replies, i+2, got, answered)
 		}
 	}
 	if applied < len(items) {
@@ -125,16 +130,16 @@ func (g *twinGroup) step(it []byte) ownership.Answer {
 
 // restore compares the snapshots of all copies, and replaces the second copy.
 func (g *twinGroup) restore() {
-	image := g.leader.image()
-	if !bytes.Equal(image, g.restored.image()) || !bytes.Equal(image, g.silent.image()) {
-		g.t.Fatalf("group %d, entry %d: the snapshots differ", g.leader.m.group, g.index)
+	image := g.leader.Image()
+	if !bytes.Equal(image, g.restored.Image()) || !bytes.Equal(image, g.silent.Image()) {
+		g.t.Fatalf("group %d, entry %d: the snapshots differ", g.leader.Core().Group(), g.index)
 	}
-	m := g.leader.m.NewSibling(g.leader.m.group)
+	m := g.leader.M.NewSibling(g.leader.Core().Group())
 	err := m.Restore(bytes.NewReader(image))
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	expectRestored(g.t, g.leader.m.state, m.state)
+	expectRestored(g.t, g.leader.State(), machinetest.Core(m).State())
 	g.restored = newTwin(g.t, m)
 }
 
@@ -142,8 +147,8 @@ func (g *twinGroup) restore() {
 type twinCluster struct {
 	*twinItems
 	groups  [2]*twinGroup
-	attempt Attempt
-	sender  *Sender // nil between moves
+	attempt fsm.Attempt
+	sender  *fsm.Sender // nil between moves
 }
 
 func newTwinCluster(t *testing.T, seed uint64) *twinCluster {
@@ -151,7 +156,8 @@ func newTwinCluster(t *testing.T, seed uint64) *twinCluster {
 	for number := range c.groups {
 		c.groups[number] = newTwinGroup(t, number, &c.now)
 	}
-	c.groups[0].apply(SetLevel(NewestLevel), SetParameters(Setting{paramOnceKeep, "1"}), StartReplication())
+	c.groups[0].apply(fsm.SetLevel(fsm.NewestLevel), fsm.SetParameters(fsm.Setting{Name: "once-keep-seconds", Value: "1"}),
+		fsm.StartReplication())
 	for range 10 {
 		c.groups[0].apply(c.sharedChange())
 	}
@@ -160,13 +166,13 @@ func newTwinCluster(t *testing.T, seed uint64) *twinCluster {
 }
 
 func (c *twinCluster) share() {
-	shared, _ := c.groups[0].leader.m.SharedItem()
+	shared, _ := c.groups[0].leader.M.SharedItem()
 	c.groups[1].apply(shared)
 }
 
 // owner returns the number of the group that owns the slot of a hash tag.
 func (c *twinCluster) owner(tag string) int {
-	if c.groups[0].leader.m.state.serves(0, []byte(tag), false) {
+	if c.groups[0].leader.State().Serves(0, []byte(tag), false) {
 		return 0
 	}
 	return 1
@@ -177,11 +183,11 @@ func (c *twinCluster) run(entries int) {
 		c.now += c.rnd.Int64N(300)
 		c.tag = c.oneOf("a", "b", "c")
 		owner := c.groups[c.owner(c.tag)]
-		owner.apply(c.entry(owner.leader.m)...)
+		owner.apply(c.entry(owner.leader.M)...)
 		c.disturb(c.groups[c.rnd.IntN(2)])
 	}
 	for _, g := range c.groups {
-		g.restored.check()
+		g.restored.Check()
 		g.restore()
 	}
 }
@@ -195,8 +201,8 @@ func (c *twinCluster) disturb(g *twinGroup) {
 		g.restore()
 	case n < 35:
 		g.releaseView()
-		g.releaseView = g.silent.freeze(0)
-		g.silent.m.Tidy(c.rnd.IntN(100))
+		g.releaseView = freeze(g.silent.Log, 0)
+		g.silent.M.Tidy(c.rnd.IntN(100))
 	case n < 43:
 		c.groups[0].apply(c.sharedChange())
 	case n < 46:
@@ -206,7 +212,7 @@ func (c *twinCluster) disturb(g *twinGroup) {
 	case n < 57:
 		g.term++
 	case n < 62:
-		c.keepPayload(g.leader.m.state.Databases[0])
+		c.keepPayload(g.leader.State().Databases[0])
 	}
 }
 
@@ -218,33 +224,33 @@ func (c *twinCluster) advanceMove() {
 	}
 	a := c.attempt
 	from, to := c.groups[a.From], c.groups[a.To]
-	switch o := from.leader.m.Ownership(); {
+	switch o := from.leader.M.Ownership(); {
 	case o.Stage == ownership.Given:
-		end := Retake(a)
-		if to.step(Take(a, o.Receipt)) == ownership.Taken {
-			end = Drop(a)
+		end := fsm.Retake(a)
+		if to.step(fsm.Take(a, o.Receipt)) == ownership.Taken {
+			end = fsm.Drop(a)
 		}
 		from.step(end)
 		c.endMove()
 	case !c.sendPages(to) || c.rnd.IntN(30) == 0:
-		from.step(Abort(a))
-		to.step(CancelArrival(a))
+		from.step(fsm.Abort(a))
+		to.step(fsm.CancelArrival(a))
 		c.endMove()
 	case o.Stage == ownership.Frozen:
-		from.step(Give(a, c.sender.Receipt()))
+		from.step(fsm.Give(a, c.sender.Receipt()))
 	case c.rnd.IntN(4) == 0:
-		from.step(Freeze(a))
+		from.step(fsm.Freeze(a))
 	}
 }
 
 func (c *twinCluster) beginMove() {
 	number := c.owner(c.tag)
 	from, to := c.groups[number], c.groups[1-number]
-	c.attempt = Attempt{From: number, To: 1 - number, Number: from.leader.m.Ownership().LastAttempt + 1, Slots: slotsOf(c.tag)}
-	from.step(Leave(c.attempt))
-	to.step(Arrive(c.attempt))
+	c.attempt = fsm.Attempt{From: number, To: 1 - number, Number: from.leader.M.Ownership().LastAttempt + 1, Slots: machinetest.SlotsOf(c.tag)}
+	from.step(fsm.Leave(c.attempt))
+	to.step(fsm.Arrive(c.attempt))
 	var err error
-	c.sender, err = from.leader.m.Send(c.attempt)
+	c.sender, err = from.leader.M.Send(c.attempt)
 	if err != nil {
 		from.t.Fatal(err)
 	}

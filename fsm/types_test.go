@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,23 +8,32 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/components"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/keyspace"
-	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A typeCheck runs a command of a transcript on l, with its reply to out, and checks a property around it.
-type typeCheck func(l partsLog, out *reply.Recorder, words []string)
+// dataTypes returns the data types that components declare.
+func dataTypes() (types []datatype.Type) {
+	for _, c := range components.All() {
+		if c.Type != nil {
+			types = append(types, *c.Type)
+		}
+	}
+	return types
+}
 
 // TestTypes is the suite that every type in dataTypes must pass. It runs the transcripts in the type's folder once for each property.
 func TestTypes(t *testing.T) {
 	t.Parallel()
-	checks := map[string]typeCheck{
-		"two machines": checkTwoMachines, "snapshot": checkSnapshotBeside, "work": checkStopped,
+	checks := map[string]machinetest.Runner{
+		"two machines": machinetest.CheckTwoMachines, "snapshot": checkSnapshotBeside, "work": checkStopped,
 		"payloads": afterWrites(checkPayloads), "deletion": afterWrites(checkDeletion), "move": checkMove,
 	}
 	for _, typ := range dataTypes() {
@@ -32,13 +41,13 @@ func TestTypes(t *testing.T) {
 			t.Parallel()
 			files, _ := filepath.Glob(filepath.Join("internal", "types", typ.Module.Category, "testdata", "*.txt"))
 			t.Run("transcripts", func(t *testing.T) { checkCoverage(t, typ, files) })
-			if *rewrite {
+			if *machinetest.Rewrite {
 				return
 			}
 			for name, check := range checks {
 				t.Run(name, func(t *testing.T) {
 					for _, file := range files {
-						runTranscriptWith(t, file, check)
+						machinetest.RunTranscript(t, file, check)
 					}
 				})
 			}
@@ -50,8 +59,8 @@ func TestTypes(t *testing.T) {
 func checkCoverage(t *testing.T, typ datatype.Type, files []string) {
 	used := map[string]bool{}
 	for _, file := range files {
-		runTranscriptWith(t, file, func(l partsLog, out *reply.Recorder, words []string) {
-			l.do(out, words...)
+		machinetest.RunTranscript(t, file, func(l *machinetest.Log, out *reply.Recorder, words []string) {
+			l.Do(out, words...)
 			used[strings.ToLower(words[0])] = true
 		})
 	}
@@ -62,171 +71,130 @@ func checkCoverage(t *testing.T, typ datatype.Type, files []string) {
 	}
 }
 
-func (l partsLog) parse(words []string) (spec *command.Spec, args [][]byte) {
-	for _, w := range words {
-		args = append(args, []byte(w))
-	}
-	spec, _ = l.m.table.Lookup(args)
-	return spec, args
-}
-
-// logged runs any command in an entry, as a transaction does.
-func (l partsLog) logged(out reply.Sink, words []string) {
-	if spec, args := l.parse(words); spec.Script == 0 {
-		l.apply([]reply.Sink{out}, logitem.Append(nil, 0, args))
-	} else {
-		l.do(out, words...)
-	}
-}
-
-// twin returns the log of another machine, which has loaded a snapshot of this one.
-func (l partsLog) twin() partsLog {
-	other := partsLog{new(*l.testLog)}
-	other.m = l.m.NewSibling(l.m.group)
-	if err := other.m.Restore(bytes.NewReader(l.image())); err != nil {
-		l.t.Fatal(err)
-	}
-	return other
-}
-
-func (l partsLog) digestOfKeys() (d keyspace.Digest) {
-	l.m.state.Databases[0].AddTo(&d)
+func digestOfKeys(l *machinetest.Log) (d keyspace.Digest) {
+	l.State().Databases[0].AddTo(&d)
 	return d
 }
 
-// checkTwoMachines: a node that has just loaded a snapshot, and discards the reply, counts the same work and gets the same state.
-func checkTwoMachines(l partsLog, out *reply.Recorder, words []string) {
-	other := l.twin()
-	other.logged(reply.Discard, words)
-	l.logged(out, words)
-	if a, b := l.m.state.dataBytes(), other.m.state.dataBytes(); a != b || l.m.worked != other.m.worked {
-		l.t.Errorf("%.80q: %d bytes and %d units, but %d and %d after a restart", words, a, l.m.worked, b, other.m.worked)
-	}
-	if !bytes.Equal(l.image(), other.image()) {
-		l.t.Errorf("%.80q: the snapshots of two machines differ", words)
-	}
-	l.check()
-	l.m = other.m
-}
-
 // checkSnapshotBeside: a snapshot does not see a later write.
-func checkSnapshotBeside(l partsLog, out *reply.Recorder, words []string) {
-	if spec, _ := l.parse(words); spec.IsRead() {
-		l.do(out, words...)
+func checkSnapshotBeside(l *machinetest.Log, out *reply.Recorder, words []string) {
+	if spec, _ := l.Parse(words); spec.IsRead() {
+		l.Do(out, words...)
 		return
 	}
-	want := l.image()
-	write, release, err := l.m.Snapshot()
+	want := l.Image()
+	write, release, err := l.M.Snapshot()
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	defer release()
-	l.do(out, words...)
+	l.Do(out, words...)
 	var got bytes.Buffer
 	if err := write(&got); err != nil || !bytes.Equal(got.Bytes(), want) {
-		l.t.Errorf("%.80q has changed a snapshot that was taken before it (error: %v)", words, err)
+		l.T.Errorf("%.80q has changed a snapshot that was taken before it (error: %v)", words, err)
 	}
 }
 
 // checkStopped: wherever the limit of work stops a command, it has changed and answered nothing.
-func checkStopped(l partsLog, out *reply.Recorder, words []string) {
-	if spec, _ := l.parse(words); !spec.InModule() {
-		l.do(out, words...)
+func checkStopped(l *machinetest.Log, out *reply.Recorder, words []string) {
+	if spec, _ := l.Parse(words); !spec.InModule() {
+		l.Do(out, words...)
 		return
 	}
-	l.apply(nil)
-	p, before := &l.m.state.parameters, l.digestOfKeys()
-	defer func(work, steps int64) { p.commandWork, p.luaSteps = work, steps }(p.commandWork, p.luaSteps)
-	for limit, most := int64(20), p.commandWork; ; limit = min(most, limit+limit/4) {
-		p.commandWork, p.luaSteps = limit, limit
+	l.Apply(nil)
+	p, before := &l.State().Settings, digestOfKeys(l)
+	defer func(work, steps int64) { p.CommandWork, p.LuaSteps = work, steps }(p.CommandWork, p.LuaSteps)
+	for limit, most := int64(20), p.CommandWork; ; limit = min(most, limit+limit/4) {
+		p.CommandWork, p.LuaSteps = limit, limit
 		out.Reset()
-		l.logged(out, words)
-		if !strings.Contains(out.String(), errTooMuchWork) || limit == most {
+		l.DoLogged(out, words)
+		if !strings.Contains(out.String(), machinetest.ErrTooMuchWork) || limit == most {
 			return
 		}
-		if !strings.HasPrefix(out.String(), "-"+errTooMuchWork) || l.digestOfKeys() != before {
-			l.t.Fatalf("%.80q has had an effect before it was stopped at %d units: %s", words, limit, out)
+		if !strings.HasPrefix(out.String(), "-"+machinetest.ErrTooMuchWork) || digestOfKeys(l) != before {
+			l.T.Fatalf("%.80q has had an effect before it was stopped at %d units: %s", words, limit, out)
 		}
 	}
 }
 
-// afterWrites returns a typeCheck that calls check, on another machine, for a key that a command of a type has changed.
-func afterWrites(check func(l partsLog, key string)) typeCheck {
-	return func(l partsLog, out *reply.Recorder, words []string) {
-		changes := l.m.changes.Load()
-		l.do(out, words...)
-		if spec, _ := l.parse(words); spec.InModule() && spec.HasKeys() && l.m.changes.Load() != changes {
-			if key := words[spec.FirstKey()]; l.ask("EXISTS", key) == ":1\n" {
-				check(l.twin(), key)
+// afterWrites returns a Runner that calls check, on another machine, for a key that a command of a type has changed.
+func afterWrites(check func(l *machinetest.Log, key string)) machinetest.Runner {
+	return func(l *machinetest.Log, out *reply.Recorder, words []string) {
+		changes := l.M.Stats().Changes
+		l.Do(out, words...)
+		if spec, _ := l.Parse(words); spec.InModule() && spec.HasKeys() && l.M.Stats().Changes != changes {
+			if key := words[spec.FirstKey()]; l.Ask("EXISTS", key) == ":1\n" {
+				check(l.Twin(), key)
 			}
 		}
 	}
 }
 
 // checkPayloads: a value survives DUMP, RESTORE, COPY and RENAME. Below its feature level, RESTORE refuses it.
-func checkPayloads(l partsLog, key string) {
-	l.ask("PERSIST", key)
-	describe := func() string { return l.ask("TYPE", key) + l.ask("MEMORY", "USAGE", key) + l.ask("DUMP", key) }
+func checkPayloads(l *machinetest.Log, key string) {
+	l.Ask("PERSIST", key)
+	describe := func() string { return l.Ask("TYPE", key) + l.Ask("MEMORY", "USAGE", key) + l.Ask("DUMP", key) }
 	want := describe()
-	payload, _ := strconv.Unquote(strings.TrimSpace(l.ask("DUMP", key)))
-	got := l.ask("RESTORE", "the copy", "0", payload) + l.ask("COPY", "the copy", "its copy") + l.ask("RENAME", "its copy", key)
+	payload, _ := strconv.Unquote(strings.TrimSpace(l.Ask("DUMP", key)))
+	got := l.Ask("RESTORE", "the copy", "0", payload) + l.Ask("COPY", "the copy", "its copy") + l.Ask("RENAME", "its copy", key)
 	if got != "+OK\n:1\n+OK\n" || describe() != want {
-		l.t.Errorf("%q: %q gave %.200q, want %.200q", key, got, describe(), want)
+		l.T.Errorf("%q: %q gave %.200q, want %.200q", key, got, describe(), want)
 	}
-	l.check()
-	l.m.state.Level = LevelRedis8
-	l.apply(nil)
-	if got := l.ask("RESTORE", "too early", "0", payload); !strings.Contains(got, "has no place for a value of the module type") {
-		l.t.Errorf("RESTORE of %q at level %d: %s", key, LevelRedis8, got)
+	l.Check()
+	l.State().Level = fsm.LevelRedis8
+	l.Apply(nil)
+	if got := l.Ask("RESTORE", "too early", "0", payload); !strings.Contains(got, "has no place for a value of the module type") {
+		l.T.Errorf("RESTORE of %q at level %d: %s", key, fsm.LevelRedis8, got)
 	}
 }
 
 // checkDeletion: expiry and eviction delete a value, and free the memory that MEMORY USAGE has reported.
-func checkDeletion(l partsLog, key string) {
-	l.ask("PEXPIRE", key, "1")
-	ref, _ := l.m.state.Databases[0].Find([]byte(key))
-	want := l.m.state.dataBytes() - l.m.state.Databases[0].Size(ref)
-	evicting := l.twin()
-	evicting.apply(nil, SetParameters(Setting{"maxmemory-policy", "volatile-lru"}), Evict(0, [][]byte{[]byte(key)}))
-	l.stamp++
-	l.apply(nil)
-	for _, l := range []partsLog{l, evicting} {
-		if got := l.m.state.dataBytes(); got > want || l.ask("EXISTS", key) != ":0\n" {
-			l.t.Errorf("%q is not gone: the data take %d bytes, want %d", key, got, want)
+func checkDeletion(l *machinetest.Log, key string) {
+	l.Ask("PEXPIRE", key, "1")
+	ref, _ := l.State().Databases[0].Find([]byte(key))
+	want := l.State().DataBytes() - l.State().Databases[0].Size(ref)
+	evicting := l.Twin()
+	evicting.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "maxmemory-policy", Value: "volatile-lru"}), fsm.Evict(0, [][]byte{[]byte(key)}))
+	l.Stamp++
+	l.Apply(nil)
+	for _, l := range []*machinetest.Log{l, evicting} {
+		if got := l.State().DataBytes(); got > want || l.Ask("EXISTS", key) != ":0\n" {
+			l.T.Errorf("%q is not gone: the data take %d bytes, want %d", key, got, want)
 		}
-		l.check()
+		l.Check()
 	}
 }
 
 // checkMove: a write reaches the target of a move that has sent its keys already.
-func checkMove(l partsLog, out *reply.Recorder, words []string) {
-	if spec, args := l.parse(words); spec.InModule() && spec.IsWrite() && spec.HasKeys() {
+func checkMove(l *machinetest.Log, out *reply.Recorder, words []string) {
+	if spec, args := l.Parse(words); spec.InModule() && spec.IsWrite() && spec.HasKeys() {
 		var set slots.Set
 		spec.EachKey(args, func(key []byte, _ bool) { set.Add(int(command.Slot(key))) })
-		from := l.twin()
-		to := newDataLog(from, 1)
-		v := beginMove(from, to, set).send()
-		from.ask(words...)
-		want := from.m.DigestSlots(set)
-		v.freeze().give().finish()
-		if to.m.DigestSlots(set) != want {
-			l.t.Errorf("%.80q: the target has other values", words)
+		from := l.Twin()
+		to := machinetest.NewDataLog(from, 1)
+		v := machinetest.BeginMove(from, to, set).Send()
+		from.Ask(words...)
+		want := from.M.DigestSlots(set)
+		v.Freeze().Give().Finish()
+		if to.M.DigestSlots(set) != want {
+			l.T.Errorf("%.80q: the target has other values", words)
 		}
-		to.check()
+		to.Check()
 	}
-	l.do(out, words...)
+	l.Do(out, words...)
 }
 
 // TestTypesNeedTheirLevel: until all nodes have a type, it is not listed, and its category is unknown.
 func TestTypesNeedTheirLevel(t *testing.T) {
 	t.Parallel()
 	for _, typ := range dataTypes() {
-		l := newLog(t)
+		l := machinetest.NewLog(t)
 		for _, level := range []uint64{typ.Level - 1, typ.Level} {
-			l.apply(nil, SetLevel(level))
-			_, err := acl.Notation{Table: l.m.table, Level: level}.Words(acl.NewUser("u", 1, false), []string{"+@" + typ.Module.Category}, false)
-			if want := level == typ.Level; (err == nil) != want || slices.Contains(l.m.Modules(), typ.Module) != want {
-				t.Errorf("%s at level %d: the modules are %v, and its category gives the error %v", typ.Module.Name, level, l.m.Modules(), err)
+			l.Apply(nil, fsm.SetLevel(level))
+			_, err := acl.Notation{Table: l.Commands(), Level: level}.Words(acl.NewUser("u", 1, false),
+				[]string{"+@" + typ.Module.Category}, false)
+			if want := level == typ.Level; (err == nil) != want || slices.Contains(l.M.Modules(), typ.Module) != want {
+				t.Errorf("%s at level %d: the modules are %v, and its category gives the error %v", typ.Module.Name, level, l.M.Modules(), err)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -18,49 +20,51 @@ type replySizeSink struct {
 	text string
 }
 
-func (s *replySizeSink) Bulk(b []byte)     { s.size += len(b) }
-func (s *replySizeSink) Text(b string)     { s.size += len(b) }
+func (s *replySizeSink) Bulk(b []byte) { s.size += len(b) }
+
+func (s *replySizeSink) Text(b string) { s.size += len(b) }
+
 func (s *replySizeSink) Error(text string) { s.text = text }
 
 // replySize applies a command. It returns the size of the reply, the error if it is one, and the units of work
 // that were counted.
-func replySize(l *testLog, words ...string) (size int, failed string, units int64) {
+func replySize(l *machinetest.Log, words ...string) (size int, failed string, units int64) {
 	out := replySizeSink{Sink: reply.Discard}
 	args := make([][]byte, len(words))
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
 	db := 0
-	if spec, _ := l.m.table.Lookup(args); len(spec.Keys) == 0 {
+	if spec, _ := l.Commands().Lookup(args); len(spec.Keys) == 0 {
 		db = 1 // because the command reads all keys
 	}
-	l.apply([]reply.Sink{&out}, logitem.Append(nil, db, args))
-	return out.size, out.text, l.m.worked
+	l.Apply([]reply.Sink{&out}, logitem.Append(nil, db, args))
+	return out.size, out.text, l.Work()
 }
 
 // newUnevenValues returns a machine with a value of each type that has many short elements and a long one. The
 // long one is the first, or has the key "long". Database 1 has a single key, which is also long.
-func newUnevenValues(t *testing.T, level uint64) (l *testLog, long string) {
-	l = newLog(t)
-	l.apply(nil, SetLevel(level))
+func newUnevenValues(t *testing.T, level uint64) (l *machinetest.Log, long string) {
+	l = machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(level))
 	long = "!" + strings.Repeat("x", 1<<18)
-	l.ask("RPUSH", "list", long)
-	l.ask("HSET", "hash", "long", long)
-	l.ask("HSET", "short", "long", long)
-	l.ask("ZADD", "zset", "0", long)
-	l.ask("GEOADD", "geo", "0", "0", long)
-	l.ask("SADD", "set", long)
-	l.ask("XADD", "stream", "1-1", "f", long)
-	l.ask("XGROUP", "CREATE", "stream", "g", "0")
-	l.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "stream", ">")
-	l.apply(nil, logitem.Append(nil, 1, [][]byte{[]byte("SET"), []byte(long), []byte("v")}))
+	l.Ask("RPUSH", "list", long)
+	l.Ask("HSET", "hash", "long", long)
+	l.Ask("HSET", "short", "long", long)
+	l.Ask("ZADD", "zset", "0", long)
+	l.Ask("GEOADD", "geo", "0", "0", long)
+	l.Ask("SADD", "set", long)
+	l.Ask("XADD", "stream", "1-1", "f", long)
+	l.Ask("XGROUP", "CREATE", "stream", "g", "0")
+	l.Ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "stream", ">")
+	l.Apply(nil, logitem.Append(nil, 1, [][]byte{[]byte("SET"), []byte(long), []byte("v")}))
 	for i := range 1000 {
 		n := fmt.Sprint(i + 1)
-		l.ask("RPUSH", "list", n)
-		l.ask("HSET", "hash", n, n)
-		l.ask("ZADD", "zset", n, n)
-		l.ask("GEOADD", "geo", "1", "1", n)
-		l.ask("XADD", "stream", "2-"+n, "f", n)
+		l.Ask("RPUSH", "list", n)
+		l.Ask("HSET", "hash", n, n)
+		l.Ask("ZADD", "zset", n, n)
+		l.Ask("GEOADD", "geo", "1", "1", n)
+		l.Ask("XADD", "stream", "2-"+n, "f", n)
 	}
 	return l, long
 }
@@ -72,7 +76,7 @@ func TestRepliesCount(t *testing.T) {
 	often := func(words string, last string) []string {
 		return append(strings.Fields(words), slices.Repeat([]string{last}, 20)...)
 	}
-	l, long := newUnevenValues(t, NewestLevel)
+	l, long := newUnevenValues(t, fsm.NewestLevel)
 	for _, words := range [][]string{
 		{"RANDOMKEY"},
 		{"KEYS", "*"},
@@ -114,8 +118,8 @@ func TestRepliesCount(t *testing.T) {
 // copies, which would use up the memory of its node.
 func TestRepeatedElementsInReply(t *testing.T) {
 	t.Parallel()
-	l, _ := newUnevenValues(t, NewestLevel)
-	l.apply(nil, SetParameters(Setting{paramWork, "50000"}, Setting{paramLuaSteps, "50000"}))
+	l, _ := newUnevenValues(t, fsm.NewestLevel)
+	l.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "max-command-work", Value: "50000"}, fsm.Setting{Name: "lua-max-steps", Value: "50000"}))
 	repeat := func(word string) string { return strings.Repeat(" "+word, 20) }
 	for _, words := range []string{
 		"HMGET hash" + repeat("long"),
@@ -127,7 +131,7 @@ func TestRepeatedElementsInReply(t *testing.T) {
 		"XREADGROUP GROUP g c COUNT 1 STREAMS" + repeat("stream") + repeat("0"),
 		"XCLAIM stream g c 0" + repeat("1-1"),
 	} {
-		if size, failed, _ := replySize(l, strings.Fields(words)...); size != 0 || !isTooMuchWork(failed) {
+		if size, failed, _ := replySize(l, strings.Fields(words)...); size != 0 || !machinetest.IsTooMuchWork(failed) {
 			t.Errorf("%.60s: got a reply of %d bytes and the error %q, want only an error about too much work", words, size, failed)
 		}
 	}
@@ -138,10 +142,10 @@ func TestRepeatedElementsInReply(t *testing.T) {
 // MB it would take most of an hour, on every node.
 func TestLookupsOfLongMembersCount(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint64{call.LevelBoundedWork, NewestLevel} {
+	for _, level := range []uint64{call.LevelBoundedWork, fsm.NewestLevel} {
 		l, long := newUnevenValues(t, level)
-		l.ask("SADD", "numbers", "1", "2", "3")
-		l.ask("ZADD", "one", "1", long)
+		l.Ask("SADD", "numbers", "1", "2", "3")
+		l.Ask("ZADD", "one", "1", long)
 		for _, c := range []struct {
 			words    string
 			again    string // 20 times

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,7 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
+	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/watch"
 )
 
 // TestLongKeyIsHashedOnce runs commands that make several changes under one key. The key must be hashed only a few
@@ -15,9 +19,9 @@ import (
 // earlier versions.
 func TestLongKeyIsHashedOnce(t *testing.T) {
 	t.Parallel()
-	for level := uint64(0); level <= NewestLevel; level++ {
-		l := newLog(t)
-		l.apply(nil, SetLevel(level))
+	for level := uint64(0); level <= fsm.NewestLevel; level++ {
+		l := machinetest.NewLog(t)
+		l.Apply(nil, fsm.SetLevel(level))
 		for _, c := range []struct {
 			changes int
 			words   []string
@@ -33,17 +37,17 @@ func TestLongKeyIsHashedOnce(t *testing.T) {
 			{3, []string{"GEOADD", "g", "1", "1", "a", "2", "2", "b", "3", "3", "c"}},
 			{3, []string{"GEOSEARCHSTORE", "d", "g", "FROMLONLAT", "2", "2", "BYRADIUS", "9999", "km"}},
 		} {
-			tracker := &recordingTracker{changed: map[string]bool{}}
-			l.m.Track(tracker)
-			before, remembered := l.m.changes.Load(), l.m.state.recent.Len()
-			l.ask(c.words...)
-			if n := len(tracker.lines) - 1; n > 2 { // the last line is the end of the entry
+			tracker := &machinetest.RecordingTracker{Keys: map[string]bool{}}
+			l.M.Track(tracker)
+			before, remembered := l.M.Stats().Changes, state.Of[watch.Changes](l.State()).Len()
+			l.Ask(c.words...)
+			if n := len(tracker.Lines) - 1; n > 2 { // the last line is the end of the entry
 				t.Errorf("level %d: %q called the Tracker for %d changes of its key", level, c.words, n)
 			}
-			if n := l.m.changes.Load() - before; n != uint64(c.changes) {
+			if n := l.M.Stats().Changes - before; n != uint64(c.changes) {
 				t.Errorf("level %d: %q: counted %d changes, want %d", level, c.words, n, c.changes)
 			}
-			if n := l.m.state.recent.Len() - remembered; level < call.LevelAllWork && n != c.changes {
+			if n := state.Of[watch.Changes](l.State()).Len() - remembered; level < call.LevelAllWork && n != c.changes {
 				t.Errorf("level %d: %q: recorded %d changes, want %d", level, c.words, n, c.changes)
 			}
 		}
@@ -51,9 +55,9 @@ func TestLongKeyIsHashedOnce(t *testing.T) {
 }
 
 // units applies a command and returns the units of work that it counted.
-func (l *testLog) units(words ...string) int64 {
-	l.apply(nil, l.itemOf(words...))
-	return l.m.worked
+func units(l *machinetest.Log, words ...string) int64 {
+	l.Apply(nil, l.ItemOf(words...))
+	return l.Work()
 }
 
 // TestSortCountsBytes runs SORT with long texts or long patterns. Each element of the list reads, stores or hashes
@@ -76,13 +80,13 @@ func TestSortCountsBytes(t *testing.T) {
 		{"a long listpack", copied, []string{"SORT", "l", "GET", "h*->other"}},
 		{"a long text to store", 8 * copied, []string{"SORT", "l", "GET", "w*", "STORE", "d"}},
 	} {
-		for level := uint64(call.LevelBoundedWork); level <= NewestLevel; level++ {
-			l := newLog(t)
-			l.apply(nil, SetLevel(level), SetParameters(Setting{"hash-max-listpack-value", fmt.Sprint(size)}))
-			l.ask(append([]string{"RPUSH", "l"}, slices.Repeat([]string{"1"}, elements)...)...)
-			l.ask("SET", "w1", long)
-			l.ask("HSET", "h1", "f", long)
-			counted := l.units(c.words...)
+		for level := uint64(call.LevelBoundedWork); level <= fsm.NewestLevel; level++ {
+			l := machinetest.NewLog(t)
+			l.Apply(nil, fsm.SetLevel(level), fsm.SetParameters(fsm.Setting{Name: "hash-max-listpack-value", Value: fmt.Sprint(size)}))
+			l.Ask(append([]string{"RPUSH", "l"}, slices.Repeat([]string{"1"}, elements)...)...)
+			l.Ask("SET", "w1", long)
+			l.Ask("HSET", "h1", "f", long)
+			counted := units(l, c.words...)
 			if all := counted >= c.least; all != (level >= call.LevelAllWork) {
 				t.Errorf("level %d, %s: counted %d units of work; its full work is %d", level, c.what, counted, c.least)
 			}
@@ -99,10 +103,10 @@ func TestBitfieldCountsItsKey(t *testing.T) {
 	for range operations {
 		words = append(words, "SET", "u8", "0", "1")
 	}
-	for level := uint64(call.LevelBoundedWork); level <= NewestLevel; level++ {
-		l := newLog(t)
-		l.apply(nil, SetLevel(level))
-		if n := l.units(words...); (n > operations*size/call.BytesPerUnit) != (level >= call.LevelAllWork) {
+	for level := uint64(call.LevelBoundedWork); level <= fsm.NewestLevel; level++ {
+		l := machinetest.NewLog(t)
+		l.Apply(nil, fsm.SetLevel(level))
+		if n := units(l, words...); (n > operations*size/call.BytesPerUnit) != (level >= call.LevelAllWork) {
 			t.Errorf("level %d: counted %d units of work", level, n)
 		}
 	}

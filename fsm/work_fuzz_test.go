@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -18,7 +19,7 @@ import (
 // longer than the work that it counted, and for one that takes longer than an entry may. If REDRAFT_COSTLY is set,
 // each fuzzing process writes its ten slowest commands to a file whose name begins with that value.
 func FuzzCostly(f *testing.F) {
-	if raceDetector || poisoned {
+	if machinetest.RaceDetector || machinetest.Poisoned {
 		f.Skip("skipped: the race detector and the tag poison take time that is not counted")
 	}
 	const (
@@ -29,29 +30,30 @@ func FuzzCostly(f *testing.F) {
 	for seed := range uint64(8) {
 		f.Add(seed, []byte("set"))
 	}
-	var w *workload
+	var w *machinetest.Workload
 	var specs []*command.Spec
 	var worst finds
 	f.Fuzz(func(t *testing.T, seed uint64, word []byte) {
 		if w == nil {
-			w = newWorkload(t, 3000)
-			specs = slices.DeleteFunc(measuredCommands(w.m.table), func(s *command.Spec) bool { return len(s.Keys) == 0 && s.IsLogged() })
+			w = machinetest.NewWorkload(t, 3000)
+			specs = slices.DeleteFunc(machinetest.MeasuredCommands(w.Commands()),
+				func(s *command.Spec) bool { return len(s.Keys) == 0 && s.IsLogged() })
 		}
-		w.t = t
+		w.T = t
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		rnd := rand.New(rand.NewPCG(seed, 17))
 		spec := specs[rnd.IntN(len(specs))]
-		args := w.invoke(rnd, spec)
+		args := w.Invoke(rnd, spec)
 		if i := 1 + rnd.IntN(len(args)); i < len(args) && rnd.IntN(3) == 0 {
 			args[i] = word
 		}
 		if !spec.Accepts(len(args)) {
 			return
 		}
-		c := w.measure(args)
+		c := measure(w, args)
 		for again := 0; again < 3 && c.time > slack+dearer*c.units; again++ {
-			c.time = min(c.time, w.measure(args).time)
+			c.time = min(c.time, measure(w, args).time)
 		}
 		if c.time > slack+dearer*c.units || c.time > entry {
 			t.Errorf("counted %d units of work for %.1f ms: %.200q", c.units, float64(c.time)/1e6, args)

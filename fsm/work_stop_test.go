@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"math/rand/v2"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -18,70 +19,70 @@ func TestStoppedCommandChangesNothing(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 16))
-	w := newWorkload(t, 300)
-	for _, spec := range measuredCommands(w.m.table) {
+	w := machinetest.NewWorkload(t, 300)
+	for _, spec := range machinetest.MeasuredCommands(w.Commands()) {
 		if len(spec.Keys) == 0 && spec.IsLogged() {
 			continue // these commands empty or swap databases, however large they are
 		}
 		stopped := 0
 		for try := 0; try < tries || stopped == 0 && try < 20*tries; try++ {
-			args := w.invoke(rnd, spec)
+			args := w.Invoke(rnd, spec)
 			if spec.Accepts(len(args)) {
-				stopped += w.stopAt(rnd, args, budgets)
+				stopped += stopAt(w, rnd, args, budgets)
 			}
 		}
 		if stopped == 0 {
 			t.Errorf("%s: the work limit never stopped the command", spec.FullName())
 		}
 	}
-	w.check()
+	w.Check()
 }
 
 // digestOf returns a text with the number of keys, and with the digests and deadlines of the keys among args.
-func (w *workload) digestOf(args [][]byte) string {
-	text := strconv.Itoa(w.m.state.Databases[0].Len())
+func digestOf(w *machinetest.Workload, args [][]byte) string {
+	text := strconv.Itoa(w.State().Databases[0].Len())
 	for i, arg := range args {
 		if i == 0 || string(arg) != string(args[i-1]) {
-			text += w.m.DebugDigestValue(0, arg) + strconv.FormatInt(w.ttl(arg), 10)
+			text += w.M.DebugDigestValue(0, arg) + strconv.FormatInt(ttl(w, arg), 10)
 		}
 	}
 	return text
 }
 
 // ttl returns the deadline of a key, or 0.
-func (w *workload) ttl(key []byte) int64 {
-	ref, _ := w.m.state.Databases[0].Find(key)
+func ttl(w *machinetest.Workload, key []byte) int64 {
+	ref, _ := w.State().Databases[0].Find(key)
 	return ref.Deadline()
 }
 
 // stopAt runs a command several times with random work limits. It returns how often the limit stopped the command.
-func (w *workload) stopAt(rnd *rand.Rand, args [][]byte, times int) (stopped int) {
-	w.t.Helper()
-	all := &w.m.state.parameters
-	steps, work := all.luaSteps, all.commandWork
-	defer func() { w.m.state.parameters.luaSteps, w.m.state.parameters.commandWork = steps, work }()
+func stopAt(w *machinetest.Workload, rnd *rand.Rand, args [][]byte, times int) (stopped int) {
+	w.T.Helper()
+	all := &w.State().Settings
+	steps, work := all.LuaSteps, all.CommandWork
+	defer func() { w.State().Settings.LuaSteps, w.State().Settings.CommandWork = steps, work }()
 	item := logitem.Append(nil, 0, args)
-	before := w.digestOf(args)
+	before := digestOf(w, args)
 	need := int64(1 << 20)
 	for range times {
-		all.luaSteps, all.commandWork = 0, rnd.Int64N(need)
+		all.LuaSteps, all.CommandWork = 0, rnd.Int64N(need)
 		var out reply.Recorder
-		w.apply([]reply.Sink{&out}, item)
-		if !isTooMuchWork(out.String()) {
-			if !out.Complete() || strings.Contains(out.String(), errTooMuchWork) {
-				w.t.Errorf("%.200q: got an incomplete reply: %.200s", args, out.String())
+		w.Apply([]reply.Sink{&out}, item)
+		if !machinetest.IsTooMuchWork(out.String()) {
+			if !out.Complete() || strings.Contains(out.String(), machinetest.ErrTooMuchWork) {
+				w.T.Errorf("%.200q: got an incomplete reply: %.200s", args, out.String())
 			}
-			need = max(1, min(need, w.m.worked))
-			if w.digestOf(args) != before { // the command was executed
-				all.luaSteps = steps
-				w.restoreNamed(args)
-				before = w.digestOf(args)
+			need = max(1, min(need, w.Work()))
+			if digestOf(w, args) != before { // the command was executed
+				all.LuaSteps = steps
+				restoreNamed(w, args)
+				before = digestOf(w, args)
 			}
 			continue
 		}
 		stopped++
-		if w.digestOf(args) != before {
-			w.t.Fatalf("%.200q was stopped at %d units of work, but has changed the data", args, all.commandWork)
+		if digestOf(w, args) != before {
+			w.T.Fatalf("%.200q was stopped at %d units of work, but has changed the data", args, all.CommandWork)
 		}
 	}
 	return stopped

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
@@ -13,35 +16,36 @@ import (
 // and in a transaction. The work limit must stop each of them without a change.
 func TestWorkIsBounded(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
 	members := []string{"SADD", "s"}
 	for i := range 20_000 {
 		members = append(members, fmt.Sprint("member:", i))
 	}
-	l.ask(members...)
-	l.ask("SADD", "d", "before")
+	l.Ask(members...)
+	l.Ask("SADD", "d", "before")
 	if limit := testsize.Of(2_000_000, 0); limit > 0 { // otherwise the default applies
-		l.limitWork(limit)
+		l.LimitWork(limit)
 	}
-	const refused = "-" + errTooMuchWork + "\n"
+	const refused = "-" + machinetest.ErrTooMuchWork + "\n"
 	store := append([]string{"SUNIONSTORE", "d"}, slices.Repeat([]string{"s"}, 20_000)...)
-	digest := l.m.DebugDigest()
-	if got := l.ask(store...); !isTooMuchWork(got) {
+	digest := l.M.DebugDigest()
+	if got := l.Ask(store...); !machinetest.IsTooMuchWork(got) {
 		t.Errorf("write: got %.200s", got)
 	}
-	if got := l.ask(append([]string{"SUNION"}, store[2:]...)...); !isTooMuchWork(got) {
+	if got := l.Ask(append([]string{"SUNION"}, store[2:]...)...); !machinetest.IsTooMuchWork(got) {
 		t.Errorf("read: got %.200s", got)
 	}
 	script := "local s = {} for i = 1, 7000 do s[i] = 's' end return redis.call('sunionstore', 'd', unpack(s))"
-	if got := l.ask("EVAL", script, "0"); !strings.HasPrefix(got, "-ERR Script stopped") {
+	if got := l.Ask("EVAL", script, "0"); !strings.HasPrefix(got, "-ERR Script stopped") {
 		t.Errorf("script: got %.200s", got)
 	}
-	if l.m.DebugDigest() != digest {
+	if l.M.DebugDigest() != digest {
 		t.Error("a stopped command has changed the data")
 	}
-	got := replies(l, [][]byte{Transaction(nil, nil, [][]byte{item("SET", "a", "1"), item(store...), item("SET", "b", "1")})})
-	if withoutFigures(got) != "*3\n  +OK\n  "+refused+"  "+refused { // the work of the stopped command counts for the next one
+	got := machinetest.Replies(l, [][]byte{fsm.Transaction(nil, nil,
+		[][]byte{machine.Item("SET", "a", "1"), machine.Item(store...), machine.Item("SET", "b", "1")})})
+	if machinetest.WithoutFigures(got) != "*3\n  +OK\n  "+refused+"  "+refused { // the work of the stopped command counts for the next one
 		t.Errorf("transaction: got %.200s", got)
 	}
 }
@@ -50,11 +54,12 @@ func TestWorkIsBounded(t *testing.T) {
 // too many messages at once.
 func TestPublicationsEndAnEntry(t *testing.T) {
 	t.Parallel()
-	l := newLog(t)
-	l.apply(nil, SetLevel(NewestLevel))
-	items := slices.Repeat([][]byte{item("PUBLISH", "c", "x")}, 2*publicationsPerEntry)
-	l.index++
-	if n := l.m.Apply(l.index, max(1, l.term), l.stamp, 1, items, nil); n > publicationsPerEntry || n < publicationsPerEntry/2 {
-		t.Errorf("an entry ended after %d publications, want up to %d", n, publicationsPerEntry)
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+	items := slices.Repeat([][]byte{machine.Item("PUBLISH", "c", "x")}, 2*machinetest.PublicationsPerEntry)
+	l.Index++
+	if n := l.M.Apply(l.Index, max(1, l.Term), l.Stamp, 1, items, nil); n > machinetest.PublicationsPerEntry ||
+		n < machinetest.PublicationsPerEntry/2 {
+		t.Errorf("an entry ended after %d publications, want up to %d", n, machinetest.PublicationsPerEntry)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// LoadTime is the default time of LoadFile, in ms since the epoch.
-const LoadTime = 1_600_000_000_000 // before the clock of a Log
+// LoadTime is the default time of LoadFile, in ms since the epoch. It is before the clock of a new Log.
+const LoadTime = 1_600_000_000_000
 
 // LoadFile returns a log whose machine begins with an RDB file and some commands.
 func LoadFile(t *testing.T, o fsm.LoadOptions, file []byte, commands ...string) (*Log, fsm.LoadSummary, error) {

@@ -81,7 +81,7 @@ func StartServer(t testing.TB, path, dir string) string {
 		if err != nil {
 			return false
 		}
-		defer c.Close()
+		defer func() { _ = c.Close() }()
 		r := &RedisClient{T: t, Conn: c, In: bufio.NewReader(c)}
 		return r.Ask("PING") == "+PONG\n"
 	})
@@ -104,7 +104,7 @@ func DialRedis(t testing.TB, socket string) *RedisClient {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.Close() })
+	t.Cleanup(func() { _ = c.Close() })
 	return &RedisClient{T: t, Conn: c, In: bufio.NewReader(c)}
 }
 

@@ -21,7 +21,7 @@ func RunTranscript(t *testing.T, file string, do Runner) {
 		t.Fatal(err)
 	}
 	steps, err := transcript.Parse(f)
-	f.Close()
+	_ = f.Close()
 	if err != nil {
 		t.Fatalf("%s: %v", file, err)
 	}

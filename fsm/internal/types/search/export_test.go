@@ -1,0 +1,5 @@
+package search
+
+// This file exports internals to the tests in package search_test.
+
+var Indexes = indexesOf
