@@ -34,8 +34,8 @@ var cases = []limitCase{
 	{what: "an inline command, as telnet sends it", try: inlineCommand, refusal: `too big inline request$`},
 	{what: "a write", try: longCommand("DEL"), lowered: 2 * mib, margin: 100, flags: longCommands, peakMiB: 14500, seconds: 200,
 		refusal: `max-upload-bytes.* \d+ bytes, and the limit is LIMIT`},
-	{what: "all large writes in progress", elsewhere: "fsm.TestUploadsAreLimited"},
-	{what: "the number of large writes in progress", constant: upload.MaxCount, elsewhere: "fsm.TestUploadsAreLimited"},
+	{what: "all large writes in progress", elsewhere: "fsm/internal/components/uploads.TestUploadsAreLimited"},
+	{what: "the number of large writes in progress", constant: upload.MaxCount, elsewhere: "fsm/internal/components/uploads.TestUploadsAreLimited"},
 	{what: "a write other than RESTORE, during an upgrade from 0.1.0", elsewhere: "server.TestLongWritesNeedLevel"},
 
 	{what: "clients per node", try: manyClients, lowered: 20, peakMiB: 280, seconds: 10, refusal: `max number of clients reached$`},
@@ -51,7 +51,7 @@ var cases = []limitCase{
 		refusal: `500,000 of them.* SIZE keys`},
 	{what: "the commands of all blocked clients", try: awaitLongKey, long: within | beyond, margin: 200, peakMiB: 3500, seconds: 40,
 		refusal: `256 MB.* \d{9} bytes`},
-	{what: "what one write sends to Redis replicas", constant: replication.MaxEntryBytes, elsewhere: "fsm.TestHugeEntryBreaksReplication"},
+	{what: "what one write sends to Redis replicas", constant: replication.MaxEntryBytes, elsewhere: "fsm/internal/components/replicas.TestHugeEntryBreaksReplication"},
 
 	{what: "work per write or transaction", try: work, lowered: 2e6, percent: 2, flags: []string{"--lua-max-steps", "1000"}, seconds: 20,
 		refusal: `max-command-work.* at least \d+ units, and the limit is LIMIT`},
@@ -64,7 +64,7 @@ var cases = []limitCase{
 	{what: "delivering the messages of one write", elsewhere: "server.TestExpensiveMessages"},
 
 	{what: "a script that writes", try: script("for i = 1, n do end"), lowered: 1e6, percent: 1, seconds: 20, refusal: `lua-max-steps.*LIMIT`},
-	{what: "a read-only script, once a write has arrived", elsewhere: "fsm.TestEntriesPassReaders"},
+	{what: "a read-only script, once a write has arrived", elsewhere: "fsm/internal/machine.TestEntriesPassReaders"},
 	{what: "memory per script", try: script("local t = {} for i = 1, n / 65536 do t[i] = string.rep('x', 65536) end"),
 		lowered: 8 * mib, percent: 3, peakMiB: 1400, seconds: 10, refusal: `lua-max-memory.*LIMIT`},
 	{what: "nested calls", try: script("local function f(i) if i < n then f(i + 1) end end f(1)"), margin: 5, refusal: `stack overflow`},
@@ -78,10 +78,10 @@ var cases = []limitCase{
 		long: within | beyond, peakMiB: 200, seconds: 10, refusal: `LIMIT`},
 
 	{what: "databases", try: lastDatabase, refusal: `DB index is out of range$`},
-	{what: "keys and small values per database", constant: arena.Capacity / 8 * 7, elsewhere: "fsm.TestRoom"},
+	{what: "keys and small values per database", constant: arena.Capacity / 8 * 7, elsewhere: "fsm/internal/machine.TestRoom"},
 	{what: "memory in a container", elsewhere: "server.TestCgroupLimit"},
 	{what: "a token", elsewhere: "cmd/redraft/internal/e2e/routing.TestOnceRefusals"},
-	{what: "how long a token is kept", elsewhere: "fsm.TestOnceLifetime"},
+	{what: "how long a token is kept", elsewhere: "fsm/internal/components/tokens.TestOnceLifetime"},
 	{what: "a reply that is kept with a token", elsewhere: "fsm/internal/once.TestLargestReply"},
 	{what: "a stream entry", try: streamEntry, constant: listpack.MaxSize, long: within | beyond, flags: longCommands,
 		peakMiB: 5600, seconds: 60, refusal: `too large to be stored$`},
