@@ -14,7 +14,7 @@ const MostDrawn = 1 << 24
 func WorkNth(n int) int64 { return 60 + int64(n/3000) }
 
 // SpendSample counts the work of random.Sample.
-func SpendSample(ctx *Context, n, count int) {
+func (ctx *Context) SpendSample(n, count int) {
 	if random.FindsEach(n, count) {
 		ctx.Spend(int64(count) * WorkNth(n))
 	} else {
@@ -23,13 +23,13 @@ func SpendSample(ctx *Context, n, count int) {
 }
 
 // DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if all are listed first.
-func DrawsFromList(ctx *Context, n, count int) bool {
+func (ctx *Context) DrawsFromList(n, count int) bool {
 	return ctx.TakesAllSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
 }
 
 // ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). with is set
 // if the word was given. If the arguments are invalid, ParseDraw answers with an error.
-func ParseDraw(ctx *Context, word string) (count int64, with, ok bool) {
+func (ctx *Context) ParseDraw(word string) (count int64, with, ok bool) {
 	count, ok = ctx.Integer(ctx.Args[2])
 	if !ok {
 		return 0, false, false

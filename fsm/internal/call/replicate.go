@@ -82,7 +82,7 @@ func (ctx *Context) Send(name string, args ...[]byte) {
 //
 // From LevelProduction on, the feed gets many elements as several commands. These do not count toward maxSent, because the elements of each
 // are longer than the key that it repeats.
-func SendElements(ctx *Context, version int, name string, key []byte, elements []value.Value) {
+func (ctx *Context) SendElements(version int, name string, key []byte, elements []value.Value) {
 	sent := &ctx.State.Sent
 	if version != ChangeFeed || sent.Early == nil {
 		ctx.Send(name, KeyAndElements(key, elements)...)
@@ -112,7 +112,7 @@ func KeyAndElements(key []byte, elements []value.Value) [][]byte {
 const ChangeFeed = math.MaxInt
 
 // Receivers yields the version of Redis of each receiver: the replicas, and the change feed. What the loop sends reaches only that receiver.
-func Receivers(ctx *Context) iter.Seq[int] {
+func (ctx *Context) Receivers() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		sent := &ctx.State.Sent
 		wanted := sent.Wanted
@@ -134,7 +134,7 @@ func Receivers(ctx *Context) iter.Seq[int] {
 // SendOwnKey sends the value of the command's first key.
 func (ctx *Context) SendOwnKey() {
 	key := ctx.Args[ctx.Spec.FirstKey()]
-	for version := range Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if version == ChangeFeed {
 			ctx.State.Sent.Whole = true
 		} else {

@@ -2,7 +2,7 @@ package call
 
 // NeedRoom stops a command in an entry, as Spend does, unless that many bytes fit in addition to the data. It has no effect below
 // LevelProduction. The number must be the same on all nodes, and the handler must not be in the middle of a change.
-func NeedRoom(ctx *Context, bytes int64) {
+func (ctx *Context) NeedRoom(bytes int64) {
 	if l, ok := ctx.Host.(Limiter); ok && ctx.Writing && !l.Fits(bytes) {
 		ctx.stop(NoRoom)
 	}
@@ -11,27 +11,27 @@ func NeedRoom(ctx *Context, bytes int64) {
 // GrowWorkingMemory is NeedRoom for memory that the command needs only while it runs, and that is about to grow from one size to another. It
 // checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply. A read outside of an
 // entry is checked at every feature level, and reserves the memory on this node.
-func GrowWorkingMemory(ctx *Context, from, to int64) {
+func (ctx *Context) GrowWorkingMemory(from, to int64) {
 	if to>>20 <= from>>20 {
 		return
 	}
 	if l, ok := ctx.Host.(Limiter); ok && !ctx.Writing && !l.ReserveLocally(2*to, from) {
 		ctx.stop(NoRoom)
 	}
-	NeedRoom(ctx, 2*to)
+	ctx.NeedRoom(2*to)
 }
 
 // KeepReply is GrowWorkingMemory for a reply of roughly the given size, which the command has not begun to write. The replies of an entry or
 // a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
 //
 // All nodes must call KeepReply alike, even those that discard the reply.
-func KeepReply(ctx *Context, bytes int64) {
+func (ctx *Context) KeepReply(bytes int64) {
 	l, ok := ctx.Host.(Limiter)
 	if !ok || ctx.Scripted {
-		GrowWorkingMemory(ctx, 0, bytes)
+		ctx.GrowWorkingMemory(0, bytes)
 		return
 	}
 	kept := l.ReplyBytes()
-	GrowWorkingMemory(ctx, *kept, *kept+bytes)
+	ctx.GrowWorkingMemory(*kept, *kept+bytes)
 	*kept += bytes
 }

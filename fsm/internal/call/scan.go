@@ -26,7 +26,7 @@ const (
 )
 
 // ParseScan parses the options, or answers with an error.
-func ParseScan(ctx *Context, args [][]byte, withType bool) (o ScanOptions, ok bool) {
+func (ctx *Context) ParseScan(args [][]byte, withType bool) (o ScanOptions, ok bool) {
 	return ctx.parseScan(args, withType, "")
 }
 
@@ -67,7 +67,7 @@ func (ctx *Context) parseScan(args [][]byte, withType bool, namesOnly string) (o
 }
 
 // Matches reports whether a name matches a pattern. It counts the work, which can be the product of their lengths.
-func Matches(ctx *Context, pattern, name []byte) bool {
+func (ctx *Context) Matches(pattern, name []byte) bool {
 	matches := ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchWithin(pattern, name, limit) })
 	if deepest := ctx.Dialect().Keys.PatternDepth; matches && len(pattern) > deepest {
 		ctx.Spend(int64(len(pattern) / DigitsPerUnit))
@@ -77,7 +77,7 @@ func Matches(ctx *Context, pattern, name []byte) bool {
 }
 
 // ParseCursor parses the cursor of a scan, or answers with an error.
-func ParseCursor(ctx *Context, arg []byte) (uint64, bool) {
+func (ctx *Context) ParseCursor(arg []byte) (uint64, bool) {
 	n, ok := Cursor(arg)
 	if !ok {
 		ctx.Out.Error(errCursor)
@@ -98,13 +98,13 @@ func Cursor(arg []byte) (uint64, bool) {
 type Scanner func(cursor uint32, count int, show func(name value.Value, rest ...value.Value)) uint32
 
 // ScanValue executes a scan of a value's elements. open looks up the value; its results are like those of Context.LookupTyped.
-func ScanValue(ctx *Context, open func(key []byte) (scan Scanner, found, ok bool)) {
-	ScanPairs(ctx, "", open)
+func (ctx *Context) ScanValue(open func(key []byte) (scan Scanner, found, ok bool)) {
+	ctx.ScanPairs("", open)
 }
 
 // ScanPairs is ScanValue for a command with the option namesOnly, which is NoValues or NoScores.
-func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scanner, found, ok bool)) {
-	cursor, ok := ParseCursor(ctx, ctx.Args[2])
+func (ctx *Context) ScanPairs(namesOnly string, open func(key []byte) (scan Scanner, found, ok bool)) {
+	cursor, ok := ctx.ParseCursor(ctx.Args[2])
 	if !ok {
 		return
 	}
@@ -127,7 +127,7 @@ func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scann
 			if o.namesOnly {
 				rest = nil
 			}
-			if o.Pattern == nil || Matches(ctx, o.Pattern, name.Bytes(ctx.Digits[:])) {
+			if o.Pattern == nil || ctx.Matches(o.Pattern, name.Bytes(ctx.Digits[:])) {
 				found = append(append(found, name), rest...)
 			}
 		})

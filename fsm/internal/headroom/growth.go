@@ -30,9 +30,9 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (AllowsCall).
 //  3. An upload needs room for its copy.
-//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.NeedRoom).
+//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.Context.NeedRoom).
 //  5. From level 12 on, keys that a move or a migration brings are indexed only within the limit. They are always stored.
-//  6. From level 12 on, the replies to JSON reads and queries count until the entry ends (call.KeepReply). In a script they become Lua
+//  6. From level 12 on, the replies to JSON reads and queries count until the entry ends (call.Context.KeepReply). In a script they become Lua
 //     values on every node, so the memory of a script is limited too.
 //  7. From level 12 on, a new token of RAFT ONCE needs room, because the leader cannot know the length of the reply that it keeps.
 type Growth struct {

@@ -23,7 +23,7 @@ type Entry struct {
 
 	writer    *Context // for the items; reused because of its buffers
 	inner     *Context // for items that are arguments of other items
-	replies   int64    // bytes; see call.KeepReply
+	replies   int64    // bytes; see call.Context.KeepReply
 	refusals  refusals
 	pipeline  pipeline
 	footprint Footprint // reused, so that checking an item does not allocate

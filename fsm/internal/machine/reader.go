@@ -16,7 +16,7 @@ type reader struct {
 	failure  string      // the error of all pending commands, if the reader got no place or has lost it
 	unloaded bool        // Unload has stopped the running command
 	reserved int64       // bytes of Machine.reads.memory, until close
-	replies  int64       // bytes; see call.KeepReply
+	replies  int64       // bytes; see call.Context.KeepReply
 }
 
 // newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing

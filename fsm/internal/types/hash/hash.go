@@ -335,7 +335,7 @@ func hincrbyfloatCommand(ctx *call.Context) {
 }
 
 func hscanCommand(ctx *call.Context) {
-	call.ScanPairs(ctx, call.NoValues, func(key []byte) (call.Scanner, bool, bool) {
+	ctx.ScanPairs(call.NoValues, func(key []byte) (call.Scanner, bool, bool) {
 		h, ref, ok := lookupHash(ctx, key)
 		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return h.Scan(cursor, count, func(field, v value.Value) { show(field, v) })

@@ -58,7 +58,7 @@ func (l liveFields) nth(h *value.Hash, n int) (field, v value.Value) {
 
 // randomFields implements HRANDFIELD with a count.
 func randomFields(ctx *call.Context) {
-	count, with, ok := call.ParseDraw(ctx, "WITHVALUES")
+	count, with, ok := ctx.ParseDraw("WITHVALUES")
 	if !ok {
 		return
 	}
@@ -74,7 +74,7 @@ func randomFields(ctx *call.Context) {
 	live := listLive(ctx, &h)
 	if count < 0 {
 		each := call.WorkNth(n)
-		if call.DrawsFromList(ctx, n, int(-count)) {
+		if ctx.DrawsFromList(n, int(-count)) {
 			live = listFields(ctx, &h)
 			each = call.WorkFind
 		}
@@ -86,7 +86,7 @@ func randomFields(ctx *call.Context) {
 		return
 	}
 	most := int(min(count, int64(n)))
-	call.SpendSample(ctx, n, most)
+	ctx.SpendSample(n, most)
 	ctx.SpendElements(ref, most, h.Len(), call.WorkVisit)
 	show := beginFields(ctx, most, with)
 	if most == n {

@@ -90,7 +90,7 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 // Below Redis 7.4 the stream has no field deadlines, only HDEL when a field has expired. But a replica of a newer version may
 // have received a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		sendFieldDeadlinesTo(ctx, version, h, fields, persist)
 	}
 }

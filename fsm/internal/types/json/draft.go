@@ -61,7 +61,7 @@ func (d *draft) set(at document.Location, v document.Node) error {
 		return errTooLarge
 	}
 	if growth := d.root.Bytes() - before; d.changes > 1 && growth > 0 { // reserve would come too late
-		call.GrowWorkingMemory(d.ctx, d.made, d.made+growth)
+		d.ctx.GrowWorkingMemory(d.made, d.made+growth)
 		d.made += growth
 	}
 	return nil

@@ -182,7 +182,7 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 		selected, unprinted = o.selectTyped(ctx, p, root, paths)
 		return nil
 	})
-	call.KeepReply(ctx, unprinted)
+	ctx.KeepReply(unprinted)
 	if err := o.refusal(ctx, p); err != nil {
 		return err
 	}

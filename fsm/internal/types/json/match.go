@@ -25,7 +25,7 @@ type footprint int64
 func (f *footprint) grow(ctx *call.Context, bytes int) {
 	*f += footprint(bytes)
 	ctx.Afford(2 * int64(*f))
-	call.GrowWorkingMemory(ctx, int64(*f)-int64(bytes), int64(*f))
+	ctx.GrowWorkingMemory(int64(*f)-int64(bytes), int64(*f))
 }
 
 // selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.

@@ -26,7 +26,7 @@ func printReply(ctx *call.Context, p *document.Printer, fill func() error) error
 	if err != nil || p.Overflowed() {
 		return err
 	}
-	call.KeepReply(ctx, int64(p.Len()))
+	ctx.KeepReply(int64(p.Len()))
 	if !p.Measuring() || ctx.Out == reply.Discard {
 		return nil
 	}

@@ -61,7 +61,7 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 		memory.grow(ctx, matchBytes+n.Size())
 	}
 	ctx.Spend(work)
-	call.KeepReply(ctx, int64(memory))
+	ctx.KeepReply(int64(memory))
 	switch {
 	case !legacy:
 		answerEach(ctx, results, q.answer)

@@ -41,11 +41,11 @@ func cursorSlot(args [][]byte) int {
 }
 
 func scanCommand(ctx *call.Context) {
-	cursor, ok := call.ParseCursor(ctx, ctx.Args[1])
+	cursor, ok := ctx.ParseCursor(ctx.Args[1])
 	if !ok {
 		return
 	}
-	o, ok := call.ParseScan(ctx, ctx.Args[2:], true)
+	o, ok := ctx.ParseScan(ctx.Args[2:], true)
 	if !ok {
 		return
 	}
@@ -59,12 +59,12 @@ func scanCommand(ctx *call.Context) {
 		key := ctx.DB.Key(ref)
 		ctx.Spend(call.WorkKey)
 		if ctx.HasExpired(ref) {
-			if !ctx.Dialect().Keys.ScanExpiresOnlyMatches || o.Pattern == nil || call.Matches(ctx, o.Pattern, key) {
+			if !ctx.Dialect().Keys.ScanExpiresOnlyMatches || o.Pattern == nil || ctx.Matches(o.Pattern, key) {
 				due = append(due, key)
 			}
 			return
 		}
-		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) {
+		if o.Pattern != nil && !ctx.Matches(o.Pattern, key) {
 			return
 		}
 		if o.Type != nil && !strings.EqualFold(typ, ctx.DB.TypeName(ref)) {
@@ -128,7 +128,7 @@ func keysCommand(ctx *call.Context) {
 	size := 0
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
-		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
+		if (all || ctx.Matches(pattern, key)) && !ctx.HasExpired(ref) {
 			last = append(last, key)
 			size += len(key)
 			if len(last) == blockLen {

@@ -321,7 +321,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
 	if ctx.Waiting.Ready == nil { // otherwise the limit belongs to another command, which has just stored the element
-		call.GrowWorkingMemory(ctx, 0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
+		ctx.GrowWorkingMemory(0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
 	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])
 	ctx.Out.Bulk(ctx.Scratch)

@@ -97,7 +97,7 @@ func affordMemory(ctx *call.Context, room int64) {
 		for _, x := range indexesFor(ctx).All() {
 			if x.Definition().Covers(key) {
 				need += estimateGrowth(ctx, x, args, room-need)
-				call.NeedRoom(ctx, size+need)
+				ctx.NeedRoom(size+need)
 			}
 		}
 	}

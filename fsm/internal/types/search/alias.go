@@ -45,7 +45,7 @@ func aliasUpdateCommand(ctx *call.Context) {
 		ctx.Out.Error(errTooMany("aliases"))
 	case old != nil && !permitted(ctx, old.Definition(), command.Access):
 	case permitted(ctx, x.Definition(), command.Access):
-		call.NeedRoom(ctx, int64(len(alias)))
+		ctx.NeedRoom(int64(len(alias)))
 		indexes.SetAlias(alias, x)
 		redefined(ctx)
 	}

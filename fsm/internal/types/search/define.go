@@ -77,7 +77,7 @@ func createCommand(ctx *call.Context) {
 	case len(indexes.All()) >= catalog.MaxIndexes:
 		ctx.Out.Error(errTooMany("indexes"))
 	case permitted(ctx, def, command.Access):
-		call.NeedRoom(ctx, def.Bytes()+index.EmptyBytes(def))
+		ctx.NeedRoom(def.Bytes()+index.EmptyBytes(def))
 		indexes.Create(def)
 		redefined(ctx)
 	}
@@ -95,7 +95,7 @@ func alterCommand(ctx *call.Context) {
 	case err != nil:
 		ctx.Out.Error(err.Error())
 	default:
-		call.NeedRoom(ctx, def.Bytes()+index.EmptyBytes(def))
+		ctx.NeedRoom(def.Bytes()+index.EmptyBytes(def))
 		indexesFor(ctx).Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
 		redefined(ctx)
 	}

@@ -81,7 +81,7 @@ func popMembers(ctx *call.Context) {
 		return
 	}
 	n := min(count, s.Len())
-	call.SpendSample(ctx, s.Len(), n)
+	ctx.SpendSample(s.Len(), n)
 	ctx.SpendElements(ref, n, s.Len(), call.WorkStore)
 	spendSearches(ctx, &s, n)
 	fewRemain := (s.Len()-n)*spopRebuildRatio <= n
@@ -90,7 +90,7 @@ func popMembers(ctx *call.Context) {
 		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
 	}
 	copied := min(ctx.DB.Size(ref)/int64(s.Len()), call.LongWord) // bytes of an average member; see lasting
-	call.GrowWorkingMemory(ctx, 0, int64(n)*(pickedBytes+copied))
+	ctx.GrowWorkingMemory(0, int64(n)*(pickedBytes+copied))
 	picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
 	ctx.Out.Set(n)
 	for i, v := range picked {
@@ -159,7 +159,7 @@ func randomMembers(ctx *call.Context) {
 		drawMembers(ctx, &s, ref, int(-count))
 	default:
 		n := int(min(count, int64(s.Len())))
-		call.SpendSample(ctx, s.Len(), n)
+		ctx.SpendSample(s.Len(), n)
 		ctx.SpendElements(ref, n, s.Len(), call.WorkVisit)
 		if random.FindsEach(s.Len(), n) {
 			spendSearches(ctx, &s, n)
@@ -176,7 +176,7 @@ func randomMembers(ctx *call.Context) {
 func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	nth := s.Nth
 	each := call.WorkNth(s.Len())
-	if s.IsListpack() || call.DrawsFromList(ctx, s.Len(), count) {
+	if s.IsListpack() || ctx.DrawsFromList(s.Len(), count) {
 		ctx.Spend(int64(s.Len()) * call.WorkVisit)
 		all := make([]value.Value, 0, s.Len())
 		s.Each(func(v value.Value) bool {
@@ -195,9 +195,9 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 
 // sendRemoved sends SREM for members of the set at key, to all receivers and as an effect. emptied says that no member is left.
 func sendRemoved(ctx *call.Context, key []byte, emptied bool, members ...value.Value) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if version != call.ChangeFeed || !emptied { // the feed records DEL for a key that is gone
-			call.SendElements(ctx, version, "SREM", key, members)
+			ctx.SendElements(version, "SREM", key, members)
 		}
 	}
 	if ctx.Result.Effects.Wanted {

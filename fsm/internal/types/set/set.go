@@ -215,7 +215,7 @@ func showSet(ctx *call.Context, s *value.Set) {
 }
 
 func sscanCommand(ctx *call.Context) {
-	call.ScanValue(ctx, func(key []byte) (call.Scanner, bool, bool) {
+	ctx.ScanValue(func(key []byte) (call.Scanner, bool, bool) {
 		s, ref, ok := lookupSet(ctx, key)
 		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return s.Scan(cursor, count, func(member value.Value) { show(member) })

@@ -11,7 +11,7 @@ import (
 
 // asIsSince70 is call.AsIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
 func asIsSince70(ctx *call.Context) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if version >= call.Redis70 {
 			call.AsIs(ctx)
 		} else {
@@ -36,7 +36,7 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 // sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED removed. If it kept an earlier
 // entry, a length does not describe the result.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
 			ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(s.Len()))
 		} else if end, ok := stream.NextID(acked[len(acked)-1]); ok && version >= call.Redis86 {
@@ -65,7 +65,7 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 // sendMessage tells replicas which entry was created for a message of an idempotent producer. XADD with IDMP would not do: a
 // replica that still has an expired record for the message would drop the entry.
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		switch {
 		case version == call.ChangeFeed: // a Redis that receives the changes late still has the expired record, and rejects the new one
 		case version >= call.Redis86:
@@ -78,7 +78,7 @@ func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 
 // sendRetention sends XCFGSET to replicas that support it.
 func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if version >= call.Redis86 {
 			ctx.Send("XCFGSET", key, []byte(optionSeconds), call.Decimal(r.Seconds), []byte(optionRecords), call.Decimal(r.Records))
 		}
@@ -125,7 +125,7 @@ func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pendin
 
 // sendGroupPosition sends how far the group g, which has the given name, has read.
 func sendGroupPosition(ctx *call.Context, key, name []byte, g *stream.Group) {
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		args := [][]byte{[]byte("SETID"), key, name, stream.AppendID(nil, g.LastID)}
 		if version >= call.Redis70 {
 			args = append(args, []byte("ENTRIESREAD"), call.Decimal(max(g.EntriesRead, stream.ReadUnknown)))

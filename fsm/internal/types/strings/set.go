@@ -121,7 +121,7 @@ func sendSet(ctx *call.Context, key, v []byte, at int64) {
 		ctx.Send("SET", key, v)
 		return
 	}
-	for version := range call.Receivers(ctx) {
+	for version := range ctx.Receivers() {
 		if version == call.ChangeFeed { // its consumers may leave deadlines out
 			ctx.Send("SET", key, v)
 			ctx.Send("PEXPIREAT", key, call.Decimal(at))

@@ -36,7 +36,7 @@ func zrandmemberCommand(ctx *call.Context) {
 
 // randomScored implements ZRANDMEMBER with a count.
 func randomScored(ctx *call.Context) {
-	count, with, ok := call.ParseDraw(ctx, "WITHSCORES")
+	count, with, ok := ctx.ParseDraw("WITHSCORES")
 	if !ok {
 		return
 	}
@@ -62,7 +62,7 @@ func randomScored(ctx *call.Context) {
 		return
 	}
 	most := int(min(count, int64(n)))
-	call.SpendSample(ctx, n, most)
+	ctx.SpendSample(n, most)
 	ctx.SpendElements(ref, most, n, call.WorkVisit)
 	show := beginMembers(ctx, most, with)
 	type pair struct {

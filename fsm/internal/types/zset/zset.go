@@ -322,7 +322,7 @@ func zrank(ctx *call.Context, reverse bool) {
 }
 
 func zscanCommand(ctx *call.Context) {
-	call.ScanPairs(ctx, call.NoScores, func(key []byte) (call.Scanner, bool, bool) {
+	ctx.ScanPairs(call.NoScores, func(key []byte) (call.Scanner, bool, bool) {
 		z, ref, ok := lookupZSet(ctx, key)
 		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return z.Scan(cursor, count, func(member, score value.Value) { show(member, score) })

@@ -64,7 +64,7 @@ type search struct {
 func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
-	s.memory.OnPeak = func(from, to int64) { call.GrowWorkingMemory(ctx, from, to) }
+	s.memory.OnPeak = func(from, to int64) { ctx.GrowWorkingMemory(from, to) }
 	err = quota.Run(func() { hits = s.hits(q, o) })
 	return hits, err
 }

@@ -89,10 +89,10 @@ type meter interface {
 type commandMeter struct{ *call.Context }
 
 // GrowWorkingMemory lets pipeline.Budget ask for room.
-func (m commandMeter) GrowWorkingMemory(from, to int64) { call.GrowWorkingMemory(m.Context, from, to) }
+func (m commandMeter) GrowWorkingMemory(from, to int64) { m.Context.GrowWorkingMemory(from, to) }
 
 // KeepReply lets pipeline.Budget ask for room.
-func (m commandMeter) KeepReply(bytes int64) { call.KeepReply(m.Context, bytes) }
+func (m commandMeter) KeepReply(bytes int64) { m.Context.KeepReply(bytes) }
 
 // run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and
 // writes an error to out. steps must count all of its work before it writes a reply.
