@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// A run that does less than this proves nothing. In a spread run, every client soon waits if one of the groups has no leader.
+// A run that does less than this proves nothing. In a sharded run, every client soon waits if one of the groups has no leader.
 const (
 	leastRate       = 300 // answers per second to the clients of the registers
 	leastSpreadRate = 100

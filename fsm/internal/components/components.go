@@ -41,7 +41,7 @@ import (
 // All returns the components of a machine.
 //
 // Their order is part of the stored formats: snapshots and the shared state have the components' sections in this order, and the machine
-// calls their hooks in it. So never reorder the list.
+// calls their hooks in it. So never reorder the list. Append a new component, unless it has the hook Share: then it must precede search.
 func All() []machine.Component {
 	return []machine.Component{
 		{Name: "keys", Commands: keys.Commands},

@@ -28,7 +28,7 @@ type Component struct {
 
 // An Instance is a component as part of one machine.
 type Instance interface {
-	// Hooks returns the functions that the machine should call. It is called once.
+	// Hooks returns the functions that the machine should call. It must have no side effects.
 	Hooks() Hooks
 }
 

@@ -58,6 +58,7 @@ type Hooks struct {
 	MapChanged func(old, next *clustermap.Map)
 
 	// Share captures what all groups need from group 0, under the read lock. The machine calls appendTo after it has released the lock.
+	// Below the feature level that introduces the component, appendTo must append nothing.
 	Share func() (appendTo func(dst []byte) []byte)
 	// ReadShared reads what Share has appended at a feature level, and changes nothing. If the whole shared state is valid, the machine
 	// calls adopt.

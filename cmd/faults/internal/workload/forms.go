@@ -13,7 +13,7 @@ import (
 // errWatched stands for the null reply to EXEC.
 const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved")
 
-// send sends a command with one key or a search, and returns its answer. In a spread run it draws one of the forms; a search has only one
+// send sends a command with one key or a search, and returns its answer. In a sharded run it draws one of the forms; a search has only one
 // form.
 func (c *worker) send(words []string) (any, error) {
 	switch chance := c.rnd.IntN(100); {

@@ -29,7 +29,7 @@ func defineCommands() []*command.Spec {
 		{Name: "ft.dropindex", Usage: "index:string [DD]", Since: "8.0.0",
 			Summary: "Delete a search index and, with DD, its keys", Complexity: "O(1), or O(N) for N deleted keys",
 			Flags: defines, Categories: command.CatDangerous, Spread: shared, Hooks: &call.IndexHooks{DeletesKeys: deletesKeys},
-			Handler: call.Handler(dropCommand), Differs: "In a spread cluster, DD is not atomic."},
+			Handler: call.Handler(dropCommand), Differs: "In a sharded cluster, DD is not atomic."},
 		{Name: "ft._list", Since: "8.0.0", Summary: "List the search indexes", Complexity: "O(N) for N indexes",
 			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand)},
 	}
