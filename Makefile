@@ -198,7 +198,7 @@ test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
 # RACE_PACKAGES are what CI checks with the race detector: consensus, and whole nodes with all their features under faults.
-RACE_PACKAGES := ./cluster ./cmd/faults/internal/simulator ./server/node ./server/eventloop
+RACE_PACKAGES := ./cluster ./cluster/internal/... ./cmd/faults/internal/simulator ./server/node ./server/eventloop
 
 # RACE_SLOW are tests that move a lot of data or try many cases, which the race detector makes very slow. CI runs them without it, and
 # race-all runs them with it.
