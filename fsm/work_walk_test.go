@@ -113,7 +113,8 @@ func TestLargeWorkIsCounted(t *testing.T) {
 			}
 		}
 		if !worked {
-			t.Errorf("%s never did anything, and replied %q; add suitable arguments to workload.argument, or a value to newWorkload", spec.FullName(), problem)
+			t.Errorf("%s never did anything, and replied %q; add suitable arguments or a value to machinetest.Workload",
+				spec.FullName(), problem)
 		}
 	}
 }
