@@ -49,6 +49,22 @@ func TestEffectsOfEachCommand(t *testing.T) {
 	}
 }
 
+// TestEffectsWhileFeedIsOn: the change feed needs no stated effects of a command with one key, but a move still gets them.
+func TestEffectsWhileFeedIsOn(t *testing.T) {
+	t.Parallel()
+	v := machinetest.BeginLargeMove(t)
+	defer v.Sender.Close()
+	v.Source.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "changes-keep-bytes", Value: "1048576"}))
+	rnd := rand.New(rand.NewPCG(3, 4))
+	spop := v.Source.Core().Commands().Named("spop")
+	for range 500 {
+		if runOnLarge(v, rnd, spop) {
+			return
+		}
+	}
+	t.Error("SPOP was never sent as an effect")
+}
+
 // runOnLarge runs a command with random arguments on the source, and compares its keys with the target. It reports whether the command
 // was sent as an effect.
 func runOnLarge(v *machinetest.Move, rnd *rand.Rand, spec *command.Spec) (asEffect bool) {
