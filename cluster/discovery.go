@@ -234,7 +234,8 @@ func (n *Node) newRoundWaiter(message string) *roundWaiter {
 
 // pause logs the reason if that is due, and waits for roundPause. It returns an error if ctx ends.
 func (w *roundWaiter) pause(ctx context.Context, reason string) error {
-	switch now := time.Now(); {
+	now := time.Now()
+	switch {
 	case now.Sub(w.warned) >= waitWarning:
 		w.warned, w.last = now, reason
 		w.node.log.Warn(w.message, "reason", reason)

@@ -24,7 +24,8 @@ func (g *group) adaptToRoundTrip() {
 
 // roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.
 func (g *group) roundTrip() time.Duration {
-	switch addr, id := g.state.Leader(); {
+	addr, id := g.state.Leader()
+	switch {
 	case addr == "":
 		return 0
 	case id != g.node.id:

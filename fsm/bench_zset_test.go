@@ -81,7 +81,8 @@ func BenchmarkZSetRead(b *testing.B) {
 			calls := make([]fsm.Call, 1<<14)
 			for i := range calls {
 				args := [][]byte{[]byte(name), []byte("zset"), benchKey(nil, rnd.IntN(*benchKeys))}
-				switch low := rnd.IntN(*benchKeys); name {
+				low := rnd.IntN(*benchKeys)
+				switch name {
 				case "zrange":
 					args = append(args[:2], strconv.AppendInt(nil, int64(low), 10), strconv.AppendInt(nil, int64(low+9), 10))
 				case "zrangebyscore":

@@ -66,7 +66,8 @@ func (s realServer) payloads(t testing.TB) (all [][2]string) {
 func logOfVersion(t testing.TB, version int) *machinetest.Log {
 	l := machinetest.NewLatestLog(t)
 	for line := range strings.Lines(string(rdbData(t, "commands"))) {
-		switch words := strings.Fields(line); {
+		words := strings.Fields(line)
+		switch {
 		case words[0] == "SELECT":
 			l.DB, _ = strconv.Atoi(words[1])
 		case words[0] != "HPEXPIREAT" || version >= snapshot.VersionFieldDeadlines:

@@ -144,7 +144,8 @@ func (w *twinItems) clientItem() []byte {
 	args := w.command()
 	spec, _ := w.table.Lookup(args)
 	it := logitem.Append(nil, 0, args)
-	switch n := w.rnd.IntN(10); {
+	n := w.rnd.IntN(10)
+	switch {
 	case n == 0:
 		call := []string{"EVAL", w.oneOf("", "redis.setresp(3) ") + "return redis.pcall(unpack(ARGV))", "1", w.key("string")}
 		if w.rnd.IntN(3) == 0 {

@@ -39,7 +39,8 @@ func expectRestored(t *testing.T, original, restored *state.State) {
 // compareValues reports the paths at which two values differ. Unlike reflect.DeepEqual, it treats nil slices and maps as empty.
 func compareValues(t *testing.T, path string, a, b reflect.Value) {
 	equal := true
-	switch kind := a.Kind(); {
+	kind := a.Kind()
+	switch {
 	case !a.IsValid() || !b.IsValid():
 		equal = a.IsValid() == b.IsValid()
 	case kind == reflect.Func || kind == reflect.Pointer && a.Pointer() == b.Pointer():

@@ -194,7 +194,8 @@ func (c *twinCluster) run(entries int) {
 
 // disturb may do one of the things that happen between the writes of clients.
 func (c *twinCluster) disturb(g *twinGroup) {
-	switch n := c.rnd.IntN(100); {
+	n := c.rnd.IntN(100)
+	switch {
 	case n < 25:
 		c.advanceMove()
 	case n < 31:
@@ -224,7 +225,8 @@ func (c *twinCluster) advanceMove() {
 	}
 	a := c.attempt
 	from, to := c.groups[a.From], c.groups[a.To]
-	switch o := from.leader.M.Ownership(); {
+	o := from.leader.M.Ownership()
+	switch {
 	case o.Stage == ownership.Given:
 		end := fsm.Retake(a)
 		if to.step(fsm.Take(a, o.Receipt)) == ownership.Taken {

@@ -13,7 +13,8 @@ import (
 func withBindCheck(c *config.Config, update func() error) func() error {
 	initial := strings.Fields(c.Get("bind"))
 	return func() error {
-		switch now := strings.Fields(c.Get("bind")); {
+		now := strings.Fields(c.Get("bind"))
+		switch {
 		case slices.Equal(now, initial):
 		case len(now) == 0 || len(initial) == 0 || now[0] != initial[0]:
 			return errors.New("the first address changes only with a restart, because other nodes connect to it")

@@ -20,7 +20,8 @@ func TestReadyDuringMigration(t *testing.T) {
 			for _, n := range nodes {
 				c, err := n.dial(), n.srv.CheckReady(context.Background())
 				loading := c.do("get k") == "-"+errs.Loading
-				switch ready := c.do("raft ready"); {
+				ready := c.do("raft ready")
+				switch {
 				case want == "" && (loading || err != nil || ready != "+OK"):
 					t.Errorf("LOADING: %v, CheckReady: %v, RAFT READY: %s; want a node that is ready", loading, err, ready)
 				case want != "" && (!loading || err == nil || !strings.Contains(err.Error(), want) || ready != "-LOADING "+err.Error()):

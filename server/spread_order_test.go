@@ -110,7 +110,8 @@ func TestRelayedScriptFollowsRefusal(t *testing.T) {
 			u := c.m.Access().Users.Named(acl.Default)
 			stream.Send(&relay.Header{Group: 2, User: u.Name(), Generation: u.Generation(), Protocol: 2}, commands)
 			for {
-				switch p, ok := stream.Next(); {
+				p, ok := stream.Next()
+				switch {
 				case !ok:
 					<-stream.Arrivals()
 				case p.Kind == relay.Reply:

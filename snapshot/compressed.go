@@ -34,7 +34,8 @@ func (r *Reader) decompress(h []byte) error {
 // endCompressed reads the end of the frame. The frame has its own checksum, which may be the only one.
 func (r *Reader) endCompressed() error {
 	if r.pos == r.input.end {
-		switch _, err := io.ReadFull(r.r, r.small[:1]); {
+		_, err := io.ReadFull(r.r, r.small[:1])
+		switch {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:

@@ -142,7 +142,8 @@ func (r *Reader) entry(e *Entry) (wanted bool, err error) {
 		if t, ok := typeIn(r.version, b); ok {
 			return r.keyEntry(t, e)
 		}
-		switch op := Op(b); {
+		op := Op(b)
+		switch {
 		case op == OpExpireTimeMS || op == OpExpireTime || op == OpIdle || op == OpFreq:
 			err = r.qualifier(op, e)
 		case r.isAttribute(op):

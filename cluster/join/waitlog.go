@@ -42,7 +42,8 @@ func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
 
 // logJoinFailure logs that an attempt to join has failed, if that is due.
 func (c *Client) logJoinFailure(ctx context.Context, w *waitLog, err error) {
-	switch due, warning := w.note(time.Now(), err); {
+	due, warning := w.note(time.Now(), err)
+	switch {
 	case !due || ctx.Err() != nil:
 	case c.Group != 0 && warning:
 		c.Log.Warn("this node could not join a data group yet, trying again: check that a majority of the group's voters runs", "error", err)

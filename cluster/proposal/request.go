@@ -137,7 +137,8 @@ func (t *receivedInTerm) of(id RequestID) *received {
 // take records that a request is taken. It returns ErrBusy if the request was refused before: no copy of it is ever taken, so the sender
 // may send the items as a new request. It returns errRepeated if the request was taken before, or that is unknown.
 func (t *receivedInTerm) take(id RequestID) error {
-	switch r := t.of(id); {
+	r := t.of(id)
+	switch {
 	case r == nil:
 		return errRepeated
 	case r.add(id.Number):
@@ -232,7 +233,8 @@ func (r *Request) Outcome() (o Outcome, index uint64, changed <-chan struct{}) {
 
 // outcome returns what this node knows. The caller holds the mutex.
 func (r *Request) outcome() Outcome {
-	switch over := r.all.term.Load() > r.term; {
+	over := r.all.term.Load() > r.term
+	switch {
 	case r.applying:
 	case r.applied == r.items:
 		return Applied

@@ -64,7 +64,8 @@ func TestReachedIsNeverAhead(t *testing.T) {
 			}
 			first, _ := log.FirstIndex()
 			last, _ := log.LastIndex()
-			switch n := rnd.IntN(8); {
+			n := rnd.IntN(8)
+			switch {
 			case n == 0 && last > 0: // another leader replaces entries
 				next = first + rnd.Uint64N(last-first+1)
 				_ = log.DeleteRange(next, last)

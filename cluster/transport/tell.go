@@ -63,7 +63,8 @@ func (s *sender) tellBehind(due uint64) (later bool) {
 	default:
 	}
 	for p := range s.pipelines.open {
-		switch told := p.told.Load(); {
+		told := p.told.Load()
+		switch {
 		case told >= due:
 			later = later || told < s.raft().CommitIndex()
 		case p.telling.CompareAndSwap(false, true):

@@ -31,7 +31,8 @@ func (m *Mutex) TryLock() bool { return m.users.CompareAndSwap(0, 1) }
 
 // Unlock unlocks the mutex, which must be locked.
 func (m *Mutex) Unlock() {
-	switch left := m.users.Add(-1); {
+	left := m.users.Add(-1)
+	switch {
 	case left > 0:
 		m.pass()
 	case left < 0:

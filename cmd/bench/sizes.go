@@ -88,7 +88,8 @@ func skipReplies(from *bufio.Reader, replies int) error {
 			return errors.Join(err, io.ErrUnexpectedEOF)
 		}
 		text := line[1 : len(line)-2]
-		switch n, _ := strconv.Atoi(string(text)); {
+		n, _ := strconv.Atoi(string(text))
+		switch {
 		case line[0] == '-':
 			return errors.New(string(text))
 		case line[0] == '*':

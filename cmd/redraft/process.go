@@ -36,7 +36,8 @@ func mustDetach(c *config.Config) bool {
 // detach starts the node in the background. If the node exits during startup, detach returns the node's error.
 func detach() error {
 	output, err := daemon.Detach()
-	switch text, fromNode := strings.CutPrefix(output, "redraft: "); {
+	text, fromNode := strings.CutPrefix(output, "redraft: ")
+	switch {
 	case err != nil && fromNode:
 		return errors.New(text)
 	case err != nil:

@@ -49,7 +49,8 @@ func TestIndex(t *testing.T) {
 			words = append(words, sign(r.allow)+r.name)
 			want = addWithoutIndex(want, r)
 			hash := strings.Repeat(string(rune('a'+rnd.IntN(6))), 64)
-			switch at := slices.Index(passwords, hash); {
+			at := slices.Index(passwords, hash)
+			switch {
 			case at < 0:
 				words, passwords = append(words, "#"+hash), append(passwords, hash)
 			case rnd.IntN(2) == 0:

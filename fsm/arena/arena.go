@@ -108,7 +108,8 @@ func (a *Arena) Free(r Ref) {
 	s.release(uint16(r % slabGranules))
 	a.cells--
 	a.live -= int64(s.granules)
-	switch now := s.fill(); {
+	now := s.fill()
+	switch {
 	case s.live == 0:
 		a.unlink(c, id, was)
 		a.closeSlab(id)

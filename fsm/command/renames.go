@@ -101,7 +101,8 @@ func (r *Renames) translate(args [][]byte) [][]byte {
 	if len(args) == 0 {
 		return args
 	}
-	switch real, changed := r.find(args[0]); {
+	real, changed := r.find(args[0])
+	switch {
 	case !changed:
 		return args
 	case real != "":

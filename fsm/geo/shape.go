@@ -87,7 +87,8 @@ func (s *Shape) step() int {
 	for ; reach < mercator; reach *= 2 {
 		step++
 	}
-	switch lat := math.Abs(s.Center.Latitude); {
+	lat := math.Abs(s.Center.Latitude)
+	switch {
 	case lat > 80:
 		step -= 2
 	case lat > 66:

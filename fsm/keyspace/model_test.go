@@ -79,7 +79,8 @@ func (m *model) change() {
 	if found != ref.Found() {
 		m.t.Fatal("Find and Ref.Found disagree")
 	}
-	switch op := m.rnd.IntN(14); {
+	op := m.rnd.IntN(14)
+	switch {
 	case op == 0:
 		n := m.rnd.Int64()
 		m.db.PutString(key, strconv.AppendInt(nil, n, 10), deadline)
@@ -115,7 +116,8 @@ func (m *model) change() {
 // changeAt changes an existing key.
 func (m *model) changeAt(op int, name string, ref Ref, deadline int64) {
 	was := m.want[name]
-	switch other := m.key(); {
+	other := m.key()
+	switch {
 	case op <= 7:
 		m.db.Delete(ref)
 		delete(m.want, name)

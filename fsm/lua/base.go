@@ -174,7 +174,8 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 	in := vm.TableOf(t)
 	i, j := 0, 0 // where to continue in the array and in the list of other keys
 	n, _ := key.(lua.LNumber)
-	switch isIndex := n >= 1 && n <= math.MaxInt32 && n == lua.LNumber(int(n)); {
+	isIndex := n >= 1 && n <= math.MaxInt32 && n == lua.LNumber(int(n))
+	switch {
 	case key == lua.LNil:
 	case in.InArray(n):
 		i = int(n)

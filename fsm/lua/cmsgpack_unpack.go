@@ -111,7 +111,8 @@ func (u *msgpackReader) value() lua.LValue {
 	u.room("too many return values at once; use unpack_one or unpack_limit instead.")
 	u.engine.countSteps(u.L, stepsPerValue)
 	u.count(2 * valueSize)
-	switch head := u.take(1)[0]; {
+	head := u.take(1)[0]
+	switch {
 	case head < msgpackFixMap:
 		return lua.LNumber(head)
 	case head < msgpackFixArray:

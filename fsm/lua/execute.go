@@ -110,7 +110,8 @@ func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 				return v
 			}
 		}
-		switch handler := L.GetMetaField(object, "__index"); handler.Type() {
+		handler := L.GetMetaField(object, "__index")
+		switch handler.Type() {
 		case lua.LTNil:
 			return lua.LNil
 		case lua.LTFunction:
@@ -176,7 +177,8 @@ func rawSet(table *lua.LTable, key, value lua.LValue, large bool) {
 
 // addElement stores element i of a new sequence, after all earlier ones. large is Limits.Large.
 func addElement(table *lua.LTable, i int, v lua.LValue, large bool) {
-	switch in := vm.TableOf(table); {
+	in := vm.TableOf(table)
+	switch {
 	case large:
 		in.Array = vm.Append(in.Array, v)
 	case i < maxArrayIndex:

@@ -68,7 +68,8 @@ func (e *Engine) variableOf(L *lua.LState, fn *lua.LFunction, pc, register int) 
 			e.countStepsLevel2(L, 1)
 		}
 		inst := code[pc]
-		switch op := opcode(inst); {
+		op := opcode(inst)
+		switch {
 		case op == lua.OP_JMP || op == lua.OP_FORLOOP || op == lua.OP_FORPREP || op == lua.OP_TFORLOOP:
 			return ""
 		case op == lua.OP_MOVEN && int(operandA(inst)) <= register:

@@ -204,7 +204,8 @@ const Fenced = 1 << 62
 // Fence refuses the pending arrival of a source, and all attempts with numbers up to Fenced. It returns the source's last arrival. known is
 // the number of the source's last attempt in the cluster map. If the group has taken a later one, Fence returns that and changes nothing.
 func (s *State) Fence(source int, known uint64) Arrival {
-	switch last := s.ArrivalFrom(source); {
+	last := s.ArrivalFrom(source)
+	switch {
 	case last != nil && last.Outcome == Taken && last.Number > known:
 	case last != nil && last.Number >= Fenced:
 		s.cancel(last)

@@ -26,7 +26,8 @@ func (t *tree[V]) depth() int32 {
 
 func (t *tree[V]) get(key string) (value V, found bool) {
 	for t != nil {
-		switch order := strings.Compare(key, t.key); {
+		order := strings.Compare(key, t.key)
+		switch {
 		case order < 0:
 			t = t.left
 		case order > 0:
@@ -85,7 +86,8 @@ func (t *tree[V]) above(l, r *tree[V]) *tree[V] {
 
 // balanced does what above does, and rotates the result if the heights of the children differ by two.
 func (t *tree[V]) balanced(l, r *tree[V]) *tree[V] {
-	switch more := l.depth() - r.depth(); {
+	more := l.depth() - r.depth()
+	switch {
 	case more > 1 && l.left.depth() >= l.right.depth():
 		return l.above(l.left, t.above(l.right, r))
 	case more > 1:

@@ -112,7 +112,8 @@ func TestReadersDuringChanges(t *testing.T) {
 		readers.Go(func() { readClone(t, clone, reader, want) })
 		for range 15000 {
 			n := o.table.Len()
-			switch k := r.IntN(10); {
+			k := r.IntN(10)
+			switch {
 			case k < 3 || n == 0:
 				o.put(r.Uint32())
 			case k < 7 && round%2 == 0 || k < 4:

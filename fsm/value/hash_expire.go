@@ -65,7 +65,8 @@ func (h *Hash) isExpired(at int64) bool { return at != 0 && at <= h.now }
 
 // LiveLen returns the number of fields excluding those that HideExpired hides.
 func (h *Hash) LiveLen() int {
-	switch n := h.Len(); {
+	n := h.Len()
+	switch {
 	case h.now == 0:
 		return n
 	case h.expiring != nil:
@@ -292,7 +293,8 @@ func (h *Hash) SetDeadlines(all []FieldDeadline) error {
 		return nil
 	}
 	for _, f := range all {
-		switch at, ok := h.Deadline(f.Field); {
+		at, ok := h.Deadline(f.Field)
+		switch {
 		case !ok:
 			return wrong("that does not exist", f)
 		case at != 0:

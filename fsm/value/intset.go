@@ -43,7 +43,8 @@ func (s Intset) Len() int { return int(binary.LittleEndian.Uint32(s[4:])) }
 
 // At returns the integer at position i, 0 ≤ i < Len().
 func (s Intset) At(i int) int64 {
-	switch p := s[intsetHeader+i*s.width():]; s.width() {
+	p := s[intsetHeader+i*s.width():]
+	switch s.width() {
 	case 2:
 		return int64(int16(binary.LittleEndian.Uint16(p)))
 	case 4:

@@ -59,7 +59,8 @@ func randomElement(r *rand.Rand) []byte {
 // Redis, for the key l.
 func (x *listModel) change() []string {
 	r, v, n := x.rnd, randomElement(x.rnd), len(x.model)
-	switch kind := r.IntN(14); {
+	kind := r.IntN(14)
+	switch {
 	case n == 0 || kind < 3:
 		x.l.Push(v, false)
 		x.model = append(x.model, string(v))

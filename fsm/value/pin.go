@@ -75,7 +75,8 @@ func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) 
 		}
 	}
 	for ; limit > 0 && len(p.kept) > 0; limit-- {
-		switch r := p.pop(); {
+		r := p.pop()
+		switch {
 		case older > 0 && r.born < m.pins[older-1].epoch:
 			m.pins[older-1].push(r)
 		case r.isObject:

@@ -125,7 +125,8 @@ func (q *Quicklist) mergeNext(m *Memory, k int, limits ListLimits) bool {
 func (q *Quicklist) Set(m *Memory, i int, v []byte, limits ListLimits) {
 	k, at := q.root.find(i)
 	p := q.root.at(k)
-	switch plain := limits.isPlain(len(v)) || len(p.bytes)+len(v) > maxNode; {
+	plain := limits.isPlain(len(v)) || len(p.bytes)+len(v) > maxNode
+	switch {
 	case p.plain && plain:
 		q.removeNode(m, k)
 		q.addElement(m, k, v, limits)

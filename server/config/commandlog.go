@@ -31,7 +31,8 @@ func checkSlotStats(value string) (string, error) {
 	if slices.ContainsFunc(words, func(w string) bool { return w != "yes" && w != "no" && !slices.Contains(kinds, w) }) {
 		return "", errors.New("argument(s) must be one of the following: no, yes, cpu, net, mem")
 	}
-	switch named := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return !slices.Contains(words, k) }); {
+	named := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return !slices.Contains(words, k) })
+	switch {
 	case len(named) == len(kinds) || slices.Contains(words, "yes"):
 		return "yes", nil
 	case len(named) == 0:

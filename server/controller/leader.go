@@ -127,7 +127,8 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 		}
 		return hc.change(ctx, clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})
 	}
-	switch id := surplus(g, v); {
+	id := surplus(g, v)
+	switch {
 	case id == hc.NodeID:
 		return hc.handOver(ctx, g, v)
 	case id == "" || !hc.leaveWait.mayRemove(g, v.member(id), time.Now()):

@@ -30,7 +30,8 @@ const (
 )
 
 func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
-	switch role := m.Role(id); {
+	role := m.Role(id)
+	switch {
 	case id == g.Home:
 		return homeRank
 	case role.ReplicaOf == g.Number && !role.Draining && slices.Contains(g.Members, id):
@@ -144,7 +145,8 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	claimed := e.claimedIn != 0 && term == e.claimedIn+1
 	preferred := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
 	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || preferred
-	switch p, last := hc.promotion.Load(), g.Status.Leader; {
+	p, last := hc.promotion.Load(), g.Status.Leader
+	switch {
 	case g.Slots.IsEmpty():
 	case wanted:
 		hc.promotion.Store(nil)

@@ -112,7 +112,8 @@ var (
 
 // CheckSpread returns an error if the cluster cannot be sharded now.
 func (c *Controller) CheckSpread() error {
-	switch unknown := c.UnknownGroups(); {
+	unknown := c.UnknownGroups()
+	switch {
 	case !c.Root.HasLevel(fsm.LevelGroups):
 		return errLevel
 	case c.Root.Source().Following():

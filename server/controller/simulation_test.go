@@ -140,7 +140,8 @@ func (w *world) event() {
 		n = w.nodes[len(w.nodes)-1] // it may still be copying
 	}
 	isOtherHome := func(id string) bool { return id != n.id && m.HomeGroup(id) != nil }
-	switch kind := w.rand.IntN(20); {
+	kind := w.rand.IntN(20)
+	switch {
 	case kind < 3 && !w.up(n):
 		w.revive(n)
 	case kind < 6 && w.up(n) && len(down) < 2:

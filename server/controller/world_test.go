@@ -199,7 +199,8 @@ func (w *world) tick() {
 		if g == nil {
 			continue
 		}
-		switch running := w.electorate(number, g.members); {
+		running := w.electorate(number, g.members)
+		switch {
 		case w.commits(number):
 		case g.leader != "":
 			g.setLeader("")

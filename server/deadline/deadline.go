@@ -86,7 +86,8 @@ func (c *Context) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fires = time.Time{}
-	switch left := time.Until(c.deadline); {
+	left := time.Until(c.deadline)
+	switch {
 	case c.idle || c.current.err != nil:
 	case left > 0:
 		c.fires = c.deadline

@@ -113,7 +113,8 @@ func (ev *Evictor) WaitEvicted(ctx context.Context) {
 
 // timeLimit returns how long a write may look for keys to evict. It grows with maxmemory-eviction-tenacity as in Redis.
 func (ev *Evictor) timeLimit() time.Duration {
-	switch t := ev.c.Machine.Tenacity(); {
+	t := ev.c.Machine.Tenacity()
+	switch {
 	case t <= 10:
 		return time.Duration(t) * 50 * time.Microsecond
 	case t < 100:
@@ -249,7 +250,8 @@ func (ev *Evictor) Check(now time.Time) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
 	limit := ev.c.Machine.MaxMemory()
-	switch over := limit > 0 && ev.c.Used() > limit; {
+	over := limit > 0 && ev.c.Used() > limit
+	switch {
 	case over && ev.overSince.IsZero():
 		ev.overSince = now
 	case !over && !ev.overSince.IsZero():

@@ -152,7 +152,8 @@ func (r *rig) accept(psync string) *fakeSource {
 	s := r.acceptOnly()
 	for {
 		line := s.next()
-		switch name, rest, _ := strings.Cut(line, " "); name {
+		name, rest, _ := strings.Cut(line, " ")
+		switch name {
 		case "PSYNC":
 			if rest != psync {
 				r.t.Fatalf("got %s, want PSYNC %s", line, psync)

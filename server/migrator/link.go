@@ -258,7 +258,8 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 
 // parsePsyncReply parses the answer to a PSYNC for the stream id after an offset.
 func parsePsyncReply(answer, id string, offset int64) (psyncReply, error) {
-	switch w := strings.Fields(answer); {
+	w := strings.Fields(answer)
+	switch {
 	case strings.HasPrefix(answer, "-ERR unknown command"):
 		return psyncReply{}, permanent("the source has no PSYNC; use redraft import instead")
 	case answer[0] == '-':

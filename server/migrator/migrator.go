@@ -138,7 +138,8 @@ func (m *Migrator) tryConnection(ctx context.Context) {
 	a := newAttempt(m)
 	err := a.run(ctx)
 	log := m.c.Log.With("source", a.addr)
-	switch s := m.c.Machine.Source(); {
+	s := m.c.Machine.Source()
+	switch {
 	case ctx.Err() != nil:
 	case s.Stopped != "":
 		log.Error("the migration has stopped; remove the cause and send REPLICAOF again, or end it with REPLICAOF NO ONE", "reason", s.Stopped)

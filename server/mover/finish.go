@@ -68,7 +68,8 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 		return err
 	}
 	cm, a := m.c.Map(), o.Outgoing
-	switch source := cm.Group(a.From); {
+	source := cm.Group(a.From)
+	switch {
 	case seeded.Bug == seeded.Retake:
 		return m.retake(ctx, a, "was not asked")
 	case seeded.Bug == seeded.Drop:
@@ -89,7 +90,8 @@ func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) erro
 		return err
 	}
 	reply := replies[len(last)]
-	switch answer, index := ownership.ParseStatus(reply); answer {
+	answer, index := ownership.ParseStatus(reply)
+	switch answer {
 	case ownership.Taken:
 		if err := m.recordMoved(ctx, a, index); err != nil {
 			return err

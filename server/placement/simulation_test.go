@@ -300,7 +300,8 @@ func (w *world) checkEven(groups int) {
 // event does something that an operator or a failure may do. Only a node that no group needs for its majority is removed.
 func (w *world) event() {
 	n := &w.nodes[w.rand.IntN(len(w.nodes))]
-	switch kind := w.rand.IntN(10); {
+	kind := w.rand.IntN(10)
+	switch {
 	case kind < 2 && len(w.nodes) < 9:
 		w.add(fmt.Sprint("host", w.rand.IntN(4)))
 	case kind == 2 && !w.m.IsSpread():

@@ -104,7 +104,8 @@ func (c *Client) Release(group int, s *Stream) {
 // giveUp returns a stream to the Pool if no client has ever tracked on it. If the client has stopped tracking, giveUp closes the stream, so
 // that no late invalidation reaches another client. If the client still tracks, it keeps the stream.
 func (c *Client) giveUp(s *Stream) {
-	switch now, ever := s.tracking(); {
+	now, ever := s.tracking()
+	switch {
 	case !ever:
 		c.pool.put(s)
 	case !now:

@@ -87,7 +87,8 @@ func serveConn(conn *Conn, password string) {
 
 // execute executes a command, and writes the same reply as Redis.
 func execute(conn *Conn, out *Writer, args [][]byte, password string) {
-	switch name := strings.ToLower(string(args[0])); {
+	name := strings.ToLower(string(args[0]))
+	switch {
 	case name == "auth" && len(args) == 2 && string(args[1]) == password:
 		conn.SetAuthenticated(true)
 		out.Status("OK")

@@ -138,7 +138,8 @@ func checkQuorum(c *client, st *state) {
 // failOver transfers the leadership to the voter that has applied the most entries.
 func failOver(c *client, st *state) {
 	candidates := slices.DeleteFunc(st.usableVoters(), func(n topology.Node) bool { return n.ID == st.master.ID })
-	switch access := c.access(); {
+	access := c.access()
+	switch {
 	case access.Password != "" && !c.sentPassword:
 		c.out.Error(errNoAuth)
 		return

@@ -119,7 +119,8 @@ func (t *transfer) read(fd uintptr) (done bool) {
 // write is the work function of a write. It is done when nothing is left.
 func (t *transfer) write(fd uintptr) (done bool) {
 	for len(t.p) > 0 {
-		switch _, err := t.call(writeSocket, fd); {
+		_, err := t.call(writeSocket, fd)
+		switch {
 		case err == syscall.EAGAIN:
 			if !t.now && t.beforeWait != nil {
 				t.beforeWait()

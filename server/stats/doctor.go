@@ -73,7 +73,8 @@ func (l *Latencies) advise(event string, slow *Slowlog) []string {
 // adviseSlowlog says how to find the slow commands in the slow log.
 func (l *Latencies) adviseSlowlog(slow *Slowlog) string {
 	threshold := l.Threshold() * 1000 // µs, as in the slow log
-	switch slower := slow.Threshold(); {
+	slower := slow.Threshold()
+	switch {
 	case slower < 0:
 		return fmt.Sprintf("The slow log is off. CONFIG SET slowlog-log-slower-than %d has it name the commands.", threshold)
 	case threshold > 0 && slower > threshold:

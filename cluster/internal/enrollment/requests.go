@@ -155,7 +155,8 @@ func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fen
 // incompatibility returns why a node cannot belong to this cluster, or an empty string.
 func (r *Requests) incompatibility(request *join.Request) string {
 	level, _ := r.FeatureLevels()
-	switch own := r.ClusterID(); {
+	own := r.ClusterID()
+	switch {
 	case request.ClusterID != "" && request.ClusterID != own:
 		return fmt.Sprintf("node %s has the data of cluster %s, this is cluster %s: "+
 			"start it with an empty directory to let it join here", request.Name(), request.ClusterID, own)

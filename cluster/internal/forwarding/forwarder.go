@@ -268,7 +268,8 @@ func (f *Forwarder) dial() <-chan bool {
 
 // sendAfterDial sends a copy of the request, or reports on the channel results why it cannot.
 func (f *Forwarder) sendAfterDial(ctx context.Context, connected bool) {
-	switch withdrawn := connected && isWithdrawn(ctx); {
+	withdrawn := connected && isWithdrawn(ctx)
+	switch {
 	case withdrawn && f.copies == 0:
 		f.results <- sendResult{final: true, err: f.route.State.NotLeader()}
 	case withdrawn:

@@ -88,7 +88,8 @@ func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if err != nil {
 		log = log.With("error", err)
 	}
-	switch runs := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
+	runs := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote))
+	switch {
 	case runs && !last.noted:
 		last.noted = true
 		log.Info(o.Names.Of(s) + " runs, but takes no part in " + event.Subject(o.Self.Group) + " yet")
@@ -104,7 +105,8 @@ func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 
 // checkLeader logs whether this node has been without a leader for limit, or has one again.
 func (o *Outages) checkLeader(now time.Time, limit time.Duration) {
-	switch _, id := o.State.Leader(); {
+	_, id := o.State.Leader()
+	switch {
 	case id != "":
 		if o.leader.logged {
 			o.Log.Info("this node reaches a leader again", "leader", o.Names.OfID(id), "after", now.Sub(o.leader.heard).Round(time.Second))

@@ -105,7 +105,8 @@ func (m *Monitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
 	name := m.names.Of(member)
 	_, was := m.wrongClocks[member.ID]
-	switch is := isFarOff(ahead, was); {
+	is := isFarOff(ahead, was)
+	switch {
 	case is && !was:
 		g.Log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
 			m.names.Subject(member, name), describeOffset(ahead)))

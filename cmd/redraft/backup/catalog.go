@@ -140,7 +140,8 @@ func (f *finder) addEntries(file archive.File) error {
 
 // addHistory records the stores of a group, or what a node keeps to undo flushes.
 func (f *finder) addHistory(dir string) error {
-	switch h, err := cluster.ReadHistory(dir); {
+	h, err := cluster.ReadHistory(dir)
+	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return err
 	case err != nil:
@@ -164,7 +165,8 @@ func (f *finder) noteDamage(err error) {
 
 // add records a file. If the user named it explicitly, it has to be a backup.
 func (f *finder) add(path string, named bool) error {
-	switch file, isEntries := archive.ParseName(path); {
+	file, isEntries := archive.ParseName(path)
+	switch {
 	case named || strings.HasSuffix(path, ".rdb"):
 		return f.addBackup(path, named)
 	case isEntries:

@@ -104,7 +104,8 @@ func (d *Dump) change(state string, do func() error) {
 	} else if err != nil {
 		state = dumpFailed
 	}
-	switch before := d.state.Swap(&state); {
+	before := d.state.Swap(&state)
+	switch {
 	case *before == state:
 	case state == dumpSpread:
 		d.log.Info("the cluster is spread, so this node keeps no file with the name in dbfilename: take backups with `redraft backup`",

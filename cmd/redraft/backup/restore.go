@@ -163,7 +163,8 @@ func (r *Replay) apply(ctx context.Context, entries *groupReader, last uint64) (
 // explain turns the error of apply into one that says what to do.
 func (r *Replay) explain(reached Result, err error) error {
 	at := fmt.Sprintf("entry %d of %s", reached.Index, reached.Time.Format(TimeLayout))
-	switch ended := errors.Is(err, io.EOF); {
+	ended := errors.Is(err, io.EOF)
+	switch {
 	case errors.Is(err, context.Canceled):
 		return err
 	case r.Machine.Clock() == 0 && err == nil:

@@ -35,7 +35,8 @@ func isTooDeep(text string) bool {
 	tokens := json.NewDecoder(strings.NewReader(text))
 	tokens.UseNumber()
 	for depth := 0; depth <= jsonDepth; {
-		switch token, err := tokens.Token(); {
+		token, err := tokens.Token()
+		switch {
 		case err != nil:
 			return false
 		case token == json.Delim('{') || token == json.Delim('['):

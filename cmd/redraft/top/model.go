@@ -128,7 +128,8 @@ func (m *model) press(key string) tea.Cmd {
 	views := len(observe.Views())
 	moves := map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -m.height / 2, "pgdown": m.height / 2,
 		"home": -len(m.table.Rows), "end": len(m.table.Rows)}
-	switch n, _ := strconv.Atoi(key); {
+	n, _ := strconv.Atoi(key)
+	switch {
 	case key == "q" || key == "ctrl+c":
 		return tea.Quit
 	case n >= 1 && n <= views:

@@ -178,7 +178,8 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 		if from[i].typ == "stream" {
 			streams = append(streams, key)
 		}
-		switch what := compareKeyInfo(from[i], to[i], p.from.hasExpireTime, time.Now().UnixMilli()); {
+		what := compareKeyInfo(from[i], to[i], p.from.hasExpireTime, time.Now().UnixMilli())
+		switch {
 		case from[i].typ != "" && contentReader(from[i].typ) == nil:
 			found = append(found, difference{key: key, what: "redraft does not have the type " + strconv.Quote(from[i].typ), unsupported: true})
 		case what != "":

@@ -56,7 +56,8 @@ func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 		replies = r.askAll(args, command{"PTTL", r.key}, command{"TIME"})
 		now = asTime(replies[2])
 	}
-	switch n := asInt(replies[1]); n {
+	n := asInt(replies[1])
+	switch n {
 	case -1:
 		return replies[0], 0
 	case -2:

@@ -314,7 +314,8 @@ func (d database) send(ctx context.Context, commands []command) []result {
 	_, first := pipe.Exec(ctx)
 	results := make([]result, len(sent))
 	for i, c := range sent {
-		switch value, err := c.Result(); {
+		value, err := c.Result()
+		switch {
 		case errors.Is(err, redis.Nil):
 		case value == "OK": // the library adds the error of a later command to it
 			results[i] = result{value: value}

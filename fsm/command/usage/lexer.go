@@ -149,7 +149,8 @@ func (s *scanner) word() string {
 // finish separates the type from a word such as "start:integer". Other colons belong to the word, as in "ip:port".
 func (n node) finish() node {
 	if i := strings.LastIndexByte(n.text, ':'); i > 0 {
-		switch t := Type(n.text[i+1:]); t {
+		t := Type(n.text[i+1:])
+		switch t {
 		case String, Integer, Double, Key, Pattern, UnixTime:
 			n.text = n.text[:i]
 			n.typ = t

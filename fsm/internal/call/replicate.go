@@ -160,7 +160,8 @@ func ByHandler(*Context) {}
 // AsDeadline sends the deadline of the command's key, or DEL if the key was deleted.
 func AsDeadline(ctx *Context) {
 	key := ctx.Args[1]
-	switch ref, found := ctx.DB.Find(key); {
+	ref, found := ctx.DB.Find(key)
+	switch {
 	case !found:
 		ctx.Send("DEL", key)
 	case ref.Deadline() == 0:

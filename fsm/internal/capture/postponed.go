@@ -49,7 +49,8 @@ func (p *postponed) swap(a, b int) {
 // writeWhole records the whole value of a key or that it does not exist, now or at the end of the unit.
 func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
 	p, db := &r.postponed, r.state.Databases[number]
-	switch ref, found := db.Find(key); {
+	ref, found := db.Find(key)
+	switch {
 	case p.has(number, key):
 	case !found:
 		r.values.deleted(kind, number, key)

@@ -197,7 +197,8 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 	}
 	c.changed = whole
 	for _, key := range effects.keys {
-		switch _, found := ctx.DB.Find(key); {
+		_, found := ctx.DB.Find(key)
+		switch {
 		case effects.byKey[string(key)] == nil:
 		case found:
 			r.writeCommands(ctx.DBNumber, key, effects.byKey[string(key)]...)

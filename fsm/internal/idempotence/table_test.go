@@ -37,7 +37,8 @@ func TestTableAndModel(t *testing.T) {
 	table.SetRetention(Retention{seconds, most})
 	want, wantFrozen, now := model{}, model{}, uint64(100)
 	for range 5000 {
-		switch n := rnd.IntN(30); n {
+		n := rnd.IntN(30)
+		switch n {
 		case 0:
 			frozen, wantFrozen = table, maps.Clone(want)
 			table = frozen.Fork()

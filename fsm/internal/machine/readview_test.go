@@ -40,7 +40,8 @@ func TestEveryReadOnView(t *testing.T) {
 		var calls []fsm.Call
 		var items [][]byte
 		for _, spec := range slices.Repeat(specs, 3) {
-			switch args := w.Invoke(rnd, spec); {
+			args := w.Invoke(rnd, spec)
+			switch {
 			case !spec.Accepts(len(args)) || len(args) > 20:
 			case spec.IsRead():
 				calls = append(calls, fsm.Call{Spec: spec, Args: args, Out: &out, User: "default", NoTouch: true})

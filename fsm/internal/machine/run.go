@@ -42,7 +42,8 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 	ctx.Writing = true
 	ctx.Waiting.Item = item
 	m.reportAdded()
-	switch do := handlerOf(m.state, spec); {
+	do := handlerOf(m.state, spec)
+	switch {
 	case h.Travels && topLevel:
 		ended = ctx.runTravelling(do, len(item))
 	case spec.Is(command.Internal) && ItemHooksOf(spec).Unlimited:

@@ -256,7 +256,8 @@ func (v *Move) Disturb(rnd *rand.Rand, specs []*command.Spec) {
 	l.Stamp += int64(rnd.IntN(40))
 	args, _ := CommandOnLarge(rnd, spec)
 	it := logitem.Append(nil, 0, args)
-	switch n := rnd.IntN(40); {
+	n := rnd.IntN(40)
+	switch {
 	case n == 0:
 		names := []string{"list-max-listpack-size", "stream-node-max-entries", "hash-max-listpack-entries", "zset-max-listpack-entries",
 			"set-max-intset-entries", fsm.ParamListPacked}

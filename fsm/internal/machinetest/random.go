@@ -299,7 +299,8 @@ func RandomKeyOf(rnd *rand.Rand, group string) []byte {
 	const each = 8 // keys of a type; what is left is for strings
 	types := []string{"hash", "list", "set", "hyperloglog"}
 	i := rnd.IntN(differentialKeys)
-	switch at := slices.Index(types, group); {
+	at := slices.Index(types, group)
+	switch {
 	case rnd.IntN(30) == 0:
 	case at >= 0:
 		i = at*each + rnd.IntN(each)

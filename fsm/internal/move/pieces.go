@@ -63,7 +63,8 @@ func (c *cutter) following() *cutter {
 
 // cutterOf returns the first cutter for a key. It returns nil for a value in a compact encoding, which cannot be cut.
 func cutterOf(db *keyspace.Database, ref keyspace.Ref) *cutter {
-	switch typ := ref.Type(); {
+	typ := ref.Type()
+	switch {
 	case ref.IsRaw():
 		return cutString(db.TextAt(ref, nil))
 	case typ == keyspace.TypeStream:

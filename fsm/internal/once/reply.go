@@ -192,7 +192,8 @@ func (r *Recorder) Verbatim(format, text string) {
 // cannot take them one by one.
 func (r *Recorder) BulkPieces(size int, pieces iter.Seq[[]byte]) {
 	out, takesPieces := r.Out.(interface{ BulkPieces(int, iter.Seq[[]byte]) })
-	switch fits := r.fits(size); {
+	fits := r.fits(size)
+	switch {
 	case !fits && takesPieces:
 		out.BulkPieces(size, pieces)
 	case fits || r.Out != reply.Discard:
@@ -219,7 +220,8 @@ func Replay(encoded []byte, out reply.Sink) bool {
 
 // replayCall makes one call of the sink, and returns the number of elements that it announces.
 func replayCall(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
-	switch tag := in.Byte(); tag {
+	tag := in.Byte()
+	switch tag {
 	case tagStatus:
 		out.Status(string(in.Bytes()))
 	case tagError:

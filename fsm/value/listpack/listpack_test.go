@@ -138,7 +138,8 @@ func randomEdit(r *rand.Rand, dst []byte, lp Listpack, model [][]byte) (Listpack
 		i = r.IntN(len(model))
 	}
 	e, ok := lp.Index(i)
-	switch op := r.IntN(6); {
+	op := r.IntN(6)
+	switch {
 	case op == 0:
 		own := slices.Clone(lp)
 		return own.Append(own, v, w), append(model, v, w)

@@ -196,7 +196,8 @@ func changeStream(t *testing.T, rnd *rand.Rand, m *value.Memory, s *Stream, want
 	case 4:
 		changeGroups(rnd, m, s, pick)
 	case 5:
-		switch newest, any := s.LastEntryID(); {
+		newest, any := s.LastEntryID()
+		switch {
 		case !any:
 			s.SetLastID(pick())
 		case rnd.IntN(4) == 0:

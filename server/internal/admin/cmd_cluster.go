@@ -222,7 +222,8 @@ func (cl *Cluster) clusterReplicas(caller session.Caller, args [][]byte, out rep
 // clusterFailureReports replies with 1 if this node considers the other node down, and with 0 otherwise. Nodes do not report failures to
 // each other.
 func (cl *Cluster) clusterFailureReports(_ session.Caller, args [][]byte, out reply.Sink) {
-	switch _, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(args[2])); {
+	_, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(args[2]))
+	switch {
 	case !ok:
 		out.Error(errUnknownNode(args[2]))
 	case n.Down:

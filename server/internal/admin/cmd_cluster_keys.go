@@ -49,7 +49,8 @@ func (k *SlotKeys) flushSlotCommand() *command.Spec {
 }
 
 func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sink) {
-	switch set, text := parseSlotArgs(args[2:3], false); {
+	set, text := parseSlotArgs(args[2:3], false)
+	switch {
 	case len(args) > 4:
 		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
 	case text != "":
@@ -66,7 +67,8 @@ func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sin
 
 // trimSlots has nothing to delete: it rejects slots that the node serves, and the node does not show any keys in other slots.
 func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sink) {
-	switch n, ok := fsm.ParseInt(args[2]); {
+	n, ok := fsm.ParseInt(args[2])
+	switch {
 	case !command.IsWord(args[1], "RANGES"):
 		out.Error(errs.TrimNoRanges)
 	case !ok:
@@ -93,7 +95,8 @@ type scanOptions struct {
 func parseScanOptions(args [][]byte) (o scanOptions, text string) {
 	o.slot, o.matchSlot = command.NoSlot, command.NoSlot
 	for pair := range slices.Chunk(args, 2) {
-		switch n, isNumber := fsm.ParseInt(pair[len(pair)-1]); {
+		n, isNumber := fsm.ParseInt(pair[len(pair)-1])
+		switch {
 		case len(pair) < 2:
 			return o, errs.Syntax
 		case command.IsWord(pair[0], "SLOT"):

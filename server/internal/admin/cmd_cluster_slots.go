@@ -243,7 +243,8 @@ func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, text string)
 	if len(args) <= at || len(args) > at+2 || !command.IsWord(args[at], "TIMEOUT") {
 		return args, moveTimeout, ""
 	}
-	switch ms, ok := fsm.ParseInt(args[len(args)-1]); {
+	ms, ok := fsm.ParseInt(args[len(args)-1])
+	switch {
 	case len(args) == at+1:
 		return nil, 0, errs.MissingTimeout
 	case !ok:

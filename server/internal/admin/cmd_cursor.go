@@ -29,7 +29,8 @@ func cursorRead(caller session.Caller, args [][]byte, out reply.Sink) {
 	if len(args) == 6 && command.IsWord(args[4], "COUNT") {
 		count, valid = fsm.ParseInt(args[5])
 	}
-	switch store, owner := caller.Client().Cursors(); {
+	store, owner := caller.Client().Cursors()
+	switch {
 	case !isID:
 		out.Error(errs.CursorID)
 	case !valid || count < 0:
@@ -41,7 +42,8 @@ func cursorRead(caller session.Caller, args [][]byte, out reply.Sink) {
 
 func cursorDel(caller session.Caller, args [][]byte, out reply.Sink) {
 	id, isID := fsm.ParseInt(args[3])
-	switch store, owner := caller.Client().Cursors(); {
+	store, owner := caller.Client().Cursors()
+	switch {
 	case !isID:
 		out.Error(errs.CursorID)
 	case !store.Delete(owner, id):

@@ -126,7 +126,8 @@ func (dbg *Debug) debugLog(_ session.Caller, args [][]byte, out reply.Sink) {
 
 // debugProtocol shows each kind of reply once, so that clients can be tested with it.
 func debugProtocol(caller session.Caller, args [][]byte, out reply.Sink) {
-	switch kind := strings.ToLower(string(args[2])); {
+	kind := strings.ToLower(string(args[2]))
+	switch {
 	case kind == "attrib":
 		if out.RESP3() { // a RESP2 client gets only the reply that the attribute describes
 			caller.Out().Attribute(1)

@@ -271,7 +271,8 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 		var items [][]byte
 		var asked []*migratingKey
 		for _, k := range keys {
-			switch watched, same := m.from.Machine.Vouch(&k.watcher); {
+			watched, same := m.from.Machine.Vouch(&k.watcher)
+			switch {
 			case !same:
 				changed = append(changed, k)
 			case k.payload != nil:
@@ -393,7 +394,8 @@ func (l *migrationLink) send(request []byte) (fault string) {
 // answer reads the reply to one request. The reply is a single line: OK, a number, or an error.
 func (l *migrationLink) answer() (refused, fault string) {
 	_ = l.conn.SetDeadline(time.Now().Add(l.timeout))
-	switch line, err := l.in.ReadSlice('\n'); {
+	line, err := l.in.ReadSlice('\n')
+	switch {
 	case err != nil:
 		return "", errMigrateReading
 	case line[0] == '-':

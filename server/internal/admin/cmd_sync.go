@@ -40,7 +40,8 @@ func (rp *Replication) SyncCommands() []*command.Spec {
 // syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again. After any
 // other error except LOADING it forgets its offset, and sends SYNC.
 func syncRefusal(text string) string {
-	switch kind, reason, _ := strings.Cut(text, " "); kind {
+	kind, reason, _ := strings.Cut(text, " ")
+	switch kind {
 	case "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "BUSY":
 		return errs.NoSync + reason
 	}

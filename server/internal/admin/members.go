@@ -84,7 +84,8 @@ func (ms *Members) awaitChange(ctx context.Context, request memberRequest, answe
 	defer cancel()
 	removesSelf := answer.id == ms.Node.ID && (request.verb == removeMember || request.verb == forgetMember)
 	isSeen := func() bool {
-		switch status := c.Status(core.RootGroup); {
+		status := c.Status(core.RootGroup)
+		switch {
 		case removesSelf: // it may never get the entry, and then learns of its removal from the leader's status
 			return c.Removed(core.RootGroup)
 		case request.verb == transferLeadership:
@@ -150,7 +151,8 @@ func (ms *Members) execute(ctx context.Context, request memberRequest) (answer m
 
 // apply calls the cluster's method for a verb.
 func (ms *Members) apply(ctx context.Context, verb memberVerb, id, addr string) error {
-	switch c := ms.Node.Cluster(); verb {
+	c := ms.Node.Cluster()
+	switch verb {
 	case addMember:
 		return c.AddMember(ctx, core.RootGroup, id, addr)
 	case removeMember:

@@ -73,7 +73,8 @@ func Find(root fs.FS) Group {
 // ownName returns the cgroup in the text of /proc/self/cgroup that controls memory, or an empty string.
 func ownName(text string) (name string, isV1 bool) {
 	for line := range strings.Lines(text) {
-		switch f := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3); {
+		f := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3)
+		switch {
 		case len(f) < 3:
 		case hasMemory(f[1]):
 			return f[2], true

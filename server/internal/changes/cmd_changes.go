@@ -47,7 +47,8 @@ func parseOptions(args [][]byte, databases int) (o options, problem string) {
 		if len(rest) == 1 {
 			return o, errs.Syntax
 		}
-		switch n, isInt := fsm.ParseInt(rest[1]); {
+		n, isInt := fsm.ParseInt(rest[1])
+		switch {
 		case command.IsWord(rest[0], "MATCH"):
 			o.filter.Pattern = append([]byte{}, rest[1]...) // not nil, even if it is empty
 		case command.IsWord(rest[0], "COUNT"):
@@ -175,7 +176,8 @@ func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits boo
 
 // restrict limits a filter to what the client's user may read now. That may have changed while the command waited.
 func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spec, args [][]byte) error {
-	switch u := s.node.Access().Users.Named(c.Rights.User); {
+	u := s.node.Access().Users.Named(c.Rights.User)
+	switch {
 	case u == nil || u.Generation() != c.Rights.Generation:
 		return reader.Error(errs.Rights)
 	case !u.Unrestricted():

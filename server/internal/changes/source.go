@@ -28,7 +28,8 @@ type source struct {
 
 // Head implements reader.Source. It waits until this node knows the ACL users that were in effect at the head.
 func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
-	switch c, m := s.caller.Client(), s.node.ClusterMap(); {
+	c, m := s.caller.Client(), s.node.ClusterMap()
+	switch {
 	case !confirm:
 		h, err = s.knownHead(group)
 	case group > m.LastGroup: // this node is lagging, and could not confirm group 0

@@ -14,7 +14,8 @@ func (n *Node) Overdue() *running.Script { return n.Scripts.Overdue(n.Settings.b
 
 // KillScripts stops the scripts, or the functions, that exceed busy-reply-threshold. It returns an error text for the client.
 func (n *Node) KillScripts(functions bool) string {
-	switch killed, obstacle := n.Scripts.TryKill(functions, n.Settings.busyLimit()); {
+	killed, obstacle := n.Scripts.TryKill(functions, n.Settings.busyLimit())
+	switch {
 	case killed:
 		return ""
 	case obstacle == nil:

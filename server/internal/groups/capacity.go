@@ -43,7 +43,8 @@ func (c *Capacity) Reached() bool {
 // Err returns an error that names the limit and the size if the group is at capacity, and otherwise nil.
 func (c *Capacity) Err() error {
 	g := c.copy
-	switch voter, used := c.voters.Load(), g.Machine.Used(); {
+	voter, used := c.voters.Load(), g.Machine.Used()
+	switch {
 	case g.Machine.Room() < 0:
 		return fmt.Errorf("the data take %d bytes of memory, and a database is near its limit of 64 GiB; more needs sharding", used)
 	case g.node.Memory.Short():
@@ -135,7 +136,8 @@ func (c *Capacity) Check(now time.Time) {
 	}
 	c.voters.Store(voters)
 	g.Machine.SetSpareMemory(g.node.Memory.LastRoom())
-	switch err, reached := c.Err(), &c.reached; {
+	err, reached := c.Err(), &c.reached
+	switch {
 	case err != nil && g.Leads():
 		if reached.IsZero() {
 			g.node.Log.Warn("memory is nearly full: writes that need more get OOM. Delete data, or give the nodes more memory",

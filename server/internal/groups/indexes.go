@@ -57,7 +57,8 @@ func (b *IndexBuilder) step() bool {
 		b.stalls = nil
 	}
 	answer := g.submit(ctx, [][]byte{fsm.BuildOtherIndexes(b.stalls)})
-	switch problem := output.ErrorText(answer.Replies); {
+	problem := output.ErrorText(answer.Replies)
+	switch {
 	case problem != "" && !slices.Contains(b.stalls, problem):
 		b.stalls = append(b.stalls, problem)
 		b.stalledAt = time.Now()

@@ -80,7 +80,8 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.rejection = nil
 	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
 	noWriteLeft := p.leftOut != nil && !slices.ContainsFunc(p.admitted, func(item []byte) bool { return !logitem.Travels(item) })
-	switch changed := g.UsersChangedAt(); {
+	changed := g.UsersChangedAt()
+	switch {
 	case p.Frame.Client != 0 && g.Machine.Ownership().Sealed:
 		// Apply would refuse the items. But the members are dropping the group, so the entry might never get an outcome.
 		p.rejection = &forward.Answer{Outcome: forward.NotApplied}

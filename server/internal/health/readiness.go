@@ -58,7 +58,8 @@ func (ch *Checker) CheckReady(ctx context.Context) error {
 // Only probes may depend on it. A node must be able to start, join and stop during the migration, because the migration needs a leader and
 // may need an operator.
 func (ch *Checker) CheckSourceLoaded() error {
-	switch source := ch.Node.Machine.Source(); {
+	source := ch.Node.Machine.Source()
+	switch {
 	case !source.Incomplete():
 		return nil
 	case source.Stopped != "":

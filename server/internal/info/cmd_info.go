@@ -74,7 +74,8 @@ func (rep *Reporter) sections() []section {
 // was among them.
 func wantedSections(args [][]byte) (names []string, defaults, all bool) {
 	for _, a := range args {
-		switch name := strings.ToLower(string(a)); name {
+		name := strings.ToLower(string(a))
+		switch name {
 		case "default":
 			defaults = true
 		case "all", "everything":

@@ -100,7 +100,8 @@ func (s *stream) Unblock(withError bool) {
 	if withError {
 		why, how = groups.EndError, fsm.UnblockError
 	}
-	switch b := s.client.Blocked.Load(); {
+	b := s.client.Blocked.Load()
+	switch {
 	case b == nil:
 	case b.Origin == nil:
 		b.Finish(why)

@@ -67,7 +67,8 @@ func (f fanOut) gather(out *output.Buffer) {
 		out.Error(errs.NoMaster)
 		return
 	}
-	switch complete, text := call.gathering.ask(f); {
+	complete, text := call.gathering.ask(f)
+	switch {
 	case text != "":
 		call.failOrWait(text, out)
 	case !complete:

@@ -155,7 +155,8 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		limit = time.Duration(ms) * time.Millisecond
 	}
 	why := c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, done, nil)
-	switch answered := m.Unfollow(t); {
+	answered := m.Unfollow(t)
+	switch {
 	case t.Call.Refused:
 		call.Args = t.Call.Args // without $, so that no entry is missed
 		out.RefuseSlot()

@@ -234,7 +234,8 @@ func (x *exchange) shouldGiveUp() bool {
 // awaitData waits like a blocked client until something arrives from the member. If something ends the wait on this node, awaitData tells
 // the member.
 func (x *exchange) awaitData() {
-	switch why := x.client.Wait(x.blocked, math.MaxInt64, x.stream.Arrivals(), nil); {
+	why := x.client.Wait(x.blocked, math.MaxInt64, x.stream.Arrivals(), nil)
+	switch {
 	case why == groups.EndGone:
 		x.stream.Close()
 	case why == groups.EndLost && !x.leaving:

@@ -157,7 +157,8 @@ func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember boo
 func combinedError(pieces []Call, applied bool) (text string) {
 	uncertain := false
 	for i := range pieces {
-		switch problem := output.ErrorText(pieces[i].Reply); {
+		problem := output.ErrorText(pieces[i].Reply)
+		switch {
 		case pieces[i].Refused:
 		case problem == "":
 			applied = true

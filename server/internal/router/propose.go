@@ -137,7 +137,8 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 		if write.Info == nil || !call.has(writes) {
 			return done
 		}
-		switch failure := errs.Failure(t.client.WriteRefusal(t.copy, write.Info, write.Args)); failure {
+		failure := errs.Failure(t.client.WriteRefusal(t.copy, write.Info, write.Args))
+		switch failure {
 		case "": // this node has just become the leader
 			return done
 		case errs.NoLeader:

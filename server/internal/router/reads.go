@@ -29,7 +29,8 @@ type readBuffers struct {
 // read runs a read, and the reads of the batch that directly follow it.
 func (t *copyTarget) read(first *Call) {
 	r, c := t.batch.request, t.client
-	switch failure := t.awaitReads(); {
+	failure := t.awaitReads()
+	switch {
 	case t.failsWithCopy(failure), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was lagging may only now have learned of it
 		first.refuse(errs.SlotMoving)
 		return

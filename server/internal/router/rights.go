@@ -63,7 +63,8 @@ func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 // recheckRights returns a failure if, as far as this node or its copy g knows, the user's permissions have changed since the last command
 // was authorized. That can happen while the command waits.
 func (c *Client) recheckRights(g *groups.Copy) errs.Failure {
-	switch now := c.node.Access(); {
+	now := c.node.Access()
+	switch {
 	case c.Rights.Access == nil:
 	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
 		return c.reauthorizeAfter(g.UsersChangedAt())

@@ -23,7 +23,8 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 		return stays
 	}
 	proposes := false
-	switch hint := c.node.Machine.HintScript(call.Spec, call.Args); {
+	hint := c.node.Machine.HintScript(call.Spec, call.Args)
+	switch {
 	case hint.ReadsOnly:
 	case g.OverMemory(): // the item records that memory is short
 		proposes = true

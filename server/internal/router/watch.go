@@ -81,7 +81,8 @@ func (c *Client) atWatcher(call Call) *Call {
 	if m := c.node.ClusterMap(); m.IsSpread() && w.slot != otherDatabases {
 		owner = c.router.groups.GroupOf(m, w.slot)
 	}
-	switch g := w.copy.Load(); {
+	g := w.copy.Load()
+	switch {
 	case w.missed || owner != w.group:
 	case g == nil:
 		call.slot = command.NoSlot

@@ -34,7 +34,8 @@ func authCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(args) == 3 {
 		user, password = args[1], args[2]
 	}
-	switch text := s.auth.awaitPassword(user, password); {
+	text := s.auth.awaitPassword(user, password)
+	switch {
 	case text != "":
 		out.Error(text)
 	case len(args) == 2 && s.node.Access().Users.Named(acl.Default).NoPass():
@@ -69,7 +70,8 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 	g.protocol = int(n)
 	for i := 2; i < len(args); i++ {
 		more := len(args) - 1 - i
-		switch option := strings.ToLower(string(args[i])); {
+		option := strings.ToLower(string(args[i]))
+		switch {
 		case option == "auth" && more >= 2:
 			g.user, g.password = args[i+1], args[i+2]
 			i += 2

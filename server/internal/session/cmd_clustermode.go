@@ -49,7 +49,8 @@ func refuseCopy(m *fsm.Machine, args [][]byte) (text string) {
 			return ""
 		}
 		i++
-		switch n, ok := fsm.ParseInt(args[i]); {
+		n, ok := fsm.ParseInt(args[i])
+		switch {
 		case !ok || n < 0 || n >= int64(m.Databases()):
 			return ""
 		case n == 0:

@@ -43,7 +43,8 @@ type trackingRequest struct {
 func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64) bool) (r trackingRequest, text string) {
 	for i := 1; i < len(args); i++ {
 		more := len(args) > i+1
-		switch option := strings.ToLower(string(args[i])); {
+		option := strings.ToLower(string(args[i]))
+		switch {
 		case option == "redirect" && more:
 			i++
 			text = r.redirectTo(args[i], connected)

@@ -247,7 +247,8 @@ func byUser(caller *session, _, name string) (condition, string) {
 
 func byDB(caller *session, option, value string) (condition, string) {
 	db, ok := fsm.ParseInt([]byte(value))
-	switch last := int64(caller.node.Machine.Databases() - 1); {
+	last := int64(caller.node.Machine.Databases() - 1)
+	switch {
 	case !ok || db < math.MinInt32 || db > math.MaxInt32:
 		return nil, fmt.Sprintf(errs.FilterInteger, strings.ToUpper(option))
 	case db < 0 || db > last:

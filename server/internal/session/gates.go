@@ -236,7 +236,8 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	if ready && !s.auth.provisional {
 		return ""
 	}
-	switch c, outlasts := s.node.Cluster(), s.mayOutlastStart(e, args); {
+	c, outlasts := s.node.Cluster(), s.mayOutlastStart(e, args)
+	switch {
 	case ready: // the node became ready after authGate ran
 	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
 		return ""

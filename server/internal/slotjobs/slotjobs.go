@@ -61,7 +61,8 @@ func (j *Job) update(m *clustermap.Map, now time.Time) {
 	if f := &m.Failure; f.Epoch >= j.Epoch && !f.Slots.Intersect(j.Slots).IsEmpty() {
 		j.reason = f.Reason
 	}
-	switch g := m.Group(j.Group); {
+	g := m.Group(j.Group)
+	switch {
 	case !j.Pending(m).IsEmpty():
 		return
 	case g != nil && j.Slots.Minus(g.Slots).IsEmpty():

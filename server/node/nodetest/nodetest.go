@@ -118,7 +118,8 @@ func (c *Cluster) Leader() (leader int) {
 		leader = -1
 		want := c.members[running[0]].node.Status().LeaderID
 		for _, i := range running {
-			switch s := c.members[i].node.Status(); {
+			s := c.members[i].node.Status()
+			switch {
 			case s.LeaderID == "" || s.LeaderID != want:
 				return false
 			case s.ID == want:

@@ -19,7 +19,8 @@ func DamageOne(i *Injector) {
 	n := i.Minority()[0]
 	all := node.Damages()
 	d := all[i.Rand.IntN(len(all))]
-	switch leader := i.Leader(); {
+	leader := i.Leader()
+	switch {
 	case d.Silent:
 		i.damageSilently(n, d)
 	case i.Chance(50) && leader != nil:

@@ -58,7 +58,8 @@ type register struct {
 }
 
 func (r *register) wrote(token string, err error) {
-	switch how := outcome(err); {
+	how := outcome(err)
+	switch {
 	case how == history.Unknown:
 		r.pending = append(r.pending, token)
 	case err == nil:
@@ -73,7 +74,8 @@ func (r *register) wrote(token string, err error) {
 func (r *register) saw(answer any) {
 	value := joined(answer)
 	token := value[:strings.IndexByte(value[:min(len(value), elementBytes)], ';')+1]
-	switch i := slices.Index(r.pending, token); {
+	i := slices.Index(r.pending, token)
+	switch {
 	case value != "" && value != strings.Repeat(element(token), bulkElements):
 		r.violated("write %q is half applied: %d of %d elements in %d bytes", token, strings.Count(value, token), bulkElements, len(value))
 	case i >= 0:

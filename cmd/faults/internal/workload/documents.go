@@ -69,7 +69,8 @@ func (c *worker) drawDocument() []string {
 		kind = history.JSONDocuments
 	}
 	key := c.key(kind, c.rnd.IntN(4))
-	switch chance := c.rnd.IntN(100); {
+	chance := c.rnd.IntN(100)
+	switch {
 	case chance < 50 || c.load.uncertain.tooMany(key):
 		return c.drawSearch()
 	case chance < 60:

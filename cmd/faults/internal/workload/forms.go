@@ -16,7 +16,8 @@ const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved
 // send sends a command with one key or a search, and returns its answer. In a sharded run it draws one of the forms; a search has only one
 // form.
 func (c *worker) send(words []string) (any, error) {
-	switch chance := c.rnd.IntN(100); {
+	chance := c.rnd.IntN(100)
+	switch {
 	case !c.load.tagged || chance < 70 || words[0] == "FT.SEARCH":
 		return c.conn.Do(words...)
 	case chance < 80:

@@ -105,7 +105,8 @@ func (o *operator) drawSlots() string {
 func (o *operator) drawShape(plan any, groups []testbed.Group) []string {
 	draining := testbed.TextsField(plan, "draining")
 	nodes := groups[0].Members
-	switch chance := o.rnd.IntN(100); {
+	chance := o.rnd.IntN(100)
+	switch {
 	case testbed.TextField(plan, "mode") != "spread" || chance < 10 || len(nodes) == 0:
 		return []string{"RAFT", "SPREAD"}
 	case chance < 40:

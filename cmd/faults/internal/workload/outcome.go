@@ -31,7 +31,8 @@ func outcome(err error) history.Outcome {
 	if strings.HasPrefix(string(refusal), "ERR the command needs more work") {
 		return history.NotApplied
 	}
-	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	code, _, _ := strings.Cut(string(refusal), " ")
+	switch code {
 	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED", "CROSSSLOT", "EXECABORT", "NOTAPPLIED":
 		return history.NotApplied
 	case "UNCERTAIN":

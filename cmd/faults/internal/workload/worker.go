@@ -157,7 +157,8 @@ func (c *worker) do(words []string) time.Duration {
 	if breaks(err) {
 		c.close(&c.conn)
 	}
-	switch to := c.redirection(err); {
+	to := c.redirection(err)
+	switch {
 	case to != nil && c.late: // it stays with its node
 		c.progressed.Store(true)
 	case to != nil:

@@ -89,7 +89,8 @@ func completeValue(f *pflag.Flag, current string) string {
 	if f == nil {
 		return ""
 	}
-	switch name, _ := pflag.UnquoteUsage(f); {
+	name, _ := pflag.UnquoteUsage(f)
+	switch {
 	case name == "file" || name == "directory" || name == "path":
 		return Paths
 	case strings.Contains(name, "|"):

@@ -77,7 +77,8 @@ func isConstant(p *parameter.Spec) bool { return p.Accepted != nil && p.Derive =
 
 // valueName returns the word for the value of a parameter, or its choices as in "yes|no".
 func valueName(p *parameter.Spec) string {
-	switch accepted := strings.Join(p.Accepted, "|"); {
+	accepted := strings.Join(p.Accepted, "|")
+	switch {
 	case isConstant(p) && accepted != "":
 		return accepted
 	case p.Kind == parameter.Bool:

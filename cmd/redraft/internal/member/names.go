@@ -17,7 +17,8 @@ var errNoMember = errors.New("no member has this address or id")
 
 // find returns the only member that a name stands for.
 func find(c *overview.Cluster, name string) (overview.Node, error) {
-	switch found := matches(c, name); len(found) {
+	found := matches(c, name)
+	switch len(found) {
 	case 0:
 		return overview.Node{}, fmt.Errorf("%w: %q; the members are %s", errNoMember, name, describe(c.Nodes))
 	case 1:
@@ -50,7 +51,8 @@ func matches(c *overview.Cluster, name string) []overview.Node {
 
 // aliases returns the other ways to write an address on localhost.
 func aliases(addr string) []string {
-	switch host, port, _ := net.SplitHostPort(addr); host {
+	host, port, _ := net.SplitHostPort(addr)
+	switch host {
 	case "localhost":
 		return []string{"127.0.0.1:" + port, "[::1]:" + port}
 	case "127.0.0.1", "::1":

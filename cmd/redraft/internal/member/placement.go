@@ -57,7 +57,8 @@ func unplaced(c *overview.Cluster) error {
 // incomplete returns a waiting error if a data group lacks its leader, its home or a copy.
 func incomplete(c *overview.Cluster, g overview.Group) error {
 	for _, m := range g.Members {
-		switch n := c.Node(m.ID); {
+		n := c.Node(m.ID)
+		switch {
 		case n == nil:
 			return waitFor("group %d to replace a member that was removed", g.Number)
 		case n.Up && (!m.Voter || !m.CaughtUp):

@@ -135,7 +135,8 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 
 // earlierRefusal returns the field refuses for the groups that a node leads.
 func earlierRefusal(node, config record) string {
-	switch least := config.number("min-replicas-to-write"); {
+	least := config.number("min-replicas-to-write")
+	switch {
 	case node.is("disk_writes_refused"):
 		return "disk"
 	case node.is("memory_writes_refused"):

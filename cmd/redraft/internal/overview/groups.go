@@ -133,7 +133,8 @@ func groupHealth(f *facts, g *Group) (string, Severity) {
 	if g.isNeeded() {
 		outage = Critical
 	}
-	switch down := count(g.Members, func(m Member) bool { return !m.Up }); {
+	down := count(g.Members, func(m Member) bool { return !m.Up })
+	switch {
 	case g.Abandoned:
 		return "abandoned", outage
 	case g.voters() == 0 && !g.isNeeded():
@@ -174,7 +175,8 @@ func checkVoters(j *judgement) {
 		}
 	}
 	const advice = " Each group gets a third voter by itself, if the cluster has three nodes that are neither drained nor replicas."
-	switch list := strings.Join(numbers, ", "); {
+	list := strings.Join(numbers, ", ")
+	switch {
 	case len(numbers) == 0:
 	case j.Mode == Single:
 		j.warn("two-voters", "", "The cluster has only two voters, so it stops if either one fails or restarts. Add a third voter with --join.")

@@ -108,7 +108,8 @@ func pending(j *judgement) string {
 
 // availableHeadline returns the headline of a cluster without a critical problem.
 func availableHeadline(c *Cluster) string {
-	switch down := count(c.Nodes, func(n Node) bool { return !n.Up }); {
+	down := count(c.Nodes, func(n Node) bool { return !n.Up })
+	switch {
 	case down > 0:
 		return fmt.Sprintf("Available, with %d of %d nodes down", down, len(c.Nodes))
 	case len(c.Problems) > 0:

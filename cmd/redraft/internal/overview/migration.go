@@ -27,7 +27,8 @@ func checkMigration(j *judgement) {
 		refused = "reads and writes are refused"
 	}
 	headline := fmt.Sprintf("Migrating from %s: %s", source, refused)
-	switch lag := time.Duration(r.number("migration_lag_ms")) * time.Millisecond; {
+	lag := time.Duration(r.number("migration_lag_ms")) * time.Millisecond
+	switch {
 	case stage == "stopped":
 		j.fail("migration-stopped", "The migration has stopped: "+refused, fmt.Sprintf("The migration from %s has stopped: %s. "+
 			"Remove the cause and send REPLICAOF again, or end it with REPLICAOF NO ONE.", source, reason))

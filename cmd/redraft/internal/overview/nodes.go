@@ -65,7 +65,8 @@ func roleOf(j *judgement, r record) Role {
 }
 
 func nodeHealth(j *judgement, n *Node) (string, Severity) {
-	switch r := j.node(n.ID); {
+	r := j.node(n.ID)
+	switch {
 	case !n.Up:
 		return "down", Critical
 	case r.is("removed"):
@@ -136,7 +137,8 @@ func checkNodes(j *judgement) {
 
 // checkPresence warns of a node that is not fully participating in the cluster.
 func checkPresence(j *judgement, n *Node) {
-	switch r, name := j.node(n.ID), n.Name(); {
+	r, name := j.node(n.ID), n.Name()
+	switch {
 	case !n.Up:
 		j.warn("node-down", n.ID, fmt.Sprintf("%s does not answer. Start it, or check the network to %s. "+
 			"If it is gone for good, use `redraft member replace`.", name, n.ClusterAddr))

@@ -10,7 +10,8 @@ import (
 
 // checkMembership reports whether the asked node can speak for a cluster. If not, it adds the problem.
 func checkMembership(j *judgement) bool {
-	switch self, root := j.self(), j.root(); {
+	self, root := j.self(), j.root()
+	switch {
 	case self.is("removed"):
 		j.fail("removed", "This node was removed from the cluster", "This node is no longer a member. Ask another node, and stop this one.")
 	case root.voters() == 0:
@@ -82,7 +83,8 @@ func movedVoter(j *judgement, g *Group) string {
 func leaderlessHeadline(j *judgement) string {
 	root := j.root()
 	lost := count(j.Groups, func(g Group) bool { return g.SlotCount > 0 && (g.Leader == "" || g.Abandoned) })
-	switch all := count(j.Groups, func(g Group) bool { return g.SlotCount > 0 }); {
+	all := count(j.Groups, func(g Group) bool { return g.SlotCount > 0 })
+	switch {
 	case lost == 0:
 		return "No leader in group 0: no node is ready, and commands that need that group are refused"
 	case lost < all || root.Leader != "":

@@ -42,7 +42,8 @@ func checkPlacement(j *judgement) {
 	if len(j.waits) > 0 {
 		w.Waiting = j.waits[0]["text"]
 	}
-	switch changing := count(j.Groups, func(g Group) bool { return g.changesMembers() }); {
+	changing := count(j.Groups, func(g Group) bool { return g.changesMembers() })
+	switch {
 	case j.Mode == Gathering:
 		w.Text = fmt.Sprintf("Gathering the slots in group 0: %s left", plural(len(j.Groups)-1, "data group"))
 	case changing > 0:

@@ -108,7 +108,8 @@ func constantValues(constants []*types.Const) (lines []string) {
 	limits := []string{"fsm.NewestLevel", "fsm/arena.Capacity", "fsm/blocked.KeysMost", "fsm/clustermap.MaxGroups",
 		"fsm/replication.MaxEntryBytes", "fsm/upload.Max*", "fsm/value.MaxDeadline", "fsm/value/listpack.MaxSize"}
 	for _, c := range constants {
-		switch name, value := qualify(c), c.Val().ExactString(); {
+		name, value := qualify(c), c.Val().ExactString()
+		switch {
 		case matches(limits, name):
 			lines = append(lines, name+": at least "+value)
 		case name != "server/node.Version":

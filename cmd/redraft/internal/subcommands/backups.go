@@ -156,7 +156,8 @@ func (d *download) save(path string) error {
 	began := time.Now()
 	d.env.Notef("waiting for a snapshot of the node\n")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
-	switch refusal, _ := errors.AsType[client.Error](err); {
+	refusal, _ := errors.AsType[client.Error](err)
+	switch {
 	case strings.HasPrefix(string(refusal), "ERR unknown command"):
 		return errors.New("the server is not a node of redraft; for a backup of Redis or Valkey, use redis-cli --rdb FILE")
 	case err != nil:

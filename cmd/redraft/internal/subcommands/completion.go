@@ -46,7 +46,8 @@ func (p *Program) printCompletionScript(args []string) error {
 // complete is cli.Command.Complete for the whole program.
 func (p *Program) complete(before []string, current string) string {
 	program := cli.Command{Sub: p.Commands(), PassOn: cmdline.Flags, Files: true}
-	switch dashes := slices.Index(before, "--"); {
+	dashes := slices.Index(before, "--")
+	switch {
 	case len(before) > 0 && before[0] == "help":
 		program.Words = append(cmdline.Names(), parametersTopic)
 		program.Files = false

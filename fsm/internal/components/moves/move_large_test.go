@@ -341,7 +341,8 @@ func FuzzMoveRecords(f *testing.F) {
 // fillModule is FillLarge for the keys of a group of commands, if that is a module's data type. The values move in several pieces.
 func fillModule(l *machinetest.Log, group string) {
 	for i := range 2 {
-		switch key := fmt.Sprintf("{x}%s:%d", group, i); group {
+		key := fmt.Sprintf("{x}%s:%d", group, i)
+		switch group {
 		case "json":
 			l.Ask("JSON.SET", key, "$", machinetest.DocumentOf(200))
 		case "bloom":

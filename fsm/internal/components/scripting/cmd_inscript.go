@@ -91,7 +91,8 @@ func WaitAOFInScript(_ *Host, ctx *machine.Context) {
 
 // checkWaitTimeout reports whether arg is a valid timeout in ms. Otherwise it answers with an error.
 func checkWaitTimeout(ctx *machine.Context, arg []byte) bool {
-	switch ms, ok := number.ParseInt(arg); {
+	ms, ok := number.ParseInt(arg)
+	switch {
 	case !ok:
 		ctx.Out.Error(errWaitTimeout)
 	case ms < 0:
@@ -134,7 +135,8 @@ func InfoInScript(_ *Host, ctx *machine.Context) {
 // DebugInScript is DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG only after DEBUG SET-DISABLE-DENY-SCRIPTS. SLEEP counts
 // as many instructions as a script executes in that time, and takes about as long. The script's clock does not advance then.
 func DebugInScript(h *Host, ctx *machine.Context) {
-	switch word := strings.ToLower(string(ctx.Args[1])); {
+	word := strings.ToLower(string(ctx.Args[1]))
+	switch {
 	case word == "protocol" && len(ctx.Args) == 3 && command.IsWord(ctx.Args[2], "ATTRIB"):
 		ctx.Out.Text("Some real reply following the attribute") // scripts do not see attributes
 	case word == "protocol" && len(ctx.Args) == 3:

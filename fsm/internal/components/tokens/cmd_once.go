@@ -77,7 +77,8 @@ func checkOnce(m *machine.Machine, args [][]byte) error {
 	if err != nil {
 		return err
 	}
-	switch hooks := machine.ItemHooksOf(spec); {
+	hooks := machine.ItemHooksOf(spec)
+	switch {
 	case hooks.Script || spec.Name == transactions.ItemName:
 		return hooks.Check(m, inner)
 	case spec.Is(command.Internal) || !spec.IsLogged():

@@ -177,7 +177,8 @@ func TestTailsShareALimit(t *testing.T) {
 	l.Ask("RENAME", "first", "other")
 	served := 0
 	for i := range outs {
-		switch out := outs[i].String(); {
+		out := outs[i].String()
+		switch {
 		case out == "":
 			t.Error("a reader has no reply")
 		case !machinetest.IsTooMuchWork(out):

@@ -69,7 +69,8 @@ func loadChunk(ctx *call.Context, f *filter, end int64, chunk []byte) {
 		return
 	}
 	ctx.Spend(int64(f.Len()))
-	switch b, offset := f.seek(end - int64(len(chunk))); {
+	b, offset := f.seek(end - int64(len(chunk)))
+	switch {
 	case b == nil:
 		ctx.Out.Error(errChunkOffset)
 	case uint64(len(chunk)) > b.size-offset:

@@ -102,7 +102,8 @@ func TestBitmap(t *testing.T) {
 	now := pair{bitmap{size: size}, make([]byte, size)}
 	var earlier []pair
 	for range 200 {
-		switch at := r.Uint64N(size); r.IntN(4) {
+		at := r.Uint64N(size)
+		switch r.IntN(4) {
 		case 0:
 			m.Pin()
 			earlier = append(earlier, pair{now.bitmap, bytes.Clone(now.model)})

@@ -157,7 +157,8 @@ func hpersistCommand(ctx *call.Context) {
 	}
 	changed := false
 	for _, field := range list {
-		switch at, found := h.Deadline(field); {
+		at, found := h.Deadline(field)
+		switch {
 		case !found:
 			ctx.Out.Int(fieldMissing)
 		case at == 0:

@@ -90,7 +90,8 @@ func lenient(ctx *call.Context) bool { return ctx.State.Foreign && ctx.HasRedis8
 // parseAnyOrder parses the arguments as Redis 8.6 does.
 func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
 	for len(args) > 0 && problem == "" {
-		switch o := optionOf(args[0]); {
+		o := optionOf(args[0])
+		switch {
 		case o == optFields:
 			args, problem = r.parseCounted(ctx, s, args[1:])
 		case o&s.known() == 0:
@@ -230,7 +231,8 @@ func fieldList(ctx *call.Context, args [][]byte, badCount string) (list [][]byte
 	case len(args) == 1:
 		return nil, call.ErrArity(ctx.Name())
 	}
-	switch n, ok := number.ParseInt(args[1]); {
+	n, ok := number.ParseInt(args[1])
+	switch {
 	case !ok || n < 1:
 		return nil, badCount
 	case n != int64(len(args)-2):
@@ -253,7 +255,8 @@ func optionDeadline(ctx *call.Context, unit string, text []byte) (at int64, prob
 
 // fieldDeadline parses a time in units of unit ms that counts from base.
 func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, problem string) {
-	switch n, ok := number.ParseInt(text); {
+	n, ok := number.ParseInt(text)
+	switch {
 	case !ok:
 		return 0, call.ErrNotInteger
 	case n < 0:

@@ -73,7 +73,8 @@ func typeName(n document.Node) string {
 
 func memoryCommand(ctx *call.Context) error {
 	path := pathIn(ctx.Args[3:])
-	switch doc, err := read(ctx, ctx.Args[2]); {
+	doc, err := read(ctx, ctx.Args[2])
+	switch {
 	case err != nil:
 		return err
 	case doc != nil:

@@ -29,7 +29,8 @@ func is(kind document.Kind) func(document.Node) bool {
 // run is the handler of a command whose arguments begin with a key and an optional path.
 func (q query) run(ctx *call.Context) error {
 	path := pathIn(ctx.Args[2:])
-	switch doc, err := read(ctx, ctx.Args[1]); {
+	doc, err := read(ctx, ctx.Args[1])
+	switch {
 	case err != nil:
 		return err
 	case doc != nil:

@@ -185,7 +185,8 @@ func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keys
 // that does not apply to the eviction policy has no effect.
 func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
 	word := ctx.Access.Time
-	switch counts := ctx.Parameters.Eviction.Policy.LFU(); {
+	counts := ctx.Parameters.Eviction.Policy.LFU()
+	switch {
 	case counts && o.freq >= 0:
 		word = word.WithCount(uint8(o.freq))
 	case !counts && o.idle >= 0:

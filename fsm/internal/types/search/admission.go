@@ -97,7 +97,7 @@ func affordMemory(ctx *call.Context, room int64) {
 		for _, x := range indexesFor(ctx).All() {
 			if x.Definition().Covers(key) {
 				need += estimateGrowth(ctx, x, args, room-need)
-				ctx.NeedRoom(size+need)
+				ctx.NeedRoom(size + need)
 			}
 		}
 	}
@@ -105,7 +105,8 @@ func affordMemory(ctx *call.Context, room int64) {
 
 // estimateGrowth returns the bytes that one index needs for a key with the given arguments. It may stop counting beyond room.
 func estimateGrowth(ctx *call.Context, x *catalog.Index, args [][]byte, room int64) int64 {
-	switch onJSON := x.Definition().OnJSON; {
+	onJSON := x.Definition().OnJSON
+	switch {
 	case copiesKey(ctx.Spec):
 		return x.EstimateKey(ctx.DB, ctx.Args[1], room, ctx)
 	case ctx.Spec.Group == groupHash && !onJSON:

@@ -34,7 +34,8 @@ func aliasAddCommand(ctx *call.Context) {
 
 func aliasUpdateCommand(ctx *call.Context) {
 	indexes, alias := indexesFor(ctx), string(ctx.Args[1])
-	switch old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2])); {
+	old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2]))
+	switch {
 	case x == nil:
 		conflict(ctx, errUnknownToAlias)
 	case indexes.Named(alias) != nil:

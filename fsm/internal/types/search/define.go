@@ -67,7 +67,8 @@ func spendParsing(ctx *call.Context, args [][]byte) {
 func createCommand(ctx *call.Context) {
 	spendParsing(ctx, ctx.Args)
 	indexes := indexesFor(ctx)
-	switch def, err := schema.Parse(ctx.Args[1:]); {
+	def, err := schema.Parse(ctx.Args[1:])
+	switch {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errCreateDatabase)
 	case indexes.Find(string(ctx.Args[1])) != nil:
@@ -77,7 +78,7 @@ func createCommand(ctx *call.Context) {
 	case len(indexes.All()) >= catalog.MaxIndexes:
 		ctx.Out.Error(errTooMany("indexes"))
 	case permitted(ctx, def, command.Access):
-		ctx.NeedRoom(def.Bytes()+index.EmptyBytes(def))
+		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
 		indexes.Create(def)
 		redefined(ctx)
 	}
@@ -89,13 +90,14 @@ func alterCommand(ctx *call.Context) {
 		return
 	}
 	spendParsing(ctx, slices.Concat(x.Definition().Args(), ctx.Args))
-	switch def, err := x.Definition().Alter(ctx.Args[2:]); {
+	def, err := x.Definition().Alter(ctx.Args[2:])
+	switch {
 	case errors.As(err, new(schema.DuplicateError)):
 		conflict(ctx, err.Error())
 	case err != nil:
 		ctx.Out.Error(err.Error())
 	default:
-		ctx.NeedRoom(def.Bytes()+index.EmptyBytes(def))
+		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
 		indexesFor(ctx).Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
 		redefined(ctx)
 	}

@@ -26,7 +26,8 @@ func dropCommand(ctx *call.Context) {
 }
 
 func drop(ctx *call.Context) {
-	switch x := lookup(ctx, ctx.Args[1], errUnknownToDrop); {
+	x := lookup(ctx, ctx.Args[1], errUnknownToDrop)
+	switch {
 	case x == nil:
 	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py has sent an empty word in the place of DD
 		remove(ctx, x)

@@ -162,7 +162,8 @@ func (s *searchModel) write() {
 }
 
 func (s *searchModel) step() {
-	switch n := s.IntN(100); {
+	n := s.IntN(100)
+	switch {
 	case n < 4 && s.move == nil:
 		key := modelKey(s.IntN(modelTags), 0)
 		s.move = machinetest.BeginMove(s.groups[s.owner(key)], s.groups[1-s.owner(key)], machinetest.SlotsOf(key))

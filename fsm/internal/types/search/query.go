@@ -77,7 +77,8 @@ func (r reader) handle(ctx *call.Context) {
 	if x == nil {
 		return
 	}
-	switch target := (request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)}); {
+	target := (request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)})
+	switch {
 	case x.Building() && !r.whileBuilding:
 		ctx.Out.Error(errBuilding(ctx))
 	case isNested(ctx) && r.wantsCursor(ctx.Args):

@@ -50,7 +50,8 @@ func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested
 // lookup returns the index with a name or an alias. If there is none, it answers with missing and returns nil. It also does so, with another
 // error, if the user must not read the keys of the index.
 func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
-	switch x := indexesFor(ctx).Find(string(name)); {
+	x := indexesFor(ctx).Find(string(name))
+	switch {
 	case x == nil:
 		conflict(ctx, missing)
 	case ctx.DBNumber != 0:

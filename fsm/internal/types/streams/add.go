@@ -79,7 +79,8 @@ func addEntry(ctx *call.Context, key []byte, old *stream.Stream, o *addOptions, 
 	if old != nil {
 		s = writableStream(ctx, key, s)
 	}
-	switch err := s.Add(ctx.DB.Memory(), id, pairs, ctx.Parameters.StreamNode); {
+	err := s.Add(ctx.DB.Memory(), id, pairs, ctx.Parameters.StreamNode)
+	switch {
 	case errors.Is(err, stream.ErrIDTooSmall):
 		ctx.Out.Error(errAddSmaller)
 		return

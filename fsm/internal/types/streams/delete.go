@@ -93,7 +93,8 @@ func xackdelCommand(ctx *call.Context) {
 
 // begin parses the options and the ids. It replies and returns false if they are invalid, or if s is nil.
 func (d *deletion) begin(ctx *call.Context, s *stream.Stream, args [][]byte) (ok bool) {
-	switch words, problem := d.parse(args); {
+	words, problem := d.parse(args)
+	switch {
 	case problem != "":
 		ctx.Out.Error(problem)
 	case s == nil:
@@ -120,7 +121,8 @@ func (d *deletion) parse(args [][]byte) (ids [][]byte, problem string) {
 		if !command.IsWord(args[0], "IDS") || len(args) < 2 {
 			return nil, call.ErrSyntax
 		}
-		switch n, ok := number.ParseInt(args[1]); {
+		n, ok := number.ParseInt(args[1])
+		switch {
 		case !ok || n < 1:
 			return nil, errIDCount
 		case n > int64(len(args)-2):

@@ -84,7 +84,8 @@ func answerDuplicate(ctx *call.Context, s *stream.Stream, o *addOptions) bool {
 
 func xidmprecordCommand(ctx *call.Context) {
 	m := message{bigcopy.String(ctx.Args[2]), bigcopy.String(ctx.Args[3])}
-	switch id, ok := parseID(ctx, ctx.Args[4]); {
+	id, ok := parseID(ctx, ctx.Args[4])
+	switch {
 	case !ok:
 	case m.producer == "":
 		ctx.Out.Error(errEmptyProducer)
@@ -100,7 +101,8 @@ func xidmprecordCommand(ctx *call.Context) {
 func recordMessage(ctx *call.Context, s *stream.Stream, m *message, id stream.ID) {
 	ctx.Spend(nodeWork(s.NodeAt(id)))
 	known, found := m.find(ctx, s)
-	switch _, exists := s.Entry(id); {
+	_, exists := s.Entry(id)
+	switch {
 	case !exists:
 		ctx.Out.Error(errNoMessage)
 		return
@@ -169,7 +171,8 @@ func parseRetention(args [][]byte) (r idempotence.Retention, problem string) {
 }
 
 func parseSetting(into *int, arg []byte, option string, most int64, unit string) (problem string) {
-	switch n, ok := number.ParseInt(arg); {
+	n, ok := number.ParseInt(arg)
+	switch {
 	case *into != 0:
 		return errSettingTwice(option)
 	case !ok:

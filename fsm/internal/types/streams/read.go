@@ -133,7 +133,8 @@ func readStreams(ctx *call.Context, group bool) {
 		readReady(ctx)
 		return
 	}
-	switch q, ok := parseReader(ctx, group); {
+	q, ok := parseReader(ctx, group)
+	switch {
 	case !ok || q.serveAll(ctx):
 	case q.block < 0:
 		ctx.Out.NullArray()

@@ -368,7 +368,8 @@ func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool)
 
 // parseLooseID parses an id, "-" or "+".
 func parseLooseID(ctx *call.Context, arg []byte, missing uint64) (id stream.ID, ok bool) {
-	switch text, _, _ := bytes.Cut(arg, []byte{0}); {
+	text, _, _ := bytes.Cut(arg, []byte{0})
+	switch {
 	case string(text) == "-":
 		return stream.ID{}, true
 	case string(text) == "+":

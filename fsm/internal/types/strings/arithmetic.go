@@ -126,7 +126,8 @@ func (floats) load(ctx *call.Context, ref keyspace.Ref) (float, string) {
 	if !ref.Found() {
 		return number.NewLongDouble(0), ""
 	}
-	switch n, ok := number.ParseLongDouble(ctx.Text(ref).Flat); { // a paged string is too long for a number
+	n, ok := number.ParseLongDouble(ctx.Text(ref).Flat)
+	switch { // a paged string is too long for a number
 	case !ok:
 		return nil, call.ErrNotFloat
 	case n.IsInf():

@@ -92,7 +92,8 @@ func bitcountCommand(ctx *call.Context) {
 	if reversed && !ctx.Dialect().Keys.BitRangeCheckedFirst {
 		p.unit = ""
 	}
-	switch s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.end, p.unit), 0); {
+	s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.end, p.unit), 0)
+	switch {
 	case !ok:
 	case reversed:
 		ctx.Out.Int(0)

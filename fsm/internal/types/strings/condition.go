@@ -118,7 +118,8 @@ func hashOf(s value.String) uint64 {
 }
 
 func digestCommand(ctx *call.Context) {
-	switch ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString); {
+	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
+	switch {
 	case !ok:
 	case found:
 		ctx.Out.Bulk(digestAt(ctx, ref))

@@ -133,7 +133,8 @@ func increx[N any](ctx *call.Context, o *increxOptions, kind arithmetic[N]) {
 
 // write calls put with the deadline that the key at ref gets, or deletes the key if that has passed. at is the time of the options, or 0.
 func (o *increxOptions) write(ctx *call.Context, ref keyspace.Ref, at int64, put func(deadline int64)) {
-	switch old := ref.Deadline(); {
+	old := ref.Deadline()
+	switch {
 	case o.persist && old != 0:
 		put(0)
 		ctx.Event(call.EventGeneric, "persist", ctx.Args[1])
@@ -173,7 +174,8 @@ func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], p
 
 // from returns the number within the bounds that is nearest to the sum of old and the increment, and whether it is that sum.
 func (s boundedStep[N]) from(kind arithmetic[N], old N) (next N, exact bool) {
-	switch sum, overflow := kind.add(old, s.by); {
+	sum, overflow := kind.add(old, s.by)
+	switch {
 	case overflow > 0 || overflow == 0 && kind.less(s.upper, sum):
 		return s.upper, false
 	case overflow < 0 || kind.less(sum, s.lower):

@@ -189,7 +189,8 @@ func setHash(table *lua.LTable, key, value lua.LValue) {
 
 // setSmall is like Set for the small form. It reports false if the key does not fit.
 func (t *Table) setSmall(key, value lua.LValue) bool {
-	switch at, found := t.Position(key); {
+	at, found := t.Position(key)
+	switch {
 	case found:
 		t.keys[2*at+1] = value
 	case IsNil(value):

@@ -83,7 +83,8 @@ func (c *Cursor) hasPassed(m changefeed.Move) bool {
 
 // pass applies a marker. It returns false if that has to wait for another group.
 func (c *Cursor) pass(kind changefeed.Kind, m changefeed.Move) bool {
-	switch g := c.group(m.Group); {
+	g := c.group(m.Group)
+	switch {
 	case kind == changefeed.Took:
 		if g != nil {
 			g.owed = max(g.owed, m.Attempt)

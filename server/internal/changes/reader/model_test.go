@@ -73,7 +73,8 @@ func (w *world) step() {
 		g.feed.History = changefeed.History(w.rnd.Uint32() | 1)
 		g.endEntry()
 	}
-	switch what := w.rnd.IntN(20); {
+	what := w.rnd.IntN(20)
+	switch {
 	case k.moving:
 		w.continueMove(k.owner)
 	case what == 0 && len(live) < 5:

@@ -162,7 +162,8 @@ func (r *Reader) head(group int) (changefeed.Head, error) {
 // end returns the offset up to which a group can be read, or why the cursor is not valid there. A cursor at the end of the feed adopts the
 // history there, if it has none yet.
 func (r *Reader) end(g *progress) (uint64, error) {
-	switch h, err := r.head(g.number); {
+	h, err := r.head(g.number)
+	switch {
 	case err != nil:
 		return 0, err
 	case !h.On && (r.Confirm || g.offset < h.Start):

@@ -34,7 +34,8 @@ func OpenDir(disk fileutil.Disk, path, cluster string, log *slog.Logger) *Dir {
 	entries, _ := os.ReadDir(path) // a store reports errors when it is used
 	for _, e := range entries {
 		digits, owner, _ := strings.Cut(e.Name(), "-")
-		switch group, err := strconv.Atoi(digits); {
+		group, err := strconv.Atoi(digits)
+		switch {
 		case err != nil || !e.IsDir():
 		case owner == cluster:
 			d.Of(group)

@@ -306,7 +306,8 @@ func (s *Store) gap(offset uint64) (from, to uint64, unchecked *file) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for from = offset; ; {
-		switch i := s.after(from); {
+		i := s.after(from)
+		switch {
 		case s.tailAt <= from && from < s.tailEnd():
 			from, unchecked = s.tailEnd(), nil
 		case i > 0 && from < s.files[i-1].end:

@@ -36,7 +36,8 @@ func filesIn(dir string) []string {
 // damage deletes, shortens, extends or changes a file.
 func damage(t *testing.T, rnd *rand.Rand, path string) {
 	b, err := os.ReadFile(path)
-	switch how := rnd.IntN(4); {
+	how := rnd.IntN(4)
+	switch {
 	case err != nil:
 	case how == 0 || len(b) == 0:
 		err = os.Remove(path)

@@ -97,7 +97,8 @@ func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	dir, name := f.options.Config.Get("dir"), f.options.Config.Get("dbfilename")
 	path, aof := filepath.Join(dir, name), findAOF(f.options.Config)
 	_, err := os.Lstat(path)
-	switch missing := name == "" || errors.Is(err, fs.ErrNotExist); {
+	missing := name == "" || errors.Is(err, fs.ErrNotExist)
+	switch {
 	case missing && aof != "" && !s.Member && s.Joins:
 		f.log.Warn("the AOF of Redis in the directory is not loaded, because this node joins a cluster and gets its data", "aof", aof)
 	case missing && aof != "" && !s.Member && f.options.Config.Given("appendonly"):

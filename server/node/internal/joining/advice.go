@@ -54,7 +54,8 @@ func joinAdvice(err error) string {
 	if !errors.As(err, &refusal) {
 		return ""
 	}
-	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	code, _, _ := strings.Cut(string(refusal), " ")
+	switch code {
 	case "NOAUTH":
 		return "give the cluster's password with --masterauth" + port
 	case "WRONGPASS":

@@ -77,7 +77,8 @@ func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 // checkPlainPort returns an error if plain-port conflicts with the other options.
 func checkPlainPort(o *Options, nodePort int64) error {
 	c := o.Config
-	switch plain := c.Int("plain-port"); {
+	plain := c.Int("plain-port")
+	switch {
 	case plain == 0:
 	case !c.Bool("cluster-enabled"):
 		return errors.New("plain-port needs cluster-enabled yes. Without it, port and tls-port already serve clients of a single " +

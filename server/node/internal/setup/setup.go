@@ -98,7 +98,8 @@ func (o *Options) CertificateWarnings() (warnings []string) {
 // checkDiscovery returns an error if bootstrap-expect conflicts with the other options.
 func checkDiscovery(o *Options) error {
 	c := o.Config
-	switch expect := c.Int("bootstrap-expect"); {
+	expect := c.Int("bootstrap-expect")
+	switch {
 	case expect == 0:
 		return nil
 	case expect == 1:

@@ -135,7 +135,8 @@ func judge(t *harness.T, name string, p pool, parts, outages []period) {
 			return o.node == e.node && o.overlaps(e)
 		})
 		at := slices.IndexFunc(parts, func(p period) bool { return p.overlaps(e) })
-		switch took := e.to.Sub(e.from); {
+		took := e.to.Sub(e.from)
+		switch {
 		case e.err != "" && down && e.likeRedis():
 			excused++
 		case e.err != "":

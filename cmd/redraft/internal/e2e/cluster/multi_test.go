@@ -122,7 +122,8 @@ func testQueueWorkers(t *harness.T) {
 			nodes[lead].Start()
 			nodes[(lead+1)%3].Ready()
 		}
-		switch c, err := nodes[pushed%3].Connect(); {
+		c, err := nodes[pushed%3].Connect()
+		switch {
 		case err != nil:
 			time.Sleep(10 * time.Millisecond)
 		default:
@@ -210,7 +211,8 @@ func (q *queue) lost() {
 func (q *queue) check(t *harness.T, elements int) {
 	missing := 0
 	for i := range elements {
-		switch n := q.seen[fmt.Sprint(i)]; {
+		n := q.seen[fmt.Sprint(i)]
+		switch {
 		case n > 1:
 			t.Errorf("element %d was delivered %d times", i, n)
 		case n == 0:

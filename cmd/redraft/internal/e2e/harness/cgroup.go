@@ -63,7 +63,8 @@ func memoryCgroup() (dir string, isV1 bool, err error) {
 	}
 	own := "/" // in version 2
 	for line := range strings.Lines(string(text)) {
-		switch f := strings.SplitN(strings.TrimSpace(line), ":", 3); {
+		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
+		switch {
 		case len(f) < 3:
 		case slices.Contains(strings.Split(f[1], ","), "memory"):
 			return filepath.Join(cgroupRoot, "memory", f[2]), true, nil

@@ -110,7 +110,8 @@ func verdict(err error) outcome {
 	if !errors.As(err, &refusal) {
 		return unknown
 	}
-	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	code, _, _ := strings.Cut(string(refusal), " ")
+	switch code {
 	case "CLUSTERDOWN", "TRYAGAIN", "LOADING":
 		return notApplied
 	case "UNCERTAIN":

@@ -98,7 +98,8 @@ func (c *client) read() (text string) {
 		return c.whyClosed(err)
 	}
 	line = line[:len(line)-len("\r\n")]
-	switch n, _ := strconv.Atoi(string(line[1:])); {
+	n, _ := strconv.Atoi(string(line[1:]))
+	switch {
 	case line[0] == '-':
 		return string(line)
 	case line[0] == '*':

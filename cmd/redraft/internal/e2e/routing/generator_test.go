@@ -60,7 +60,8 @@ func (g *generator) value() string {
 
 // command returns a command on one slot, which may be in a transaction.
 func (g *generator) command() string {
-	switch n := g.IntN(20); {
+	n := g.IntN(20)
+	switch {
 	case n < 8:
 		return g.oneOf("GET @a", "GET @b", "GET @n", "MGET @a @n @l", "STRLEN @a", "EXISTS @a @b", "TYPE @l", "TTL @n",
 			"LLEN @l", "LINDEX @l -1", "LRANGE @l -3 -1", "HGET @h f", "HGETALL @h", "ZSCORE @z m", "ZRANGE @z 0 -1 WITHSCORES",
@@ -87,7 +88,8 @@ func (g *generator) addCommands(limit int) {
 }
 
 func (g *generator) addUnusual() {
-	switch other := g.oneOf(g.tags...); g.IntN(12) {
+	other := g.oneOf(g.tags...)
+	switch g.IntN(12) {
 	case 0:
 		g.add(g.oneOf("SELECT 0", "SELECT 0", "SELECT 1", "SELECT 99"))
 	case 1:

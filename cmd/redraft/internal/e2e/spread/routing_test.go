@@ -178,7 +178,8 @@ func (r *routingCase) tracking(t *harness.T) {
 	redistest.Eventually(t, "the invalidation of the key", func() error { // the end of the move may invalidate all keys again
 		c.Run("GET @t", "1")
 		writer.Run("SET @t 1", "OK")
-		switch got := listener.Reply(); got {
+		got := listener.Reply()
+		switch got {
 		case invalidated("[@t]"):
 		case invalidated("<nil>"):
 			return errors.New("all keys were invalidated")

@@ -61,7 +61,8 @@ func (w *randomWriter) write(n int) {
 		for _, arg := range spec.Random(w.rnd.IntN, func(a *usage.Argument) []byte { return w.argument(spec, a) }) {
 			words = append(words, string(arg))
 		}
-		switch how := w.rnd.IntN(10); {
+		how := w.rnd.IntN(10)
+		switch {
 		case redistest.Breaks86(words), !w.partial && replicatesPartially(words):
 		case !w.undefined && (w.storesUndefinedOrder(words) || w.hasUndefinedRange(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks

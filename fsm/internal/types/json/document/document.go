@@ -31,7 +31,8 @@ func (d *Document) Root() Node { return d.root }
 
 // SetRoot replaces the whole value with a new one, or with what an Editor has made of Root.
 func (d *Document) SetRoot(root Node) {
-	switch size, room := root.Size(), cap(d.root.packed); {
+	size, room := root.Size(), cap(d.root.packed)
+	switch {
 	case root.isLarge():
 		d.root = root
 	case !d.root.isLarge() && size <= room && room <= size+size/4:

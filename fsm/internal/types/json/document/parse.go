@@ -81,7 +81,8 @@ func (p *parser) unexpected(problem, atEnd string) error {
 
 func (p *parser) value(nesting int) error {
 	p.skipSpace()
-	switch c := p.peek(); {
+	c := p.peek()
+	switch {
 	case c == '"':
 		return p.string()
 	case c == '-' || isDigit(c):

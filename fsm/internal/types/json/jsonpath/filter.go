@@ -89,7 +89,8 @@ func (c *comparison) relates(a, b document.Node, m module.Meter) bool {
 		}
 		return p != nil && p.matches(a.Text(), m)
 	}
-	switch order, ok := document.Compare(a, b, m); {
+	order, ok := document.Compare(a, b, m)
+	switch {
 	case !ok:
 		return false
 	case order < 0:

@@ -87,7 +87,8 @@ func (r *reader) passesFilter(key string) (passes bool, err error) {
 		values := make([]expr.Value, len(condition.Properties()))
 		for i, name := range condition.Properties() {
 			r.quota.paths.Spend(int64(len(r.def.Fields) / 4))
-			switch f, isField := r.def.Field(name); {
+			f, isField := r.def.Field(name)
+			switch {
 			case name == "__key":
 				values[i] = expr.String(key)
 			case isField:

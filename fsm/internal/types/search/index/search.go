@@ -40,7 +40,8 @@ func (h Hit) Payload() (payload string, ok bool) { return h.record.payload, h.re
 // SortValue returns the first value that a hit has in a field, in the form used for sorting. The index keeps this value for
 // SORTABLE and NUMERIC fields. If kept is false, the caller has to read the key.
 func (x *Index) SortValue(h Hit, f *schema.Field) (v expr.Value, kept bool) {
-	switch c := h.record.cell(f.Position); {
+	c := h.record.cell(f.Position)
+	switch {
 	case !keepsValue(f) || c.state == unread:
 		return v, false
 	case c.state != present:

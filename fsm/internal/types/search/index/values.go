@@ -92,7 +92,8 @@ var jsonKinds = [...]string{document.Bool: "Boolean", document.Int: "Numeric", d
 
 func (r *reader) addValue(v *values, f *schema.Field, n document.Node) {
 	r.quota.paths.Spend(call.WorkCopy)
-	switch kind := n.Kind(); {
+	kind := n.Kind()
+	switch {
 	case kind == document.Null:
 	case kind == document.String && f.Kind != schema.Numeric && f.Kind != schema.Vector:
 		r.quota.bytes.Spend(int64(n.Len()))

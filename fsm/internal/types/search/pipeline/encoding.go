@@ -108,7 +108,8 @@ func (d *decoder) values(n uint64, ofRow bool) []expr.Value {
 	}
 	values := make([]expr.Value, n)
 	for i := range values {
-		switch kind := expr.Kind(d.Byte()); {
+		kind := expr.Kind(d.Byte())
+		switch {
 		case kind == expr.KindNull:
 			values[i] = expr.Null()
 		case kind == expr.KindNumber:

@@ -42,7 +42,8 @@ type summary func(values []expr.Value, b *Budget) expr.Value
 // reducer returns the reducer for r, or records an error.
 func (p *Plan) reducer(r Reduction) reducer {
 	name := text.Keyword(r.Function)
-	switch s, n := plainSummary(name), len(r.Args); {
+	s, n := plainSummary(name), len(r.Args)
+	switch {
 	case s != nil && n == 1:
 		return p.ofColumn(r.Args[0], s)
 	case name == "COUNT" && n == 0:

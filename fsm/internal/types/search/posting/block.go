@@ -112,7 +112,8 @@ func (b *Block) writable(generation uint64) *roaring.Bitmap {
 // bytes estimates the memory of the block, with the unused room of tree nodes and arrays.
 func (b *Block) bytes() int64 {
 	const inTree, emptyBitmap, fullBitmap = 88, 150, 8192
-	switch n := b.Len(); {
+	n := b.Len()
+	switch {
 	case n == 0:
 		return 0
 	case n <= maxFew:

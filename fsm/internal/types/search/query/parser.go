@@ -240,7 +240,8 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 		n = newNode(Nothing)
 	}
 	ok := true
-	switch keyword := text.Keyword(name); {
+	keyword := text.Keyword(name)
+	switch {
 	case keyword == "WEIGHT":
 		n.Weight, ok = p.parseNumber(value)
 		ok = ok && n.Weight >= 0 && !math.IsInf(n.Weight, 0)

@@ -126,7 +126,8 @@ func (s *tokens) parameter(t token) []byte {
 
 // pattern reads a token for which isPattern is true.
 func (s *tokens) pattern() text.Pattern {
-	switch t := s.advance(); {
+	t := s.advance()
+	switch {
 	case t.kind == wildcard && t.text[0] == '$':
 		return text.Pattern{Form: text.Wildcard, Text: s.value(token{kind: parameter, text: t.text[1:]})}
 	case t.kind == wildcard:

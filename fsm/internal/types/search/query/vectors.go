@@ -107,7 +107,8 @@ func (p *parser) setVectorOption(s *Similarity, name, value string) {
 // yieldDistance gives the distance of a search a name.
 func (p *parser) yieldDistance(s *Similarity, name string) {
 	q := p.query
-	switch _, isField := q.def.Field(name); {
+	_, isField := q.def.Field(name)
+	switch {
 	case s.Distance >= 0:
 		p.fail(errDistanceTwice.With(q.distances[s.Distance], name))
 	case isField:

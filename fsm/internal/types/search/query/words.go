@@ -120,7 +120,8 @@ func (p *parser) fuzzy() *Node {
 // phrase reads words in quotes.
 func (p *parser) phrase() *Node {
 	var words []*Node
-	switch t := p.advance(); {
+	t := p.advance()
+	switch {
 	case p.dialect1:
 		for more := true; more; more = p.token.isTerm() {
 			words = append(words, p.termNode(text.Lower(p.term())))

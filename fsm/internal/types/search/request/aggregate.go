@@ -45,7 +45,8 @@ func parseAggregate(a *arguments) *aggregate {
 	g := &aggregate{retrieval: newRetrieval(a)}
 	g.plan.Add(pipeline.Column{Origin: pipeline.Distances})
 	for a.more() {
-		switch keyword := a.keyword(); keyword {
+		keyword := a.keyword()
+		switch keyword {
 		case "ADDSCORES":
 			g.plan.Add(pipeline.Column{Name: scoreProperty, Origin: pipeline.Score})
 		case "WITHCURSOR":

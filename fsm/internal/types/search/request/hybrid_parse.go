@@ -152,7 +152,8 @@ func (h *hybrid) parseCombine(a *arguments) {
 func (h *hybrid) parseSteps(a *arguments) {
 	loads := false
 	for a.more() {
-		switch keyword := a.keyword(); {
+		keyword := a.keyword()
+		switch {
 		case h.parseStep(keyword, a):
 			loads = loads || keyword == "LOAD"
 			a.fail(h.plan.Err())

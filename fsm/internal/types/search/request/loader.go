@@ -112,7 +112,8 @@ func (l *loader) fill(row pipeline.Row, fillers []filler) error {
 
 // fromHit returns the getter of a column whose values come from the hits, or nil.
 func (l *loader) fromHit(c pipeline.Column) getter {
-	switch distance := slices.Index(l.query.Distances(), c.Path); {
+	distance := slices.Index(l.query.Distances(), c.Path)
+	switch {
 	case c.Origin == pipeline.Score, c.Path == scoreProperty && !l.asStored && l.plan.Reads(pipeline.Score):
 		return func() expr.Value { return expr.Number(l.hit.Score) }
 	case c.Origin == pipeline.Payload:

@@ -98,7 +98,8 @@ func (m commandMeter) KeepReply(bytes int64) { m.Context.KeepReply(bytes) }
 // writes an error to out. steps must count all of its work before it writes a reply.
 func (c Command) run(args [][]byte, out reply.Sink, m meter, steps func(job) error) {
 	a := newArguments(args, m)
-	switch j := c.parse(a); {
+	j := c.parse(a)
+	switch {
 	case a.err != nil:
 	case a.timeoutMS == 0:
 		a.fail(steps(j))

@@ -44,7 +44,8 @@ func parseSearch(a *arguments) *search {
 }
 
 func (s *search) parseArgument(a *arguments) {
-	switch keyword := a.keyword(); keyword {
+	keyword := a.keyword()
+	switch keyword {
 	case "NOCONTENT":
 		s.with.content = false
 	case "WITHSCORES":

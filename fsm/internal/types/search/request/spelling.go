@@ -56,7 +56,8 @@ func parseSpelling(a *arguments) *spelling {
 	s := &spelling{search: newRetrieval(a), edits: 1}
 	s.search.syntax.Verbatim = true
 	for a.more() {
-		switch keyword := a.keyword(); keyword {
+		keyword := a.keyword()
+		switch keyword {
 		case "DISTANCE":
 			s.edits = a.integer(keyword, 1, maxEdits)
 		case "DIALECT":

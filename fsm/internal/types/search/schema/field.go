@@ -9,7 +9,8 @@ func (d *Definition) parseFields(a *arguments) {
 	}
 	for a.more() {
 		f := d.parseField(a)
-		switch _, exists := d.Field(f.Name); {
+		_, exists := d.Field(f.Name)
+		switch {
 		case f.Name == "" || f.Identifier == "":
 			a.fail(errEmptyName)
 		case exists:

@@ -47,7 +47,8 @@ func (f *Field) parseVector(a *arguments) {
 		}
 	}
 	f.Vector = f.Vector.WithDefaults()
-	switch c, err := f.Compression, f.Vector.Check(); {
+	c, err := f.Compression, f.Vector.Check()
+	switch {
 	case err != nil:
 		a.fail(errVectorLimit.With(err))
 	case c.TrainingThreshold != 0 && c.TrainingThreshold < minTrainingThreshold:

@@ -80,7 +80,8 @@ func matchWildcard(pattern, term string, m module.Meter) bool {
 		if want == `\` && rest != "" {
 			want, rest = cutCharacter(rest)
 		}
-		switch got, tail := cutCharacter(term); {
+		got, tail := cutCharacter(term)
+		switch {
 		case got != "" && (anything || got == want):
 			pattern, term = rest, tail
 		case starred && unmatched != "":

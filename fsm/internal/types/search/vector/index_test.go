@@ -63,7 +63,8 @@ func (f *fixture) random() Vector {
 
 // awkward returns a vector that may be repeated, parallel to others, zero, huge, infinite or NaN.
 func (f *fixture) awkward() Vector {
-	switch n := f.Uint64() % 40; {
+	n := f.Uint64() % 40
+	switch {
 	case n == 0:
 		return must(f.options.FromBlob(bytes.Repeat([]byte{0xff}, f.options.BlobSize())))
 	case n < 8:

@@ -51,7 +51,8 @@ func screenAsHTML(screen string) string {
 			fmt.Fprintf(&page, `<span style="color:%s;%s">%s</span>`, colour, stress, html.EscapeString(token[0]))
 		default:
 			for code := range strings.SplitSeq(token[1], ";") {
-				switch n, _ := strconv.Atoi(code); {
+				n, _ := strconv.Atoi(code)
+				switch {
 				case n == 0:
 					colour, stress = "", ""
 				case n < 30:
