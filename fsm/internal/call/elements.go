@@ -11,7 +11,7 @@ import (
 type Element struct {
 	value.Value
 	Paged *value.PagedString // if not nil, it is the element
-	There bool
+	Found bool
 }
 
 // AnswerElements answers with an array of ctx.Elements. The answer begins when all of them are known, so their size can be
@@ -27,7 +27,7 @@ func (ctx *Context) AnswerElements() {
 		if e := &ctx.Elements[i]; e.Paged != nil {
 			s := value.String{Paged: e.Paged}
 			ctx.AnswerRange(s, 0, s.Len())
-		} else if e.There {
+		} else if e.Found {
 			ctx.Out.Bulk(e.Bytes(ctx.Digits[:]))
 		} else {
 			ctx.Out.Null()

@@ -35,8 +35,8 @@ func (ctx *Context) EventIn(number int, class EventClass, event string, key []by
 	ctx.Host.Event(class, event, number, key)
 }
 
-// Emptied publishes the event of a deleted key if its value has no elements left.
-func (ctx *Context) Emptied(key []byte, length int) {
+// NotifyIfEmpty publishes the event of a deleted key if its value has no elements left.
+func (ctx *Context) NotifyIfEmpty(key []byte, length int) {
 	if length == 0 {
 		ctx.Event(EventGeneric, "del", key)
 	}

@@ -18,7 +18,7 @@ func (ctx *Context) GrowWorkingMemory(from, to int64) {
 	if l, ok := ctx.Host.(Limiter); ok && !ctx.Writing && !l.ReserveLocally(2*to, from) {
 		ctx.stop(NoRoom)
 	}
-	ctx.NeedRoom(2*to)
+	ctx.NeedRoom(2 * to)
 }
 
 // KeepReply is GrowWorkingMemory for a reply of roughly the given size, which the command has not begun to write. The replies of an entry or

@@ -150,9 +150,9 @@ func (m *Meter) check(n int64) {
 	}
 }
 
-// Overspend counts n units of work without stopping the command. It is for work that is already done, and for a command that has
+// SpendUnchecked counts n units of work without stopping the command. It is for work that is already done, and for a command that has
 // begun to write its answer. The commands that follow have less left.
-func (m *Meter) Overspend(n int64) { m.Budget -= n }
+func (m *Meter) SpendUnchecked(n int64) { m.Budget -= n }
 
 // SpendBytes is Spend for n bytes that are copied or compared.
 func (m *Meter) SpendBytes(n int) { m.Spend(int64(n / BytesPerUnit)) }
@@ -198,7 +198,7 @@ const longElement = 1 << 10
 // it many times.
 func (ctx *Context) Long(b []byte) []byte {
 	if len(b) >= longElement && ctx.CountsAll() {
-		ctx.Overspend(int64(len(b) / BytesPerUnit))
+		ctx.SpendUnchecked(int64(len(b) / BytesPerUnit))
 	}
 	return b
 }
@@ -251,7 +251,7 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 		ctx.Spend(int64(tries / triesPerUnit)) // which does not change the budget if that was more than is left
 		return ok
 	}
-	ctx.Overspend(int64(tries / triesPerUnit))
+	ctx.SpendUnchecked(int64(tries / triesPerUnit))
 	ctx.Spend(0)
 	return ok
 }

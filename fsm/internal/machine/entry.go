@@ -29,9 +29,9 @@ type Entry struct {
 	footprint Footprint // reused, so that checking an item does not allocate
 }
 
-// ExcuseWork marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the entry's limit, but
+// ExemptFromPipeline marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the entry's limit, but
 // not toward the pipeline's.
-func (e *Entry) ExcuseWork(units int64) { e.pipeline.work -= units }
+func (e *Entry) ExemptFromPipeline(units int64) { e.pipeline.work -= units }
 
 // ItemSeed returns the seed for the i-th of several items, given their common seed.
 func ItemSeed(seed uint64, i int) uint64 {

@@ -30,7 +30,7 @@ func (t *Target) replay(r *record) bool {
 			return false
 		}
 		ctx.Spec, ctx.Args, ctx.Now = spec, args, st.Clock
-		ctx.Overspend(call.WorkCommand + call.WorkWord*int64(len(args)))
+		ctx.SpendUnchecked(call.WorkCommand + call.WorkWord*int64(len(args)))
 		spec.Handler.(call.Handler)(ctx)
 		ctx.UpdateSizes()
 	}

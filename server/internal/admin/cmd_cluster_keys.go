@@ -58,7 +58,7 @@ func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sin
 	case len(args) == 4 && !command.IsWord(args[3], "ASYNC") && !command.IsWord(args[3], "SYNC"):
 		out.Error(errs.Syntax)
 	case !k.Node.Machine.HasLevel(fsm.LevelGroups):
-		out.Error(errs.ToolsLevel)
+		out.Error(errs.SlotsNeedUpgrade)
 	default:
 		table := k.Node.Commands
 		caller.Out().WriteReply(caller.Client().FlushSlots(table.Of(table.Specs.Named("flushdb")), set))

@@ -53,7 +53,7 @@ func (mg *Migrate) Commands() []*command.Spec {
 }
 
 func migrateSecrets(args [][]byte) []int {
-	return session.SecretsBehind(session.SecretsBehind(nil, args, "AUTH", 1), args, "AUTH2", 2)
+	return session.AppendSecretsAfter(session.AppendSecretsAfter(nil, args, "AUTH", 1), args, "AUTH2", 2)
 }
 
 const (

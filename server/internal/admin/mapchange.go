@@ -70,7 +70,7 @@ func (cl *Cluster) reach(ctx context.Context, g goal) error {
 func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
 	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: placement.Request(m, steps...)}
 	if !cl.Node.Machine.HasLevel(fsm.LevelGroups) {
-		return errors.New(errs.ToolsLevel)
+		return errors.New(errs.SlotsNeedUpgrade)
 	}
 	if m.Mode == clustermap.Gathering {
 		return errors.New(errs.ToolsGathering)

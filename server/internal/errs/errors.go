@@ -110,16 +110,16 @@ const (
 	ResetKeys         = "ERR CLUSTER RESET can't be called with master nodes containing keys"
 	EpochNotAlone     = "ERR The user can assign a config epoch only when the node does not know any other node."
 
-	StillChanging  = "TRYAGAIN the cluster has not finished this change yet; RAFT MEMBERS shows whether a node is down"
-	ToolsLevel     = "ERR slots can be assigned and moved only when all nodes run a version that can do so"
-	ToolsGathering = "ERR the slots are on their way back to one group"
-	MoveFailed     = "ERR the slot has not moved: " // followed by the reason
-	NoOwner        = "ERR a slot cannot be without an owner: move it to another node, with CLUSTER SETSLOT or CLUSTER MIGRATESLOTS"
-	ReplicaSlots   = "ERR a replica, or a node that is being removed, cannot be given slots"
-	ResetSlots     = "ERR a node that has slots, or is the last one of a spread cluster, cannot be reset"
-	FailoverNoVote = "ERR this node has no vote in the group of a master: send CLUSTER REPLICATE first, and wait until it has the data"
-	ChangeJoin     = "ERR nodes do not join by this command: start the new node with --join and the address of a member"
-	ChangeEpoch    = "ERR the epoch cannot be set: it is the term of Raft, which each election raises. To start one, use CLUSTER FAILOVER"
+	StillChanging    = "TRYAGAIN the cluster has not finished this change yet; RAFT MEMBERS shows whether a node is down"
+	SlotsNeedUpgrade = "ERR slots can be assigned and moved only when all nodes run a version that can do so"
+	ToolsGathering   = "ERR the slots are on their way back to one group"
+	MoveFailed       = "ERR the slot has not moved: " // followed by the reason
+	NoOwner          = "ERR a slot cannot be without an owner: move it to another node, with CLUSTER SETSLOT or CLUSTER MIGRATESLOTS"
+	ReplicaSlots     = "ERR a replica, or a node that is being removed, cannot be given slots"
+	ResetSlots       = "ERR a node that has slots, or is the last one of a spread cluster, cannot be reset"
+	FailoverNoVote   = "ERR this node has no vote in the group of a master: send CLUSTER REPLICATE first, and wait until it has the data"
+	ChangeJoin       = "ERR nodes do not join by this command: start the new node with --join and the address of a member"
+	ChangeEpoch      = "ERR the epoch cannot be set: it is the term of Raft, which each election raises. To start one, use CLUSTER FAILOVER"
 )
 
 // The errors of client-side caching.

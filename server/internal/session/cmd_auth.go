@@ -21,7 +21,7 @@ func AuthCommands() []*command.Spec {
 		{Name: "hello", Usage: "arguments=[protover [AUTH username password] [SETNAME clientname]]",
 			Summary: "Handshake with Redis", Since: "6.0.0", Group: "connection", Complexity: "O(1)", Flags: flags,
 			Handler: handler(helloCommand),
-			Hooks:   Hooks{Secrets: func(args [][]byte) []int { return SecretsBehind(nil, args, "AUTH", 2) }}},
+			Hooks:   Hooks{Secrets: func(args [][]byte) []int { return AppendSecretsAfter(nil, args, "AUTH", 2) }}},
 	}
 }
 

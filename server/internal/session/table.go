@@ -165,8 +165,8 @@ func SecretsFrom(first int) func([][]byte) []int {
 	}
 }
 
-// SecretsBehind appends the indexes of the n arguments after each occurrence of a word.
-func SecretsBehind(secrets []int, args [][]byte, word string, n int) []int {
+// AppendSecretsAfter appends the indexes of the n arguments after each occurrence of a word.
+func AppendSecretsAfter(secrets []int, args [][]byte, word string, n int) []int {
 	for i := 1; i < len(args); i++ {
 		if command.IsWord(args[i], word) {
 			for end := min(len(args)-1, i+n); i < end; {

@@ -132,7 +132,7 @@ func clearSlot(ctx *machine.Context, number, slot int) (deleted int) {
 	keys := db.StoredIn(slot)
 	db.ScanSlot(uint16(slot), 0, keys, func(ref keyspace.Ref) { ctx.TouchedIn(number, db.Key(ref)) })
 	deleted = db.Clear(slot, keys)
-	ctx.Overspend(int64(deleted) * call.WorkStore)
+	ctx.SpendUnchecked(int64(deleted) * call.WorkStore)
 	ctx.Machine.CountChanges(uint64(deleted))
 	return deleted
 }

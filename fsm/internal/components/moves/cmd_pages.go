@@ -76,7 +76,7 @@ func loadPage(ctx *machine.Context, page [][]byte, arriving *slots.Set) bool {
 	file, access := page[0], page[1]
 	hasRecords := len(page) > 2
 	if len(page) > 3 && page[3] != nil {
-		ctx.Overspend(int64(len(page[3])))
+		ctx.SpendUnchecked(int64(len(page[3])))
 		if err := tokens.Load(st, page[3], arriving); err != nil {
 			return false
 		}
@@ -84,7 +84,7 @@ func loadPage(ctx *machine.Context, page [][]byte, arriving *slots.Set) bool {
 	if len(file) > 0 || !hasRecords {
 		options := keyspace.ReadOptions{Limits: st.Settings.Data.Limits, Modules: st.Codecs()}
 		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, m.HiddenKeyChanged)
-		ctx.Overspend(int64(keys) * call.WorkStore)
+		ctx.SpendUnchecked(int64(keys) * call.WorkStore)
 		if err != nil || !hasRecords {
 			return err == nil
 		}
@@ -92,6 +92,6 @@ func loadPage(ctx *machine.Context, page [][]byte, arriving *slots.Set) bool {
 	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: m.Commands(), Level: st.Level, Codecs: st.Codecs(),
 		Changed: m.HiddenKeyChanged}
 	work, ok := target.Load(page[2])
-	ctx.Overspend(work)
+	ctx.SpendUnchecked(work)
 	return ok
 }

@@ -89,7 +89,7 @@ func fcallCommand(ctx *machine.Context) {
 		if ctx.Writing && c.Limits.Large {
 			// The library's steps count for the entry, because a node may have to run it. But they add nothing to the replies or
 			// to the data, so they do not end a pipeline.
-			ctx.Machine.Entry().ExcuseWork(e.LibrarySteps())
+			ctx.Machine.Entry().ExemptFromPipeline(e.LibrarySteps())
 		}
 		return outcome
 	})

@@ -185,7 +185,7 @@ func Recall(m *machine.Machine, t *Token, out reply.Sink) (answered bool) {
 // recall is Recall under the lock. It counts its work in meter.
 func recall(st *state.State, t *once.Token, out reply.Sink, meter *call.Meter) (answered bool) {
 	encoded, use := storeOf(st).Find(t, expiredUpTo(st))
-	meter.Overspend(int64(len(encoded) / call.BytesPerUnit))
+	meter.SpendUnchecked(int64(len(encoded) / call.BytesPerUnit))
 	switch {
 	case use == once.Unused:
 		return false

@@ -167,7 +167,7 @@ func runUpload(ctx *machine.Context, whole upload.Whole) {
 	own.Budget = limit
 	own.Args = args
 	own.Apply(whole.Data, uint64(ctx.Random), ctx.Out)
-	ctx.Overspend(limit - own.Budget)
+	ctx.SpendUnchecked(limit - own.Budget)
 }
 
 // copiesOfUpload returns how many copies of an upload a write may make. becomesValue says that the upload itself is stored, as a string.

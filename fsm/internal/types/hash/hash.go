@@ -136,7 +136,7 @@ func setField(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, fie
 func valueOrNull(ctx *call.Context, h *value.Hash, ref keyspace.Ref, field []byte) {
 	if ref.Found() {
 		if v, ok := h.Get(field); ok {
-			ctx.Overspend(int64(v.Len() / call.BytesPerUnit))
+			ctx.SpendUnchecked(int64(v.Len() / call.BytesPerUnit))
 			ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
 			return
 		}
@@ -159,7 +159,7 @@ func hmgetCommand(ctx *call.Context) {
 	for _, field := range ctx.Args[2:] {
 		var e call.Element
 		if ref.Found() {
-			e.Value, e.There = h.Get(field)
+			e.Value, e.Found = h.Get(field)
 		}
 		ctx.Elements = append(ctx.Elements, e)
 	}
@@ -229,7 +229,7 @@ func hdelCommand(ctx *call.Context) {
 		ctx.DB.PutHash(key, h, ref.Deadline())
 		ctx.TouchedNCompat(key, n)
 		ctx.Event(call.EventHash, "hdel", key)
-		ctx.Emptied(key, h.Len())
+		ctx.NotifyIfEmpty(key, h.Len())
 	}
 	ctx.Out.Int(int64(n))
 }

@@ -146,7 +146,7 @@ func changedFields(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref
 	for _, event := range events {
 		ctx.Event(call.EventHash, event, key)
 	}
-	ctx.Emptied(key, h.Len())
+	ctx.NotifyIfEmpty(key, h.Len())
 }
 
 func hpersistCommand(ctx *call.Context) {

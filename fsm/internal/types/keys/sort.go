@@ -251,11 +251,11 @@ func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
 	ctx.Elements = slices.Grow(ctx.Elements[:0], n)
 	for i := range items {
 		if len(o.get) == 0 {
-			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(items[i].element), There: true})
+			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(items[i].element), Found: true})
 		}
 		for g := range o.get {
 			text, found := o.resolvePattern(ctx, &o.get[g], items[i].element)
-			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(text), There: found})
+			ctx.Elements = append(ctx.Elements, call.Element{Value: value.Text(text), Found: found})
 		}
 	}
 }

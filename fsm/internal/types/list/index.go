@@ -228,7 +228,7 @@ func lremCommand(ctx *call.Context) {
 		ctx.DB.PutList(key, l, ref.Deadline())
 		ctx.TouchedN(key, removed)
 		ctx.Event(call.EventList, "lrem", key)
-		ctx.Emptied(key, l.Len())
+		ctx.NotifyIfEmpty(key, l.Len())
 	}
 	ctx.Out.Int(int64(removed))
 }
@@ -279,7 +279,7 @@ func ltrimCommand(ctx *call.Context) {
 		}
 		ctx.TouchedN(key, before-count)
 		ctx.Event(call.EventList, "ltrim", key)
-		ctx.Emptied(key, count)
+		ctx.NotifyIfEmpty(key, count)
 	}
 	ctx.Out.Status("OK")
 }

@@ -299,7 +299,7 @@ func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, fron
 	}
 	ctx.TouchedN(key, n)
 	ctx.Event(call.EventList, popEvent(front), key)
-	ctx.Emptied(key, l.Len())
+	ctx.NotifyIfEmpty(key, l.Len())
 }
 
 // moveList moves an element from one end of a list to one end of another list or the same list, and replies with it. moved
@@ -343,7 +343,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	ctx.Event(call.EventList, pushEvent(toFront), to)
 	ctx.TouchedN(from, 0)
 	ctx.Event(call.EventList, popEvent(fromFront), from)
-	ctx.Emptied(from, l.Len())
+	ctx.NotifyIfEmpty(from, l.Len())
 	return true, true
 }
 

@@ -61,7 +61,7 @@ func keysWhenBuilt(ctx *call.Context, x *catalog.Index) (keys []string) {
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
 		cursor = ctx.DB.ScanStored(cursor, func(ref keyspace.Ref) {
 			key := ctx.DB.Key(ref)
-			ctx.Overspend(call.WorkKey + scratch.Update(ctx.DB, key))
+			ctx.SpendUnchecked(call.WorkKey + scratch.Update(ctx.DB, key))
 			if scratch.Has(key) {
 				keys = append(keys, string(key))
 			}

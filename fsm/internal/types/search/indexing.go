@@ -36,7 +36,7 @@ func update(st *state.State, room int64) int64 {
 // updateForCommand indexes the keys that the command has changed so far, and counts the work.
 func updateForCommand(ctx *machine.Context) {
 	const slack = 1 << 20 // bytes; a small error in the estimate of affordIndexing must not make an index incomplete
-	ctx.Overspend(update(ctx.State, roomOfItem(ctx)+slack))
+	ctx.SpendUnchecked(update(ctx.State, roomOfItem(ctx)+slack))
 }
 
 func finishCommand(ctx *machine.Context) {
@@ -54,7 +54,7 @@ func advance(ctx *machine.Context, room int64, skip ...string) *catalog.Stall {
 	}
 	updateForCommand(ctx)
 	work, stall := indexesOf(st).Build(st.Databases[0], limits(st, room), skip...)
-	ctx.Overspend(work)
+	ctx.SpendUnchecked(work)
 	return stall
 }
 

@@ -56,7 +56,7 @@ func popped(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int)
 	ctx.DB.PutSet(key, s, ref.Deadline())
 	ctx.TouchedN(key, n)
 	ctx.Event(call.EventSet, "spop", key)
-	ctx.Emptied(key, s.Len())
+	ctx.NotifyIfEmpty(key, s.Len())
 }
 
 // spopRebuildRatio is the ratio of removed to remaining members at which SPOP copies the remaining members to a new set.

@@ -98,7 +98,7 @@ func sremCommand(ctx *call.Context) {
 		ctx.DB.PutSet(key, s, ref.Deadline())
 		ctx.TouchedN(key, removed)
 		ctx.Event(call.EventSet, "srem", key)
-		ctx.Emptied(key, s.Len())
+		ctx.NotifyIfEmpty(key, s.Len())
 	}
 	ctx.Out.Int(int64(removed))
 }
@@ -133,7 +133,7 @@ func smoveCommand(ctx *call.Context) {
 	ctx.DB.PutSet(from, source, ref.Deadline())
 	ctx.Touched(from)
 	ctx.Event(call.EventSet, "srem", from)
-	ctx.Emptied(from, source.Len())
+	ctx.NotifyIfEmpty(from, source.Len())
 	addMoved(ctx)
 	if ctx.Result.Effects.Wanted {
 		ctx.Effect("SREM", from, ctx.Args[3])

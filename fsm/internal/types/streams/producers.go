@@ -142,7 +142,7 @@ func xcfgsetCommand(ctx *call.Context) {
 		countChange(ctx)
 		sendRetention(ctx, ctx.Args[1], r)
 	}
-	ctx.Overspend(call.WorkStore * int64(s.Producers.Expire(ctx.Now))) // see ExpiryEffect
+	ctx.SpendUnchecked(call.WorkStore * int64(s.Producers.Expire(ctx.Now))) // see ExpiryEffect
 	ctx.Out.Status("OK")
 }
 

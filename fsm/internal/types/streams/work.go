@@ -76,7 +76,7 @@ func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 	}
 	n := s.Count(from, to, int(count))
 	const counted = 16 // per unit of work
-	ctx.Overspend(int64(n / counted))
+	ctx.SpendUnchecked(int64(n / counted))
 	return n
 }
 

@@ -97,7 +97,7 @@ func (f floats) answer(ctx *call.Context, n float) { ctx.Out.Decimal(f.format(ct
 // format returns the digits of n, in ctx.Scratch. There may be thousands, and each takes about a unit of work.
 func (floats) format(ctx *call.Context, n float) []byte {
 	ctx.Scratch = n.Append(ctx.Scratch[:0])
-	ctx.Overspend(int64(len(ctx.Scratch)))
+	ctx.SpendUnchecked(int64(len(ctx.Scratch)))
 	return ctx.Scratch
 }
 

@@ -156,10 +156,10 @@ func getexCommand(ctx *call.Context) {
 // elementAt returns the string at ref as an element of a reply. It copies nothing.
 func elementAt(ctx *call.Context, ref keyspace.Ref) call.Element {
 	if !ref.IsRaw() {
-		return call.Element{Value: ctx.DB.ValueAt(ref), There: true}
+		return call.Element{Value: ctx.DB.ValueAt(ref), Found: true}
 	}
 	s := ctx.Text(ref)
-	return call.Element{Value: value.Text(s.Flat), Paged: s.Paged, There: true}
+	return call.Element{Value: value.Text(s.Flat), Paged: s.Paged, Found: true}
 }
 
 func mgetCommand(ctx *call.Context) {

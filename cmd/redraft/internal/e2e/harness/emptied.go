@@ -14,7 +14,7 @@ func (p *Node) AsInProduction() *Node {
 	return p
 }
 
-// Emptied kills a node, and removes its directory.
+// NotifyIfEmpty kills a node, and removes its directory.
 func (p *Node) Emptied() *Node {
 	p.T.Helper()
 	p.Kill()

@@ -86,7 +86,7 @@ func stringTag(s []byte) byte {
 	return tagString
 }
 
-// Emptied returns an empty array for an array, and an empty object for an object.
+// NotifyIfEmpty returns an empty array for an array, and an empty object for an object.
 func (n Node) Emptied() Node { return Node{packed: []byte{n.tag()}} }
 
 func (n Node) tag() byte {

@@ -66,7 +66,7 @@ func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *
 		return 0
 	}
 	_, fits, err := r.recordWithin(string(key), nil, room)
-	ctx.Overspend(r.work)
+	ctx.SpendUnchecked(r.work)
 	ctx.Spend(int64(len(x.columns)))
 	if !fits {
 		return max(room, 0) + 1
