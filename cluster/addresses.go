@@ -54,7 +54,8 @@ func (g *group) admitsStream(p link.Peer, incoming bool) bool {
 	if !g.recognizes(p) {
 		return false
 	}
-	if _, leader := g.state.Leader(); !incoming || leader == "" || leader == p.ID {
+	_, leader := g.state.Leader()
+	if !incoming || leader == "" || leader == p.ID {
 		return true
 	}
 	_, member := g.members.Find(p.ID)

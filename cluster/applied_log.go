@@ -14,7 +14,7 @@ type appliedLog struct {
 	machine          Machine
 	stores           *raftstate.Stores
 	progress         *raftstate.Progress
-	installed        func() uint64 // the index of the last snapshot from a leader since the start, or 0
+	installed        func() uint64 // the index of the last snapshot received from a leader since this node started, or 0
 	clockLag         func() int64  // see Node.ClockLag
 	waitLinearizable func(context.Context) error
 }
@@ -22,7 +22,7 @@ type appliedLog struct {
 // Range leaves out the entries that a snapshot from the leader covers. Raft empties the log only after the Machine has loaded
 // that snapshot. Until then the log may have entries with these indexes that were never committed.
 func (l *appliedLog) Range() (first, last uint64) {
-	last = l.progress.Index() // before installed, which the applier sets first
+	last = l.progress.Index() // read before l.installed, because the applier updates them in the opposite order
 	first, err := l.stores.Log.FirstIndex()
 	if err != nil || first == 0 {
 		first = last + 1

@@ -60,8 +60,8 @@ func (g *group) closeArchive() {
 }
 
 // ApplyArchived applies an entry of an archive to a Machine that belongs to no node, in the same way as the nodes did. skipped
-// names the entries that they have skipped. If the entry is a command with a timestamp after until, in ms since the epoch, nothing
-// is applied, and late is set. After an error the Machine must not be used.
+// lists the names of the entries that the nodes skipped. If the entry is a command whose timestamp is later than until (in ms since the
+// epoch), ApplyArchived applies nothing and sets late. After an error the Machine must not be used.
 func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (late bool, err error) {
 	switch e.Kind {
 	case archive.NoOp:

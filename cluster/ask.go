@@ -9,8 +9,8 @@ import (
 
 var errNoMember = errors.New("the node is not a member of the group")
 
-// Ask sends a request to the member with the given ID, and returns what Options.HandleAsk has returned there. It returns an error if that
-// node does not answer, has an earlier version, which does not know such requests, or refuses the request.
+// Ask sends a request to the member with the given ID, and returns the result of that member's Options.HandleAsk. It returns an error if
+// the member does not answer, rejects the request, or runs an earlier version that does not support such requests.
 func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) ([]byte, error) {
 	return n.ask(ctx, number, id, protocol.CallAsk, request)
 }

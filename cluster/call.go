@@ -16,21 +16,20 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// handleCall answers a call from the node with the id from. number names the group that the call is for. Each call has a
-// goroutine of its own.
+// handleCall answers a call to the group with the given number. from is the caller's node ID. Each call runs on its own goroutine.
 func (n *Node) handleCall(ctx context.Context, from string, kind byte, number int, body []byte) ([]byte, error) {
 	if newest := n.options.newestCall; newest != 0 && kind > newest {
 		return nil, protocol.UnknownKind(kind)
 	}
 	g, err := n.group(number)
 	fenced := err == nil && !g.recognizes(link.Caller(ctx))
-	if fenced && kind != protocol.CallStatus && kind != protocol.CallMember { // with these two, nodes find each other
+	if fenced && kind != protocol.CallStatus && kind != protocol.CallMember { // nodes need these two calls to find each other
 		err = protocol.ErrFenced
 	}
 	switch {
 	case kind == protocol.CallReport:
 		return n.ownReport()
-	case kind == protocol.CallRecall: // it concerns only a node that is about to create a cluster
+	case kind == protocol.CallRecall: // this call matters only to a node that is about to create a cluster
 		return nil, nil
 	case err != nil && kind == protocol.CallMember:
 		if joiner := n.recovering(number); joiner != nil {
@@ -94,7 +93,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 }
 
-// ownStatus returns this node's status for the node with the given ID.
+// ownStatus returns this node's status as reported to the node whose ID is caller.
 func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 	_, leader := g.state.Leader()
 	_, member := g.members.Find(caller)
@@ -162,7 +161,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 	if answer != nil && (taken || g.proposer.Refuse(id)) {
 		return append([]byte{protocol.ReplyOK}, answer...), nil
 	}
-	return []byte{protocol.ReplyInLog}, nil // without an answer, or if another copy of the request was taken
+	return []byte{protocol.ReplyInLog}, nil // there is no answer, or a duplicate of the request was accepted
 }
 
 // handleForward handles a frame that another node has sent to this one, because it believes that this node is the leader.
@@ -181,7 +180,7 @@ func (g *group) newestCommit() transport.Commit {
 	}
 	c := transport.Commit{Term: l.Term(), Index: g.committed.Index()}
 	c.EntryTerm = g.stores.Log.Term(c.Index)
-	if c.EntryTerm == 0 { // the log begins later
+	if c.EntryTerm == 0 { // the entry is no longer in the log
 		return transport.Commit{}
 	}
 	return c

@@ -11,7 +11,7 @@ import (
 // This file keeps a node from starting when another process already runs as the same member. A rejection lasts until an operator lifts it.
 // Otherwise a copy that is restarted automatically would take over as soon as the member is down for a moment.
 
-// refuseCopy returns an error if the directory was rejected before, or if it starts at a new address while its original answers.
+// refuseCopy returns an error if the directory was rejected before, or if it starts at a new address while the original still answers.
 func (n *Node) refuseCopy(ctx context.Context) error {
 	id := n.dir.Identity()
 	if err := n.rejection(id.Place); err != nil {

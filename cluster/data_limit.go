@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 )
 
-// DataLimit returns the smallest result of Options.DataLimit that the other voters of a group have reported in the last seconds, and the
-// name of that voter for the log. It returns 0 if none has reported a limit, or if this node does not lead.
+// DataLimit returns the smallest Options.DataLimit that the other voters of a group have reported in the last few seconds, and that voter's
+// name for use in log lines. It returns 0 if no voter has reported a limit, or if this node is not the leader.
 //
 // Members without a vote do not count, because the group does not depend on them.
 func (n *Node) DataLimit(number int) (bytes int64, voter string) {

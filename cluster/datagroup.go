@@ -120,7 +120,7 @@ func (n *Node) groupOptions(group *GroupOptions) *Options {
 	return &o
 }
 
-// enter returns when this node is a member of the data group, as far as it knows, and may start Raft.
+// enter creates, recovers or joins the data group. It returns once this node believes that it is a member, and may start Raft.
 func (b *groupBase) enter(ctx context.Context, create bool) error {
 	unused, err := b.dir.IsUnused()
 	if err != nil {
@@ -130,12 +130,13 @@ func (b *groupBase) enter(ctx context.Context, create bool) error {
 		return b.create()
 	}
 	if b.dir.Identity().ClusterID != "" {
-		if err := b.joiner.Recover(ctx); join.Permanent(err) == nil {
+		err := b.joiner.Recover(ctx)
+		if join.Permanent(err) == nil { // success, or a temporary failure
 			return err
 		}
 		// The leader refuses the recovery, for example because this node was removed. Joining is just as safe, because it takes the same
 		// steps.
-		err := b.dir.Save(func(id *datadir.Identity) { id.ClusterID, id.Loss, id.Members = "", nil, nil })
+		err = b.dir.Save(func(id *datadir.Identity) { id.ClusterID, id.Loss, id.Members = "", nil, nil })
 		if err != nil {
 			return err
 		}

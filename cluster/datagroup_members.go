@@ -32,7 +32,7 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 		if addr, ok := n.addressOf(id); ok && id != n.id {
 			requests.Go(panics.Guard(n.fatal, func() {
 				if answer, err := n.calls.Call(ctx, link.To(id, addr), protocol.CallStatus, b.number, nil); err == nil {
-					statuses[i], _ = protocol.DecodeStatus(answer) // after an error it names no leader
+					statuses[i], _ = protocol.DecodeStatus(answer) // a status that cannot be decoded names no leader
 				}
 			}))
 		}
@@ -51,8 +51,8 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 	return link.To(newest.LeaderID, addr), nil
 }
 
-// askIfRemoved asks the leader of a data group whether this node was removed. The members in this node's log may not be able to tell: the
-// log may be empty, or they may all have left the group since.
+// askIfRemoved asks the leader of a data group whether this node was removed. Asking the members that this node's log lists is not enough:
+// the log may be empty, or those members may all have left the group since.
 func (g *group) askIfRemoved(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, claims.SearchTimeout)
 	defer cancel()

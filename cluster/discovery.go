@@ -50,7 +50,7 @@ func (n *Node) ownReport() ([]byte, error) {
 	if g, err := n.group(0); err == nil && !g.members.WasRemoved() {
 		_, leader := g.state.Leader()
 		r.Leads = n.Leads(0)
-		r.KnowsLeader = r.Leads || leader != "" && leader != n.id
+		r.KnowsLeader = r.Leads || (leader != "" && leader != n.id)
 	}
 	return json.Marshal(&r)
 }
@@ -106,7 +106,7 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 // knowsLeader reports whether an answer comes from a member that knows a leader.
 func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.KnowsLeader }
 
-// discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. With
+// discoverMember returns the cluster address of a member. It prefers the leader, then a member that knows the leader, then any member. With
 // Options.Discovery it replaces Options.Join. The choice is random, so that members without a leader all find each other.
 //
 // If a node of another cluster answers, a member that is starting does not count, and the error includes link.ErrCluster. Otherwise two
@@ -176,7 +176,7 @@ func failuresOf(answers []founding.Answer) (err error) {
 	return err
 }
 
-// saveToken gives the directory its token: step 1 in package founding. A directory with any data counts as one that has met a cluster.
+// saveToken gives the directory its token: step 1 in package founding. If the directory has any data, it also sets founding.State.Met.
 func (n *Node) saveToken() error {
 	hasStores, err := fileutil.Exists(n.dir.Stores())
 	if err != nil {
@@ -195,8 +195,9 @@ func (n *Node) saveToken() error {
 // led it. AwaitVoters returns at once without Options.Discovery, or if such a wait succeeded in an earlier run. It returns an error if ctx
 // ends.
 //
-// Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been created would be on
-// one disk only. Also, a program that replaces the nodes one by one must not stop the next one before this one has its vote.
+// Until AwaitVoters returns, the node should neither accept writes nor report that it is ready. A write to a cluster that has just been
+// created would be on only one disk. Also, a program that replaces the nodes one by one must not stop the next node before this node has
+// its vote.
 func (n *Node) AwaitVoters(ctx context.Context) error {
 	g, err := n.group(0)
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {

@@ -19,8 +19,8 @@ import (
 // makes Raft check as soon as the leader has been silent for the heartbeat timeout plus a short random delay. The delay lets one voter
 // start before the others. Package transport makes the others vote for it, although their own timers have not fired yet.
 
-// jitterShare limits the random time to a third of the heartbeat timeout.
-const jitterShare = 3
+// jitterDivisor limits the random delay to a third of the heartbeat timeout.
+const jitterDivisor = 3
 
 // electionTimer makes Raft stand for election soon after the leader has become silent.
 type electionTimer struct {
@@ -56,7 +56,7 @@ func (e *electionTimer) run(ctx context.Context) {
 }
 
 // jitter returns a random time that is added to the heartbeat timeout.
-func (e *electionTimer) jitter() time.Duration { return rand.N(e.timeout / jitterShare) }
+func (e *electionTimer) jitter() time.Duration { return rand.N(e.timeout / jitterDivisor) }
 
 // delay returns how long to wait before this node may stand for election; 0 or less means that it may stand now.
 func (e *electionTimer) delay(jitter time.Duration) time.Duration {
@@ -64,11 +64,11 @@ func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 	case raft.Follower:
 		return e.transport.CampaignDelay(e.timeout + jitter)
 	case raft.Leader:
-		// UntilNextRun returns at most 1.5 intervals, which is one timeout here. If another node takes over meanwhile, this one
-		// waits that long for its messages anyway.
+		// UntilNextRun returns at most 1.5 intervals, which is one timeout here. That is soon enough: if another node becomes the leader
+		// meanwhile, this node has to wait a full timeout for its messages anyway.
 		return periodic.UntilNextRun(e.timeout * 2 / 3)
 	default:
-		return periodic.UntilNextRun(e.timeout / jitterShare) // a candidate has Raft's own timer
+		return periodic.UntilNextRun(e.timeout / jitterDivisor) // a candidate has Raft's own timer
 	}
 }
 

@@ -22,13 +22,13 @@ func (e *restartNeeded) AtOnce() bool { return e.immediately }
 
 var errTransferStuck = errors.New("raft never ends a transfer of the leadership")
 
-// errIdentityMissing follows "directory PATH", like the errors of package datadir.
+// errIdentityMissing completes a message that begins with "directory PATH", like the errors of package datadir.
 var errIdentityMissing = errors.New("has a log, but its node.json is missing: put that file back, start with the --node-id that " +
 	"the node had and with --join, to fetch the data from the other nodes, or choose another --dir")
 
 // Errors about two processes with one node ID; see package fence.
 var (
-	errCopy     = errors.New("is a copy of the data directory of a running member") // follows "directory PATH"
+	errCopy     = errors.New("is a copy of the data directory of a running member") // comes after "directory PATH"
 	errReplaced = errors.New("another process has taken this node's place")
 )
 

@@ -25,7 +25,8 @@ func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
 	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.joins(), Origin: id.Origin}
 	if !s.Member && !s.Joins && id.Loading == nil {
-		if there, err := fileutil.Exists(n.dir.Stores()); there || err != nil {
+		exists, err := fileutil.Exists(n.dir.Stores())
+		if exists || err != nil {
 			return nil, err // the stores have lost their node.json, and createCluster refuses them
 		}
 	}
@@ -86,7 +87,7 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	return n.options.onRecoveryStep("done")
 }
 
-// loadFirstData takes steps 1 and 2 of createFromData.
+// loadFirstData performs steps 1 and 2 of createFromData.
 func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
 	undo, err := n.dir.SaveWithUndo(func(id *datadir.Identity) { id.Loading = &data.Origin })
 	if err != nil {
@@ -104,11 +105,11 @@ func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
 	return n.options.onRecoveryStep("loaded")
 }
 
-// createFirstStores takes step 3 of createFromData, in dir. First it applies an entry that tells the Machine this node's address.
+// createFirstStores performs step 3 of createFromData, in dir. First it applies an entry that tells the Machine this node's address.
 func (n *Node) createFirstStores(dir string) error {
 	m := n.options.Machine
 	index, term := m.Applied()
-	index = index + 1
+	index++
 	term = max(term, 1)
 	var items [][]byte
 	if item := n.options.NodeItem(n.id, n.options.ClientAddr); item != nil {

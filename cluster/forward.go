@@ -12,9 +12,9 @@ import (
 // Forward sends a frame to the leader of a group. items is the number of items in the frame. sinks has one sink for each item, or is nil if
 // nobody needs the replies.
 //
-// Normally Forward returns what Options.HandleForward has returned at the leader. If the answer is lost or late, this node may
-// learn from its own log that the items were applied (cluster/proposal/request.go). Then the answer is nil, index is that of the
-// entry with the last item, and the sinks have the replies.
+// Normally Forward returns the result of the leader's Options.HandleForward. If the answer is lost or late, this node may learn from its
+// own log that the items were applied (cluster/proposal/request.go). In that case answer is nil, index identifies the entry that holds the
+// last item, and the sinks have the replies.
 //
 // An error with NotLeader() means that the items were not applied and never will be, so they may be sent again. An error with Unknown()
 // means that they may or may not have been applied. No sink is used after Forward has returned.
@@ -28,7 +28,7 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 }
 
 // ForwardTo sends a frame to the member of group 0 with the given ID, which the caller believes to be the leader of a group. This node need
-// not be a member of that group. ForwardTo returns what Options.HandleForward has returned there.
+// not be a member of that group. ForwardTo returns the result of the member's Options.HandleForward.
 //
 // An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name a better node. The frame does
 // not identify a request, so after an error with Unknown() the outcome stays unknown, and the frame must not be sent again.
@@ -46,8 +46,8 @@ func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byt
 
 var errNoOutcome = errors.New("the leader could not tell the outcome")
 
-// forwardOnce sends a frame that does not identify a request. Forward needs that for feature levels before levelRequests. If id is that of
-// this node, it handles the frame itself.
+// forwardOnce sends a frame that does not identify a request. Forward uses it at feature levels before levelRequests. If id is this node's
+// ID, forwardOnce handles the frame locally.
 func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, frame []byte) (b []byte, err error) {
 	if id == n.id {
 		b, err = n.handleCall(ctx, id, protocol.CallForward, number, frame)
@@ -56,7 +56,8 @@ func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, fra
 	}
 	if errors.Is(err, link.ErrNotSent) {
 		return nil, &protocol.NotLeaderError{ID: id, Addr: addr}
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, &proposal.UnknownError{Cause: err}
 	}
 	if len(b) == 0 || b[0] != protocol.ReplyOK {

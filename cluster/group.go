@@ -44,9 +44,9 @@ type groupBase struct {
 	joiner  *join.Client
 	log     *slog.Logger
 
-	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
+	createdFromData bool // this start created the cluster from data, so the Machine already holds the first snapshot's state
 
-	// Of a data group only; see GroupOptions.
+	// Set only in a data group; see GroupOptions.
 	memberIDs func() []string
 	admits    func(id string) error
 }
@@ -126,7 +126,7 @@ func (g *group) fatal(err error) {
 	}
 }
 
-// clockLag returns Node.ClockLag.
+// clockLag implements Node.ClockLag.
 func (g *group) clockLag() int64 {
 	if l := g.state.Leadership(); l != nil {
 		if now := l.Now(); now != 0 {
@@ -145,7 +145,7 @@ func (g *group) clockLag() int64 {
 
 // isAborted reports whether the group has stopped, or is stopping after Abort or a fatal error.
 func (g *group) isAborted() bool {
-	return g.closed.Load() || g.tasks.Stopping() && g.node.hosted.isSilenced()
+	return g.closed.Load() || (g.tasks.Stopping() && g.node.hosted.isSilenced())
 }
 
 // tellCommits lets a leader tell its followers about new commits. A group that only replays salvaged entries has no transport.

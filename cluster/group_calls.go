@@ -29,7 +29,8 @@ func (g *group) ping(at raft.ServerAddress) error {
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
 	defer cancel()
 	answer, err := g.call(ctx, string(at), protocol.CallStatus, g.leaderTime.Tell(g.state.Leadership(), g.progress.Index()))
-	if status, _ := protocol.DecodeStatus(answer); status.IsFenced {
+	status, _ := protocol.DecodeStatus(answer)
+	if status.IsFenced {
 		return protocol.ErrFenced
 	}
 	return err

@@ -37,14 +37,14 @@ func (g *group) start() {
 // watchLeadership begins and ends leaderships according to Raft's notices. Raft blocks until a notice is taken, so
 // watchLeadership never waits for Raft.
 //
-// A node that lacks the entry with which it has joined begins no leadership: Raft steps down at once (notifyingLog.StoreLogs).
+// A node whose log lacks the entry that made it a member begins no leadership, because Raft steps down at once (notifyingLog.StoreLogs).
 func (g *group) watchLeadership() {
 	for {
 		select {
 		case leads := <-g.leadershipNotices:
 			g.state.EndLeadership()
 			if leads && g.state.Raft().LastIndex() >= g.dir.Identity().Confirmed.Index {
-				g.admission.Reset() // of an earlier leadership
+				g.admission.Reset() // forget the limits of an earlier leadership
 				g.state.BeginLeadership(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()
 				g.space.Notify()
@@ -70,7 +70,8 @@ func (g *group) watchLeader() {
 	g.state.Raft().RegisterObserver(observer)
 	defer g.state.Raft().DeregisterObserver(observer)
 	term := g.state.Raft().CurrentTerm()
-	if addr, id := g.state.Raft().LeaderWithID(); term == g.state.Raft().CurrentTerm() { // Raft may have found it before there was an observer
+	addr, id := g.state.Raft().LeaderWithID() // Raft may have found a leader before the observer was registered
+	if term == g.state.Raft().CurrentTerm() {
 		g.reporter.LeaderSeen(raft.Server{ID: id, Address: addr}, term)
 	}
 	_, former := g.state.Raft().LeaderWithID()
@@ -79,7 +80,7 @@ func (g *group) watchLeader() {
 		case <-changes:
 			g.state.NotifyLeaderChanged()
 			if _, id := g.state.Raft().LeaderWithID(); id != former && g.number == 0 {
-				g.peers.Poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
+				g.peers.Poll(func(peer raft.ServerID) bool { return peer == former }) // refresh Peer.Down, which clients will soon ask for
 				former = id
 			}
 		case <-g.tasks.Done():
@@ -104,9 +105,9 @@ func (g *group) stop() error {
 	g.changes.Close()
 	g.drain(time.Second)
 	g.tasks.End()
-	down := g.state.Raft().Shutdown()
+	shutdown := g.state.Raft().Shutdown()
 	_ = g.transport.Close() // otherwise Raft could wait for answers that never come
-	err := down.Error()
+	err := shutdown.Error()
 	g.closed.Store(true)
 	g.proposer.Abort()
 	g.proposer.Requests().SetAllUnknown()

@@ -29,7 +29,7 @@ const (
 	HistoryFile = undo.AppliedFile
 	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
 	HistoryDelay = compaction.SpaceInterval + 400*time.Millisecond
-	// HistoryCurrentDelay is the most by which History.Current lags behind the time in the log on such a node.
+	// HistoryCurrentDelay is the maximum time by which History.Current lags behind the log's time on a node that is not overloaded.
 	HistoryCurrentDelay = protocol.StatusInterval + compaction.SpaceInterval + time.Second
 )
 
@@ -50,13 +50,13 @@ func OpenHistoryLog(h History) (*HistoryLog, error) {
 		if err == nil {
 			return &HistoryLog{log}, nil
 		}
-		if i == attempts || !errors.Is(err, fs.ErrNotExist) { // otherwise the node has just removed a segment
+		if i == attempts || !errors.Is(err, fs.ErrNotExist) { // ErrNotExist means that the node has just removed a segment
 			return nil, err
 		}
 	}
 }
 
-// Read returns an entry from History.First to History.Last. Others may never have been committed.
+// Read returns an entry from History.First to History.Last. Entries outside that range may never have been committed.
 func (l *HistoryLog) Read(index uint64) (archive.Entry, error) {
 	var e raft.Log
 	if err := l.log.Read(index, &e); err != nil {

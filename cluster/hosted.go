@@ -21,7 +21,7 @@ type hostedGroups struct {
 	changes  map[int]*groupChange
 	stopped  map[int]time.Time // when a data group was last dropped; this node may have voted in it until then
 	silenced bool              // the node has hit a fatal error, or is aborted
-	closed   bool              // the node stops
+	closed   bool              // the node is stopping
 }
 
 // runningGroups lists the groups that run. Both slices have the same order.
@@ -34,12 +34,15 @@ type runningGroups struct {
 type groupChange struct {
 	cancel context.CancelCauseFunc
 	done   chan struct{}
-	joiner atomic.Pointer[join.Client] // of an OpenGroup
+	joiner atomic.Pointer[join.Client] // set only by OpenGroup
 }
 
 var errGroupDropped = errors.New("the group is being dropped")
 
-func (h *hostedGroups) init() { h.changes, h.stopped = map[int]*groupChange{}, map[int]time.Time{} }
+func (h *hostedGroups) init() {
+	h.changes = map[int]*groupChange{}
+	h.stopped = map[int]time.Time{}
+}
 
 // all returns the groups that run. It takes no lock.
 func (h *hostedGroups) all() []*group {
@@ -147,7 +150,7 @@ func (h *hostedGroups) begin(ctx context.Context, number int, cause error) (cont
 	}
 }
 
-// end ends the change of a group.
+// end completes the change that begin started.
 func (h *hostedGroups) end(number int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -171,13 +174,13 @@ func (h *hostedGroups) joiner(number int) *join.Client {
 func (h *hostedGroups) close() {
 	h.mu.Lock()
 	h.closed = true
-	var ends []chan struct{}
+	var pending []chan struct{}
 	for _, c := range h.changes {
 		c.cancel(proposal.ErrStopping)
-		ends = append(ends, c.done)
+		pending = append(pending, c.done)
 	}
 	h.mu.Unlock()
-	for _, done := range ends {
+	for _, done := range pending {
 		<-done
 	}
 }

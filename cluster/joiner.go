@@ -64,12 +64,14 @@ func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.SendCheck(
 // written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, and a start after a crash
 // continues there.
 func (n *Node) createCluster() error {
-	if there, err := fileutil.Exists(n.dir.Stores()); err != nil {
+	exists, err := fileutil.Exists(n.dir.Stores())
+	if err != nil {
 		return err
-	} else if there {
+	}
+	if exists {
 		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
 	}
-	err := n.dir.Save(func(id *datadir.Identity) {
+	err = n.dir.Save(func(id *datadir.Identity) {
 		n.becomeFirstMember(id)
 		id.Bootstrapping = true
 	})
@@ -95,7 +97,7 @@ func (n *Node) becomeFirstMember(id *datadir.Identity) {
 // isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
 func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
 
-// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
+// saveSkipEntries records in the group's node.json which of its entries Options.SkipEntries names.
 func (b *groupBase) saveSkipEntries() error {
 	names, err := skipping.EntriesOf(b.number, b.options.SkipEntries)
 	if err != nil {

@@ -30,8 +30,8 @@ func (n *Node) Members(number int) []Member {
 	return out
 }
 
-// AddMember makes the node with the given ID at a cluster address a member without a vote; Promote gives it one. AddMember does nothing if
-// the node is a member at that address already. Only the leader can do it.
+// AddMember adds a non-voter with the given ID and cluster address; Promote makes it a voter. AddMember does nothing if the node is already
+// a member at that address. It must be called on the leader.
 func (n *Node) AddMember(ctx context.Context, number int, id, addr string) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -40,7 +40,8 @@ func (n *Node) AddMember(ctx context.Context, number int, id, addr string) error
 	return g.changes.Add(ctx, id, addr)
 }
 
-// RemoveMember removes a member. Only the leader can do it. It may remove itself if there is another voter, and stops leading then.
+// RemoveMember removes a member. It must be called on the leader. The leader may remove itself if there is another voter, and then steps
+// down.
 func (n *Node) RemoveMember(ctx context.Context, number int, id string) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -50,7 +51,7 @@ func (n *Node) RemoveMember(ctx context.Context, number int, id string) error {
 }
 
 // Promote gives a member a vote at once. If the member is far behind, commits may have to wait until it has caught up. Only the
-// leader can do it.
+// leader can promote a member.
 func (n *Node) Promote(ctx context.Context, number int, id string) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -59,7 +60,7 @@ func (n *Node) Promote(ctx context.Context, number int, id string) error {
 	return g.changes.Promote(ctx, id)
 }
 
-// Demote takes a member's vote away. Only the leader can do it.
+// Demote takes a member's vote away. It must be called on the leader.
 func (n *Node) Demote(ctx context.Context, number int, id string) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -68,8 +69,8 @@ func (n *Node) Demote(ctx context.Context, number int, id string) error {
 	return g.changes.Demote(ctx, id)
 }
 
-// TransferLeadership transfers the leadership to a voter; with an empty id, to the one with the most entries. Only the leader can do
-// it.
+// TransferLeadership transfers the leadership to a voter. If id is empty, it picks the voter with the most entries. It must be called on
+// the leader.
 func (n *Node) TransferLeadership(ctx context.Context, number int, id string) error {
 	g, err := n.group(number)
 	if err != nil {

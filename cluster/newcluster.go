@@ -29,15 +29,15 @@ import (
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
 
-// mustListenFirst reports whether this start creates a cluster, or is the first of a cluster that was created from data. data is the result
-// of chooseFirstData.
+// mustListenFirst reports whether the node must listen for a running cluster before it starts. It must if it is about to create a cluster,
+// or to run a cluster that was created from data for the first time. data is the result of chooseFirstData.
 func (n *Node) mustListenFirst(data *FirstData) bool {
 	id := n.dir.Identity()
 	switch {
 	case n.options.FirstWait <= 0 || strings.HasSuffix(n.options.Listen, ":0"): // nobody knows a port that the system chooses
 		return false
 	case id.ClusterID != "":
-		return id.Unused && len(id.Members) <= 1 || id.ClusterID == n.options.ForceNewCluster
+		return (id.Unused && len(id.Members) <= 1) || id.ClusterID == n.options.ForceNewCluster
 	case data != nil:
 		return true
 	}
@@ -92,8 +92,8 @@ func (n *Node) awaitClaim(ctx context.Context, watch *recall.Watch, empty bool) 
 	return fmt.Errorf("a running cluster has a member at this address: %w", context.Cause(ctx))
 }
 
-// rememberClaim saves what an empty node needs to join, and returns errRecalled. The node takes the id of the member, unless the options
-// name one.
+// rememberClaim saves what an empty node needs to join, and returns errRecalled. The node takes over the claimed member's ID, unless
+// Options.NodeID is set.
 func (n *Node) rememberClaim(claim *recall.Claim) error {
 	err := n.dir.Save(func(id *datadir.Identity) {
 		id.Joining, id.Members = true, claim.Members
@@ -124,8 +124,8 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 		if m.Addr == n.addr {
 			continue
 		}
-		soon, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
-		answer, err := n.calls.Call(soon, link.To(m.ID, m.Addr), protocol.CallStatus, 0, nil)
+		callCtx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
+		answer, err := n.calls.Call(callCtx, link.To(m.ID, m.Addr), protocol.CallStatus, 0, nil)
 		cancel()
 		if err == nil {
 			_, err = protocol.DecodeStatus(answer)
@@ -162,9 +162,9 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 // memberCallPause is the pause before each connection of callMembersMeanwhile.
 const memberCallPause = 100 * time.Millisecond
 
-// callMembersMeanwhile connects to every other member in node.json, until that succeeds or stop is called. It is for a member that cannot
-// start Raft yet, because it waits for the node in Options.Join. If that node has lost its directory, the connection tells it that an
-// election may follow.
+// callMembersMeanwhile keeps connecting to every other member in node.json, until it succeeds or stop is called. It is used by a member
+// that cannot start Raft yet, because it is waiting for the node in Options.Join. If that node has lost its directory, the connection tells
+// it that an election may follow.
 func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var calls sync.WaitGroup

@@ -40,7 +40,7 @@ type Node struct {
 	clocks          *timekeeping.Clocks
 	poller          *quorum.Poller
 	undo            *undo.Store
-	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
+	createdFromData bool // this start created the cluster from data, so the Machine already holds the first snapshot's state
 
 	trailing atomic.Int64 // set by KeepLog
 	maxLog   atomic.Int64 // set by LimitLog
@@ -97,7 +97,7 @@ func (n *Node) portOptions() link.Options {
 	}
 }
 
-// setAddr records the address of the cluster port when that is opened for the first time.
+// setAddr records the address of the cluster port the first time the port is opened.
 func (n *Node) setAddr(addr string) {
 	if n.addr != "" {
 		return
@@ -144,7 +144,7 @@ func (n *Node) expectedID(addr string) string {
 // groups returns the groups whose Raft runs, group 0 first. The slice must not be changed.
 func (n *Node) groups() []*group { return n.hosted.all() }
 
-// group returns the group with a number.
+// group returns the group with the given number.
 func (n *Node) group(number int) (*group, error) {
 	for _, g := range n.groups() {
 		if g.number == number {
@@ -232,7 +232,7 @@ func (n *Node) showWait(what string, cause error) {
 	}
 }
 
-// firstSegment returns how many bytes a new segment of the log takes, before there is a group to ask.
+// firstSegment returns the size in bytes of a new log segment. It is used before there is a group to ask.
 func (n *Node) firstSegment() int64 {
 	_, total, err := n.options.Disk.Space(n.dir.Path())
 	if err != nil {

@@ -2,8 +2,8 @@ package cluster
 
 import "github.com/redraftdb/redraft/cluster/internal/undo"
 
-// trailingDefault is how many bytes of the log are kept before a snapshot's index, for followers that lag. KeepLog changes it.
-const trailingDefault = 64 << 20
+// defaultTrailingBytes is how many bytes of the log are kept before a snapshot's index, for followers that lag. KeepLog changes it.
+const defaultTrailingBytes = 64 << 20
 
 // KeepLog sets roughly how many bytes of each group's log are kept after a snapshot has covered them, for nodes that come back. At least
 // twice the size of the snapshot is kept. LimitLog and a disk that is filling up may leave less.
@@ -17,13 +17,13 @@ type DiskStatus struct {
 	Total int64
 	// MaxLog is about how large the log may get.
 	MaxLog int64
-	// Refuses says that this node leads and refuses writes that need space. Short lists the IDs of the voters that have no space to spare.
-	// A leader lists all that it knows of, and any other node lists only itself.
+	// Refuses reports whether this node is the leader and rejects writes that need space. Short lists the IDs of the voters that have no
+	// space to spare. A leader lists all such voters that it knows of; any other node can list only itself.
 	Refuses bool
 	Short   []string
 }
 
-// Disk returns how much space a group had on this node's disk when that was last measured.
+// Disk returns how much space a group had on this node's disk at the last measurement.
 func (n *Node) Disk(number int) DiskStatus {
 	g, err := n.group(number)
 	if err != nil {
@@ -72,7 +72,7 @@ func (n *Node) openUndo() *undo.Store {
 	return store
 }
 
-// groupsBeside returns how many groups run beside the one with the given number, and how much disk space they need together.
+// groupsBeside returns how many groups run in addition to the group with the given number, and how much disk space they need together.
 func (n *Node) groupsBeside(number int) (count, need int64) {
 	for _, other := range n.groups() {
 		if other.number != number {

@@ -36,7 +36,7 @@ func newNode(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID}
-	n.trailing.Store(trailingDefault)
+	n.trailing.Store(defaultTrailingBytes)
 	n.maxLog.Store(o.MaxLogBytes)
 	n.log = o.Log
 	n.snapshotTurn = make(chan struct{}, 1)

@@ -13,8 +13,9 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 	return n.poller.FindLeader(ctx, number, ids)
 }
 
-// CheckWithout returns nil as soon as a group is shown to have a majority without the node with the given ID. Otherwise it returns the
-// error of CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
+// CheckWithout returns nil as soon as it has verified that a group keeps a majority without the node with the given ID. Otherwise it keeps
+// trying until ctx ends, and returns CheckMajority's error, so ctx needs a deadline. ids are the nodes to ask for the leader, as for
+// FindLeader.
 func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	return n.poller.CheckWithout(ctx, number, ids, id)
 }

@@ -22,7 +22,7 @@ import (
 // Package transport tells followers of new commits sooner, and sends these messages itself once the leader is idle.
 const idlePause = 50 * time.Millisecond
 
-// maxAppendEntries is the number of entries in one AppendEntries message.
+// maxAppendEntries is the maximum number of entries in one AppendEntries message.
 const maxAppendEntries = 128
 
 // openGroup opens the stores of a group and starts Raft with them.
@@ -45,7 +45,7 @@ func (g *group) open() (err error) {
 	if err := g.options.Disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	lines := liblog.New(g.log, "raft")
+	raftLogger := liblog.New(g.log, "raft")
 	g.stores.Stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal)
 	if err != nil {
 		return err
@@ -58,14 +58,14 @@ func (g *group) open() (err error) {
 	if err != nil {
 		return err
 	}
-	config := g.config(lines)
+	config := g.config(raftLogger)
 	if err := g.checkState(config, g.dir.Identity()); err != nil {
 		return err
 	}
 	if err := g.claimant.Begin(); err != nil {
 		return err
 	}
-	g.openTransport(lines)
+	g.openTransport(raftLogger)
 	g.wireToTransport()
 	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
@@ -160,7 +160,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 }
 
 // config returns the library's configuration. The library never takes snapshots by itself; the snapshotter decides.
-func (g *group) config(lines hclog.Logger) *raft.Config {
+func (g *group) config(logger hclog.Logger) *raft.Config {
 	o := g.options
 	c := raft.DefaultConfig()
 	c.LocalID = g.node.raftID()
@@ -174,7 +174,7 @@ func (g *group) config(lines hclog.Logger) *raft.Config {
 	c.SnapshotThreshold = math.MaxUint64
 	c.TrailingLogs = math.MaxUint64 // the snapshotter compacts the log
 	c.NotifyCh = g.leadershipNotices
-	c.Logger = lines
+	c.Logger = logger
 	c.NoLegacyTelemetry = true
 	return c
 }

@@ -44,14 +44,14 @@ type Options struct {
 	Secret []byte
 	// FallbackSecret, if not empty, is accepted as well as Secret, and is used with nodes that reject Secret.
 	FallbackSecret []byte
-	// TLS returns the configurations for connections between nodes: those that this node accepts, and those that it makes. It is
+	// TLS returns the configurations for connections between nodes: incoming (listen) and outgoing (dial). It is
 	// called for each connection, so the configurations may change. Both sides have to verify the other's certificate. Without
 	// TLS, or if it returns nil, connections are not encrypted. The nodes prove that they know Secret in any case.
 	TLS func() (listen, dial *tls.Config)
 	// WrapConn is called with each connection between nodes, with or without TLS, before anything is sent. It returns the
 	// connection that is used instead. nil: the connection itself is used.
 	WrapConn func(net.Conn) net.Conn
-	// LogStore is "wal" or "boltdb". If it is empty, it is the one that Dir has, or "wal".
+	// LogStore is "wal" or "boltdb". If it is empty, the store that Dir already has is used, or "wal" in a new directory.
 	LogStore string
 	// MaxItemBytes is the limit for all items of one proposal taken together. 0 means 16 MiB, and 49 MiB is the maximum.
 	MaxItemBytes int
@@ -73,8 +73,8 @@ type Options struct {
 	// VerifySnapshot reads all of a snapshot that another node has sent, and returns an error if it is damaged. It does not change the
 	// Machine. nil: such snapshots are not verified.
 	VerifySnapshot func(io.Reader) error
-	// NeedsSpace reports whether an item may make the Machine's snapshots larger. Small proposals whose items do not, such as
-	// deletes, are accepted even when the disks are nearly full. nil: no item does.
+	// NeedsSpace reports whether an item may make the Machine's snapshots larger. Small proposals without such items, such as deletes, are
+	// accepted even when the disks are nearly full. nil: no item needs space.
 	NeedsSpace func(item []byte) bool
 	// HeartbeatTimeout is how long a follower waits for its leader, and ElectionTimeout how long a candidate waits for votes. 0
 	// means 300 ms. ElectionTimeout is never less than HeartbeatTimeout.
@@ -91,9 +91,9 @@ type Options struct {
 	// CommitTimeout is how long the leader waits after a commit before it notifies the followers, unless later entries have told them by
 	// then. 0 means 4 ms.
 	CommitTimeout time.Duration
-	// Join returns the cluster address of a member of the cluster to join. Without Join, a node with an empty Dir creates a
-	// cluster of its own. If Dir belongs to a cluster already, Join is used to check that it is the same one. If it is not, and
-	// this node is the only member of its cluster and holds nothing, the node gives that cluster up, and joins.
+	// Join returns the cluster address of a member of the cluster to join. Without Join, a node with an empty Dir creates its own cluster. If
+	// Dir already belongs to a cluster, Join is used to check that both are the same cluster. If they differ, and this node is the only
+	// member of its cluster and holds no data, the node abandons its cluster and joins the other.
 	//
 	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
 	// If Join knows several members, it should not always return the same one.
@@ -102,7 +102,7 @@ type Options struct {
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
 	// FirstWait is how long a node listens, before it creates a cluster, for the leader of a running cluster that has a member at its
-	// address. If such a leader appears, an empty node joins its cluster. On any other node, Open blocks until its context ends. 0: the
+	// address. If such a leader appears, an empty node joins its cluster. On a node that has data, Open blocks until its context ends. 0: the
 	// node does not listen.
 	FirstWait time.Duration
 	// JoinSettings are sent to the leader when this node joins. The leader passes them to its CheckJoinSettings, which gets nil if the node
@@ -128,7 +128,7 @@ type Options struct {
 	// OnWait, if not nil, is told why Open waits for other nodes. what is a sentence without addresses, or "" when the wait is over. cause
 	// is the last failure, and may be nil.
 	OnWait func(what string, cause error)
-	// ChooseFirstData chooses the data with which a new cluster begins; nil means an empty cluster. It is called once, after Dir is
+	// ChooseFirstData chooses the data that a new cluster starts with; a nil result means an empty cluster. It is called once, after Dir is
 	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
 	// not create a cluster, the data is ignored. ChooseFirstData may be nil.
 	ChooseFirstData func(Start) (*FirstData, error)
@@ -166,7 +166,7 @@ type Options struct {
 	LevelItem func(level uint64) []byte
 	// MaxFeatureLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
 	MaxFeatureLevel uint64
-	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the node must be
+	// Fatal is called once, when this node can no longer be sure that it follows the log. Nothing is applied after that, and the node must be
 	// shut down with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has StartAgain(),
 	// it is enough to open the node again with the same Dir.
 	//
@@ -208,7 +208,7 @@ type Options struct {
 
 	// For tests only:
 
-	wrapLog   func(storage.Backend) storage.Backend // stands between the log and its disk
+	wrapLog   func(storage.Backend) storage.Backend // wraps the log's storage backend
 	wrapFiles func(types.VFS) types.VFS             // the file system of the log
 	// diskTimeout is how long a write of the log, a term or a vote may hang before the node stops.
 	diskTimeout time.Duration
@@ -364,7 +364,8 @@ func (o *Options) newestLevel() uint64 {
 
 // Discovery configures a node that finds the others by itself. All nodes of a cluster should have the same settings.
 type Discovery struct {
-	// Expect is how many empty nodes it takes to create a cluster, and how many voters the leader keeps at least. It is 2 or more.
+	// Expect is how many empty nodes it takes to create a cluster, and the minimum number of voters that the leader maintains. It is 2 or
+	// more.
 	Expect int
 	// Addresses returns the cluster addresses of all nodes; this node may be among them. With an error it still returns the addresses
 	// that it has found. It may be called from several goroutines at a time.

@@ -41,7 +41,7 @@ func (g *proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err e
 	if !found && newest == 0 {
 		items = g.initialItems()
 	}
-	g.peers.RequestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
+	g.peers.RequestAll() // the first writes may need the statuses, which arrive along with the clock readings
 	l.StartClock(g.clocks.Start(g.clock, l, newest))
 	return items, nil
 }

@@ -15,14 +15,14 @@ import (
 //
 //  1. While it has no leader, it asks the leader whether it was removed.
 //  2. The leader says yes only if it has committed an entry after the removal. A removal that is not committed may be undone. The node
-//     would then be a voter that has discarded entries that it acknowledged.
+//     would then be a voter without the entries that it had acknowledged.
 //  3. The node records the answer in node.json, and starts again.
 //  4. It saves a new identity with founding.State.Met set, and joins. Joining moves its old stores aside.
 
 // errRemoved is why a node has to restart after step 3.
 var errRemoved = errors.New("this node was removed from the cluster, and joins it again as a new member")
 
-// rejoinIfRemoved takes steps 1 and 3.
+// rejoinIfRemoved performs steps 1 and 3.
 func (g *group) rejoinIfRemoved() {
 	n := g.node
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
@@ -42,7 +42,7 @@ func (g *group) rejoinIfRemoved() {
 	n.fatal(&restartNeeded{cause: errRemoved, immediately: true})
 }
 
-// forgetMembership takes step 4, if node.json says that the node was removed. The node gets a new id unless the options name one.
+// forgetMembership performs step 4, if node.json says that the node was removed. The node gets a new id unless the options name one.
 func forgetMembership(dir *datadir.Dir, o *Options) error {
 	if !dir.Identity().Removed || o.Discovery == nil {
 		return nil

@@ -30,6 +30,7 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	if err != nil {
 		return err
 	}
+	// The pause doubles with each attempt. Limiting the shift prevents an overflow.
 	pause := min(shortestRetryPause<<min(attempts, 10), longestRetryPause)
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -65,7 +66,7 @@ func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) er
 	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Linearizable(ctx, strict) })
 }
 
-// WaitFresh returns when this node's state is at most d old. While there is no leader, it waits for one if it needs to ask it.
+// WaitFresh returns when this node's state is at most d old. If it has to ask the leader and there is none, it waits for an election.
 func (n *Node) WaitFresh(ctx context.Context, number int, d time.Duration) error {
 	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Fresh(ctx, d) })
 }

@@ -22,7 +22,8 @@ func (g *group) adaptToRoundTrip() {
 	g.reads.SetRoundTrip(d)
 }
 
-// roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.
+// roundTrip returns the round-trip time to the leader. On the leader, it returns the round-trip time to the nearest majority of the voters.
+// It returns 0 if the time is unknown.
 func (g *group) roundTrip() time.Duration {
 	addr, id := g.state.Leader()
 	switch {

@@ -85,31 +85,30 @@ func (n *Node) forceNewCluster() error {
 	return n.options.onRecoveryStep("done")
 }
 
-// salvage creates stores in the directory to, from what can be read in the directory from. It returns the index of the last
-// entry.
-func (n *Node) salvage(from, to string) (last uint64, err error) {
-	left, err := storage.Salvage(from, to, n.storageOptions())
+// salvage creates stores in dstDir from what can be read in srcDir. It returns the index of the last entry.
+func (n *Node) salvage(srcDir, dstDir string) (last uint64, err error) {
+	salvaged, err := storage.Salvage(srcDir, dstDir, n.storageOptions())
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = left.Close() }() // it was only read
-	if left.Last == 0 {
+	defer func() { _ = salvaged.Close() }() // it was only read
+	if salvaged.Last == 0 {
 		return 0, errors.New("there is no snapshot and no entry that can be read")
 	}
-	if err := storage.Create(to, n.storageOptions(), left.Term, ""); err != nil {
+	if err := storage.Create(dstDir, n.storageOptions(), salvaged.Term, ""); err != nil {
 		return 0, err
 	}
-	n.log.Info("reading what is left", "snapshot", left.Snapshot, "last", left.Last, "ended_by", left.Why)
-	return left.Last, n.replay(to, left, func(a *apply.Applier) raft.FSM { return a })
+	n.log.Info("reading what is left", "snapshot", salvaged.Snapshot, "last", salvaged.Last, "ended_by", salvaged.Why)
+	return salvaged.Last, n.replay(dstDir, salvaged, func(a *apply.Applier) raft.FSM { return a })
 }
 
 // replay applies the salvaged snapshot and entries to the Machine. Then it writes a new snapshot to the stores in dir, with this node as
 // the only member. wrap returns either the applier itself, or a wrapper that takes no snapshot.
-func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*apply.Applier) raft.FSM) (err error) {
+func (n *Node) replay(dir string, salvaged *storage.Salvaged, wrap func(*apply.Applier) raft.FSM) (err error) {
 	g := newGroup(n.rootBase())
 	defer g.tasks.Cancel()
 	g.skipper.Standalone = true
-	lines := liblog.New(g.log, "raft")
+	raftLogger := liblog.New(g.log, "raft")
 	g.stores.Stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal)
 	if err != nil {
 		return err
@@ -119,9 +118,9 @@ func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*apply.Appli
 	if err != nil {
 		return err
 	}
-	g.stores.Log = left.Log()
+	g.stores.Log = salvaged.Log()
 	self := raft.Server{ID: n.raftID(), Address: raft.ServerAddress(n.addr)}
-	_, names := raft.NewInmemTransport(self.Address) // the library only asks it how to write an address
-	return raft.RecoverCluster(g.config(lines), wrap(g.applier), left, g.stores.Stable, g.stores.Snapshots, names,
+	_, addrEncoder := raft.NewInmemTransport(self.Address) // the library only uses it to encode addresses
+	return raft.RecoverCluster(g.config(raftLogger), wrap(g.applier), salvaged, g.stores.Stable, g.stores.Snapshots, addrEncoder,
 		raft.Configuration{Servers: []raft.Server{self}})
 }

@@ -39,8 +39,8 @@ type KeptCopy struct {
 	Term, Last uint64 // of the last entry
 }
 
-// ReadKeptCopy finds the newest directory of a data group that was moved aside and has data, and changes none of it. Unless m is nil, it
-// applies all that can be read to m, which must be new.
+// ReadKeptCopy finds a data group's newest set-aside directory that has data. It does not change that data. Unless m is nil, it applies
+// everything that can be read to m, which must be new.
 func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCopy, error) {
 	asides, err := n.dir.Asides(number)
 	if err != nil {
@@ -53,6 +53,7 @@ func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCop
 			if err != nil {
 				return KeptCopy{}, err
 			}
+			// Prefer the higher term, and then the higher index.
 			if c.Last > 0 && cmp.Or(cmp.Compare(c.Term, best.Term), cmp.Compare(c.Last, best.Last)) > 0 {
 				best = c
 			}
@@ -77,34 +78,34 @@ func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside,
 	defer func() { _ = n.options.Disk.RemoveAll(links) }() // it has only links to a snapshot
 	o := n.storageOptions()
 	o.Kind = aside.Identity.LogStore
-	left, err := storage.Salvage(stores, links, o)
+	salvaged, err := storage.Salvage(stores, links, o)
 	if err != nil {
 		return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
 	}
-	defer func() { _ = left.Close() }() // it was only read
+	defer func() { _ = salvaged.Close() }() // it was only read
 	if m != nil {
 		skipped, _ := skipping.EntriesOf(number, n.options.SkipEntries) // Open has checked the names
-		err = n.restoreLinked(m, left, links)
+		err = n.restoreLinked(m, salvaged, links)
 		if err == nil {
-			err = applySalvaged(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
+			err = applySalvaged(ctx, m, salvaged, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
 		}
 		if err != nil {
 			return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
 		}
 	}
-	return KeptCopy{Path: stores, Term: left.Term, Last: left.Last}, nil
+	return KeptCopy{Path: stores, Term: salvaged.Term, Last: salvaged.Last}, nil
 }
 
 // restoreLinked loads the snapshot that storage.Salvage has linked in dir, if there is one.
-func (n *Node) restoreLinked(m Machine, left *storage.Salvaged, dir string) error {
-	if left.Snapshot == 0 {
+func (n *Node) restoreLinked(m Machine, salvaged *storage.Salvaged, dir string) error {
+	if salvaged.Snapshot == 0 {
 		return nil
 	}
 	store, err := snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: n.log})
 	if err != nil {
 		return err
 	}
-	file, _, err := store.OpenNewest(left.Snapshot)
+	file, _, err := store.OpenNewest(salvaged.Snapshot)
 	if err != nil {
 		return err
 	}
@@ -112,10 +113,10 @@ func (n *Node) restoreLinked(m Machine, left *storage.Salvaged, dir string) erro
 }
 
 // applySalvaged applies the entries after the snapshot.
-func applySalvaged(ctx context.Context, m Machine, left *storage.Salvaged, skipped []string) error {
-	for index := left.Snapshot + 1; index <= left.Last && ctx.Err() == nil; index++ {
+func applySalvaged(ctx context.Context, m Machine, salvaged *storage.Salvaged, skipped []string) error {
+	for index := salvaged.Snapshot + 1; index <= salvaged.Last && ctx.Err() == nil; index++ {
 		var e raft.Log
-		if err := left.GetLog(index, &e); err != nil {
+		if err := salvaged.GetLog(index, &e); err != nil {
 			return err
 		}
 		if _, err := ApplyArchived(m, archivedEntry(&e), skipped, math.MaxInt64); err != nil {

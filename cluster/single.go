@@ -19,7 +19,7 @@ import (
 // errClusterGivenUp is why a node has to restart after giveUpCluster.
 var errClusterGivenUp = errors.New("this node was the only member of a cluster that held nothing, and joins another one")
 
-// otherCluster gives a short text to an error of join.Client.Check that includes link.ErrCluster.
+// otherCluster wraps an error from join.Client.Check that includes link.ErrCluster, and replaces its message with a shorter one.
 type otherCluster struct {
 	dir   string
 	cause error
@@ -39,8 +39,8 @@ const maxEmptySnapshot = 1 << 20
 // giveUpCluster lets this node join another cluster, provided that it is the only member of its own cluster, which holds no data. refusal
 // is the error that says that the node belongs to another cluster.
 //
-// The record in node.json that the node belongs to its cluster is removed first. After a crash, the node joins as one with an empty
-// directory. The Machine has been used to find out that there is nothing in it, so the node has to restart.
+// The node's membership is removed from node.json first, so after a crash the node joins as if its directory were empty. The node then has
+// to restart, because it has already used the Machine to check that the cluster holds no data.
 func (n *Node) giveUpCluster(refusal error) error {
 	id := n.dir.Identity()
 	switch {
@@ -79,7 +79,7 @@ func (n *Node) giveUpCluster(refusal error) error {
 	return &restartNeeded{cause: errClusterGivenUp, immediately: true}
 }
 
-// contents loads the data of this node's disk into the Machine, and returns what that holds; see Options.Contents. It changes none of
+// contents loads the data on this node's disk into the Machine, and returns a description of it; see Options.Contents. It changes none of
 // the group's files.
 func (n *Node) contents() (string, error) {
 	const unknown = "data"
@@ -87,13 +87,13 @@ func (n *Node) contents() (string, error) {
 		return unknown, nil
 	}
 	held := unknown
-	err := n.examine(n.dir.Stores(), func(dir string, left *storage.Salvaged) error {
+	err := n.examine(n.dir.Stores(), func(dir string, salvaged *storage.Salvaged) error {
 		store, err := snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: n.log})
-		if err != nil || left.Why != "" || store.Newest().Size > maxEmptySnapshot {
+		if err != nil || salvaged.Why != "" || store.Newest().Size > maxEmptySnapshot {
 			return err
 		}
 		loaded := false
-		err = n.replay(dir, left, func(a *apply.Applier) raft.FSM { return &loader{Applier: a, loaded: &loaded} })
+		err = n.replay(dir, salvaged, func(a *apply.Applier) raft.FSM { return &loader{Applier: a, loaded: &loaded} })
 		if !loaded {
 			return err
 		}
@@ -103,20 +103,20 @@ func (n *Node) contents() (string, error) {
 	return held, err
 }
 
-// examine salvages the group's files in the directory from, without changing them, and passes the result to the function use. That function
-// may create stores in dir, a temporary directory that holds the newest snapshot.
-func (n *Node) examine(from string, use func(dir string, left *storage.Salvaged) error) error {
+// examine salvages the group's files in srcDir, without changing them, and passes the result to the callback use. The callback may create
+// stores in dir, a temporary directory that holds the newest snapshot.
+func (n *Node) examine(srcDir string, use func(dir string, salvaged *storage.Salvaged) error) error {
 	dir := n.dir.Stores() + ".examined"
 	defer func() { _ = n.options.Disk.RemoveAll(dir) }()
 	if err := errors.Join(n.options.Disk.RemoveAll(dir), n.options.Disk.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
-	left, err := storage.Salvage(from, dir, n.storageOptions())
+	salvaged, err := storage.Salvage(srcDir, dir, n.storageOptions())
 	if err != nil {
 		return err
 	}
-	defer func() { _ = left.Close() }() // it was only read
-	return use(dir, left)
+	defer func() { _ = salvaged.Close() }() // it was only read
+	return use(dir, salvaged)
 }
 
 // loader is an applier that takes no snapshot.
@@ -125,7 +125,7 @@ type loader struct {
 	loaded *bool
 }
 
-// Snapshot is called when everything has been applied. It notes that, and returns an error.
+// Snapshot is called when everything has been applied. It sets loaded, and returns an error so that no snapshot is written.
 func (l *loader) Snapshot() (raft.FSMSnapshot, error) {
 	*l.loaded = true
 	return nil, errors.New("only the data were asked for")

@@ -89,7 +89,8 @@ func (n *Node) openPort(ctx context.Context, data *FirstData) error {
 // saveLeaseDuration records the longest lease that this node may grant in node.json, before it grants one. After a start, the
 // node has forgotten its grants, and votes for nobody for as long as a lease of that duration may last (package lease).
 //
-// If node.json records longer leases, they may not be over yet. Then the record stays; enrollment.Registration lowers it later.
+// If node.json records longer leases, they may not have expired yet. In that case the record is kept, and enrollment.Registration lowers it
+// later.
 func (n *Node) saveLeaseDuration() error {
 	own := n.options.LeaseTimeout.Milliseconds()
 	if n.dir.Identity().LeaseMS >= own {
@@ -123,8 +124,8 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 	}
 }
 
-// detectEarlyCopy records a loss if the directory is a copy from when this node was the only member, and Options.Join finds a member with a
-// newer log. Such a copy needs no votes, so it would elect itself before any leader could answer it.
+// detectEarlyCopy records a loss if the directory is a copy that was made while this node was the only member, and Options.Join finds a
+// member with a newer log. Such a copy needs no votes, so it would elect itself before any leader could answer it.
 func (n *Node) detectEarlyCopy(ctx context.Context) error {
 	id := n.dir.Identity()
 	if id.ClusterAddr == n.addr || !id.IsOnlyMember() || id.Loss != nil {

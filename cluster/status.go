@@ -25,7 +25,7 @@ type Status struct {
 	Replica bool
 	// Term is this node's current term.
 	Term uint64
-	// LeaderChanges is the number of terms whose leader this node has known since its start.
+	// LeaderChanges is the number of terms in which this node has seen a leader since it started.
 	LeaderChanges uint64
 	// Ready says that this node leads and has applied an entry of its term.
 	Ready bool
@@ -39,8 +39,8 @@ type Status struct {
 	LastTerm uint64
 	// First is the first index of the log. Earlier entries exist only in the snapshot.
 	First uint64
-	// Snapshot is the index of the newest snapshot on disk, or 0 if there is none. SnapshotBytes is its size, and SnapshotAt when
-	// it was complete. It was taken here, or sent by a leader.
+	// Snapshot is the index of the newest snapshot on disk, or 0 if there is none. SnapshotBytes is its size, and SnapshotAt is when it was
+	// completed. The snapshot may have been taken here or sent by a leader.
 	Snapshot      uint64
 	SnapshotBytes int64
 	SnapshotAt    time.Time
@@ -63,7 +63,7 @@ type Status struct {
 	Contact time.Duration
 	// Peers are the other members, in the order of the membership.
 	Peers []Peer
-	// Clocks concerns the whole node. It is set only for group 0.
+	// Clocks applies to the whole node. It is set only for group 0.
 	Clocks Clocks
 }
 
@@ -87,12 +87,12 @@ type Peer struct {
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
-	// Ahead is how many entries the member was ahead of this node when it gave its status; negative if it was behind. If the status is
-	// overdue, Applied is compared with this node's present index, so a silent member falls behind.
+	// Ahead is how many entries the member was ahead of this node when it sent its status; negative if it was behind. If the status is
+	// overdue, Applied is compared with this node's current index, so a silent member appears to fall behind.
 	Ahead int64
 }
 
-// Status returns the status of a group. The fields are read one after the other, so they may not fit together exactly.
+// Status returns the status of a group. The fields are read one after the other, so they may be slightly inconsistent with each other.
 func (n *Node) Status(number int) Status {
 	g, err := n.group(number)
 	if err != nil {
@@ -135,7 +135,7 @@ func (n *Node) Removed(number int) bool {
 	return err == nil && g.members.WasRemoved()
 }
 
-// AskMembers updates Status.Peers on a node that does not lead. The leader does that every second by itself. AskMembers returns when
+// AskMembers updates Status.Peers on a node that is not the leader. The leader updates them every second anyway. AskMembers returns when
 // all members have answered, or ctx ends.
 func (n *Node) AskMembers(ctx context.Context, number int) {
 	if g, err := n.group(number); err == nil && g.state.Leadership() == nil {
@@ -144,7 +144,7 @@ func (n *Node) AskMembers(ctx context.Context, number int) {
 }
 
 // AskForEntry updates Status.Peers for the members that are not known to have the entry at index. It does not wait for their answers,
-// and may be called often: at most one such request to each member is on its way.
+// and may be called often: at most one such request to each member is in flight.
 func (n *Node) AskForEntry(number int, index uint64) {
 	if g, err := n.group(number); err == nil {
 		g.peers.AskForEntry(index)
@@ -158,14 +158,14 @@ func (g *group) fillSnapshotStatus(s *Status) {
 	s.SnapshotBytes = last.Size
 	s.SnapshotAt = last.Completed
 	s.SnapshotTook = -1
-	h := g.snapshotter.Attempts()
-	if h.Running > 0 {
-		s.SnapshotBegan = h.Began
+	attempts := g.snapshotter.Attempts()
+	if attempts.Running > 0 {
+		s.SnapshotBegan = attempts.Began
 	}
-	if h.Tried {
-		s.SnapshotFailed, s.SnapshotTook = h.Failed, h.Took
+	if attempts.Tried {
+		s.SnapshotFailed, s.SnapshotTook = attempts.Failed, attempts.Took
 	}
-	s.Snapshots, s.SnapshotFailures = h.Count, h.Failures
+	s.Snapshots, s.SnapshotFailures = attempts.Count, attempts.Failures
 }
 
 // LogBytes returns the size of the files of a group's log. It may be more than the log holds, because some log stores create
@@ -191,7 +191,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		}
 		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
 		p.Silent = g.isSilent(server.ID)
-		p.Down = p.Silent || g.peers.Failure(p.ID) != nil && !g.peers.Follows(server.ID)
+		p.Down = p.Silent || (g.peers.Failure(p.ID) != nil && !g.peers.Follows(server.ID))
 		if last, ok := g.peers.Last(p.ID); ok {
 			p.Known = true
 			p.Age = time.Since(last.RequestedAt)
@@ -209,7 +209,7 @@ func (g *group) fillPeerStatus(s *Status) {
 	}
 }
 
-// isSilent returns Peer.Silent.
+// isSilent computes Peer.Silent.
 func (g *group) isSilent(id raft.ServerID) bool {
 	l := g.state.Leadership()
 	if l == nil {
@@ -248,7 +248,7 @@ type Clocks struct {
 	// LogOffset is how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
 	// among the groups that this node leads.
 	LogOffset time.Duration
-	// Wrong names the members whose clocks are more than a second from the median of the others, by their addresses for clients.
-	// Commas separate them.
+	// Wrong is a comma-separated list of the client addresses of the members whose clocks are more than a second from the median of the
+	// others.
 	Wrong string
 }

@@ -59,7 +59,7 @@ func (n *Node) stop() error {
 		n.link.Close()
 	}
 	err := errors.Join(errs...)
-	if errors.As(err, new(*panics.Error)) { // that group may still write
+	if errors.As(err, new(*panics.Error)) { // the group that panicked may still be writing
 		return fmt.Errorf("the directory stays locked: %w", err)
 	}
 	for _, g := range groups {

@@ -23,10 +23,10 @@ type Submission struct {
 
 // NewSubmission returns a Submission without a request.
 //
-// ready is called at least once after each start, when Wait can return the outcome or has work to do: to follow a remainder, to dial, to
-// send again, or to wait for disk space. It may also be called too early or after Wait. It runs on any goroutine, possibly within the start
-// and under locks of the node, so it must be short and call nothing of this package. It may be nil. If the leader is silent, ready may
-// never be called, so the owner needs a timer.
+// ready is called at least once per request, when Wait can return the outcome or has work to do: following the items that an entry left
+// unapplied, dialing, resending, or waiting for disk space. It may also be called too early, or after Wait has returned. It runs on any
+// goroutine, possibly inside Propose or Forward and while the node holds locks, so it must be short and must not call into this package. It
+// may be nil. If the leader is silent, ready may never be called, so the owner needs a timer.
 func (n *Node) NewSubmission(ready func()) *Submission {
 	if ready == nil {
 		ready = func() {}

@@ -21,8 +21,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// Survey says which members of a cluster are left, and how much each of them has. An operator needs it to choose the node from whose
-// data a new cluster is created, with Options.ForceNewCluster.
+// Survey lists the remaining members of a cluster, and how much data each one has. An operator uses it to choose the node from which to
+// create a new cluster with Options.ForceNewCluster.
 type Survey struct {
 	ClusterID string
 	// Members begins with this node.
@@ -64,13 +64,14 @@ func (s *Survivor) Compare(other *Survivor) int {
 	return cmp.Or(cmp.Compare(s.LastTerm, other.LastTerm), cmp.Compare(s.Last, other.Last))
 }
 
-// errNoCluster follows "directory PATH".
+// errNoCluster completes a message that begins with "directory PATH".
 var errNoCluster = errors.New("does not belong to a cluster: choose the right --dir")
 
 // TakeSurvey finds out how much data the node in Options.Dir has, and asks the other members the same. If they have moved, Options.Join has
 // to name a running member. The node itself must be stopped. Its data is not changed.
 func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
-	if there, err := fileutil.Exists(o.Dir); err != nil || !there { // newNode would create it
+	exists, err := fileutil.Exists(o.Dir)
+	if err != nil || !exists { // newNode would create it
 		return nil, errors.Join(err, fmt.Errorf("directory %s %w", o.Dir, errNoCluster))
 	}
 	n, err := newNode(o)
@@ -185,24 +186,30 @@ func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err 
 	from := n.dir.Stores()
 	if id.Loss != nil {
 		s.Problem = id.Loss.What
-		if moved, err := fileutil.Exists(n.dir.KeptPath(id.Loss)); err != nil {
+		moved, err := fileutil.Exists(n.dir.KeptPath(id.Loss))
+		if err != nil {
 			return 0, err
-		} else if moved {
+		}
+		if moved {
 			from = n.dir.KeptPath(id.Loss)
 		}
-	} else if damage, err := storage.FindDamage(from, n.storageOptions()); err != nil {
-		return 0, err
-	} else if damage != nil {
-		s.Problem = damage.Error()
+	} else {
+		damage, err := storage.FindDamage(from, n.storageOptions())
+		if err != nil {
+			return 0, err
+		}
+		if damage != nil {
+			s.Problem = damage.Error()
+		}
 	}
 	s.Intact = s.Problem == ""
-	err = n.examine(from, func(_ string, left *storage.Salvaged) error {
-		s.LastTerm = left.Term
-		s.Last = left.Last
-		reached = left.Reached
-		s.members = newestMembers(from, left)
+	err = n.examine(from, func(_ string, salvaged *storage.Salvaged) error {
+		s.LastTerm = salvaged.Term
+		s.Last = salvaged.Last
+		reached = salvaged.Reached
+		s.members = newestMembers(from, salvaged)
 		if s.Intact {
-			reached = left.Last // any further entries were never committed, and a received snapshot has replaced them
+			reached = salvaged.Last // any further entries were never committed, and a received snapshot has replaced them
 		} else {
 			s.members = mergeMembers(id.Members, s.members) // the entries that added members may be among the lost ones
 		}
@@ -222,29 +229,29 @@ func mergeMembers(first, second []datadir.Member) []datadir.Member {
 	return all
 }
 
-// newestMembers returns the members according to the last entry that changes them, or to the newest snapshot.
-func newestMembers(dir string, left *storage.Salvaged) []datadir.Member {
-	first, _ := left.FirstIndex()
-	last, _ := left.LastIndex() // neither returns errors
+// newestMembers returns the members from the last membership entry in the log, or from the newest snapshot if there is no such entry.
+func newestMembers(dir string, salvaged *storage.Salvaged) []datadir.Member {
+	first, _ := salvaged.FirstIndex()
+	last, _ := salvaged.LastIndex() // neither returns errors
 	for i := last; i >= first && i > 0; i-- {
 		var e raft.Log
-		if err := left.GetLog(i, &e); err == nil && e.Type == raft.LogConfiguration {
+		if err := salvaged.GetLog(i, &e); err == nil && e.Type == raft.LogConfiguration {
 			return datadir.Members(raft.DecodeConfiguration(e.Data).Servers)
 		}
 	}
 	return datadir.Members(snapshots.Members(dir))
 }
 
-// mayBeIntact reports whether the error of a request means that the other node runs, and may have all its data: it does not accept
-// this node, is just starting, or hangs.
+// mayBeIntact reports whether a request's error means that the other node is running and may have all its data. That is the case if it
+// rejects this node, is still starting, or hangs.
 func mayBeIntact(err error) bool {
-	var call *link.Error
-	var network *net.OpError
+	var callErr *link.Error
+	var netErr *net.OpError
 	switch {
-	case errors.As(err, &network) && network.Op == "dial", errors.Is(err, link.ErrCluster), errors.Is(err, link.ErrWrongNode):
+	case errors.As(err, &netErr) && netErr.Op == "dial", errors.Is(err, link.ErrCluster), errors.Is(err, link.ErrWrongNode):
 		return false
 	default:
-		return errors.As(err, &call) // any other error is the answer of a node that has lost something
+		return errors.As(err, &callErr) // any other error is the answer of a node that has lost something
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 type notifyingLog struct {
 	*storage.Log
 	transport *transport.Transport
-	dir       *datadir.Dir // has the confirmed entry
+	dir       *datadir.Dir // its identity records the confirmed entry
 }
 
 // GetLog implements raft.LogStore. The transport and the applier fill the stubs that it returns.
@@ -46,7 +46,7 @@ type guardedStorage struct {
 }
 
 // openTransport starts the transport of a group whose stores are open.
-func (g *group) openTransport(lines hclog.Logger) {
+func (g *group) openTransport(libraryLog hclog.Logger) {
 	g.voter = lease.NewVoter(g.options.LeaseClock, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
 	g.committed = committed.New(committed.Options{
 		Log:                g.stores.Log,
@@ -84,6 +84,6 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Observer:           g.loads,
 		Name:               g.names.OfID,
 		Log:                g.log,
-		LibraryLog:         lines,
+		LibraryLog:         libraryLog,
 	})
 }

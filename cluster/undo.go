@@ -91,26 +91,26 @@ func (u *groupUndo) snapshotCompleted() {
 	}
 }
 
-// tick is called by the compaction.SpaceMonitor, at least once in compaction.SpaceInterval. disk is the size of the disk.
-func (u *groupUndo) tick(now time.Time, disk int64) {
+// tick is called by the compaction.SpaceMonitor, at least once per compaction.SpaceInterval.
+func (u *groupUndo) tick(now time.Time, diskSize int64) {
 	if now.Sub(u.lastTick) < compaction.SpaceInterval/4 {
 		return
 	}
 	u.lastTick = now
 	u.publish()
 	if u.self.Group == 0 {
-		u.store.Trim(disk)
+		u.store.Trim(diskSize)
 	}
 }
 
 func (u *groupUndo) publish() {
-	current := u.currentAt() // first, so that last is no older
+	current := u.currentAt() // read before Range, so that last covers everything applied by then
 	first, last := u.appliedLog.Range()
 	u.publisher.Publish(undo.Applied{Cluster: u.dir.Identity().ClusterID, Group: u.self.Group, First: first, Last: last,
 		Skipped: u.appliedLog.Skipped()}, current)
 }
 
-// currentAt returns a time in the log up to which this node is current: it has applied everything that the leader had applied by then. It
+// currentAt returns a log time as of which this node is up to date: it has applied everything that the leader had applied by then. It
 // returns zero if this node lags.
 func (u *groupUndo) currentAt() time.Time {
 	if l := u.state.Leadership(); l != nil && l.Term() != 0 {
@@ -122,8 +122,8 @@ func (u *groupUndo) currentAt() time.Time {
 	return time.Time{}
 }
 
-// confirmedAt returns the last time in the log at which a majority of the voters was in the term of l, or zero. A leader that was paused or
-// cut off may not know of its successor.
+// confirmedAt returns the latest log time at which a majority of the voters was still in l's term, or zero. The check is needed because a
+// leader that was paused or cut off may not know that it has a successor.
 func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
 	voters := u.members.Voters()
 	now := time.UnixMilli(l.Now())

@@ -10,10 +10,10 @@ import (
 
 // This file undoes a join, for a node that has become a new member and cannot finish its start:
 //
-//  1. The leader remembers the entry with which it has confirmed the join of a node that was not a member before.
+//  1. The leader remembers the entry that confirmed the join of a node that was not a member before.
 //  2. The node asks for its removal, and names that entry. So a late request does not undo a later join.
 //  3. The leader removes it, if it still leads in the term of that entry.
-//  4. The node records that in node.json. Its next start joins as one with an empty directory.
+//  4. The node records that in node.json. Its next start joins as if the directory were empty.
 //
 // A member that has only lost its directory stays a member. So does a node whose request fails.
 

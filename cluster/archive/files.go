@@ -71,7 +71,7 @@ func List(dirs ...string) ([]File, error) {
 	return files, nil
 }
 
-// Header reads the header of the file. It returns an error if that is damaged, or contradicts the name.
+// Header reads the header of the file. It returns an error if the header is damaged, or contradicts the name.
 func (f File) Header() (Header, error) {
 	file, d, err := f.open()
 	if err != nil {
@@ -109,7 +109,11 @@ func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, before time.
 		if f.First > index || f.Last > index {
 			continue
 		}
-		if info, err := os.Stat(f.Path); err != nil || f.Last == 0 && !info.ModTime().Before(before) {
+		info, err := os.Stat(f.Path)
+		if err != nil {
+			continue
+		}
+		if f.Last == 0 && !info.ModTime().Before(before) { // a partial file that may have later entries
 			continue
 		}
 		if h, err := f.Header(); err != nil || h.Cluster != cluster {

@@ -2,7 +2,7 @@
 // docs/internals/formats/archive.md describes the files.
 //
 // The archive of a cluster is a directory with the cluster's id as its name. Each file has consecutive entries. A node appends
-// to a partial file. When that is large or old, the node completes it: it renames the file after its first and last index.
+// to a partial file. When that file is large or old, the node completes it: it renames the file after its first and last index.
 // All nodes apply the same entries, so the files of different nodes are interchangeable. They may overlap, and several nodes may
 // write to one directory.
 //
@@ -34,7 +34,7 @@ const (
 type Entry struct {
 	Index, Term uint64
 	Kind        Kind
-	Data        []byte // only of a Command
+	Data        []byte // set only for a Command
 }
 
 // Header describes a file.
@@ -48,8 +48,8 @@ const (
 	magic     = "REDRAFT-ARCHIVE1" // the last byte is the version of the format
 	frameHead = 4 + 4              // the length and the checksum of a frame
 	entryHead = 1 + 8 + 8          // kind, index and term
-	maxFrame  = 64 << 20           // more than the log takes as one entry
-	readStep  = 1 << 20            // memory for a frame is allocated in such steps, as its bytes arrive
+	maxFrame  = 64 << 20           // larger than any entry that the log accepts
+	readStep  = 1 << 20            // memory for a frame is allocated in steps of this size, as its bytes arrive
 )
 
 // errCut says that a file ends within its header or within an entry.
@@ -65,7 +65,9 @@ func frameChecksum(length, content []byte) uint32 {
 func appendFrame(dst, head, rest []byte) []byte {
 	start := len(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(head)+len(rest)))
-	dst = append(append(append(dst, 0, 0, 0, 0), head...), rest...)
+	dst = append(dst, 0, 0, 0, 0) // room for the checksum
+	dst = append(dst, head...)
+	dst = append(dst, rest...)
 	binary.LittleEndian.PutUint32(dst[start+4:], frameChecksum(dst[start:start+4], dst[start+frameHead:]))
 	return dst
 }
@@ -88,7 +90,7 @@ func appendEntry(dst []byte, e Entry) []byte {
 type decoder struct {
 	Header
 	in     *bufio.Reader
-	offset int64  // of the end of the last frame that was valid
+	offset int64  // the end of the last valid frame
 	next   uint64 // the index of the next entry
 }
 
@@ -107,6 +109,7 @@ func newDecoder(r io.Reader) (*decoder, error) {
 	if err != nil {
 		return nil, d.fail(err)
 	}
+	// The header's frame holds the first index in 8 bytes, followed by the cluster ID and the names of the skipped entries.
 	words := strings.Fields(string(content[min(8, len(content)):]))
 	if len(words) == 0 {
 		return nil, d.fail(errors.New("the header names no cluster"))
@@ -139,7 +142,7 @@ func (d *decoder) entry() (Entry, error) {
 	return e, nil
 }
 
-// frame reads a frame, and returns its content in memory of its own.
+// frame reads a frame, and returns its content in a newly allocated slice.
 func (d *decoder) frame() ([]byte, error) {
 	var head [frameHead]byte
 	if _, err := io.ReadFull(d.in, head[:]); err != nil {

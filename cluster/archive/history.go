@@ -13,7 +13,7 @@ var errOtherHistory = errors.New("the cluster was put back to an old copy of its
 type history struct {
 	found    uint64 // the last entry that resume has found
 	compared uint64 // the last entry that was compared with the log
-	disputed Entry  // the entry of the log that has differed; the zero value if there is none
+	disputed Entry  // the log entry that differed from the archive; the zero value if there is none
 }
 
 // checkHistory returns an error if the log, which has the entries from first to last, contradicts the files that resume has found.

@@ -88,8 +88,8 @@ func (p *partial) complete() error {
 	return p.disk.Sync(dir)
 }
 
-// abandon closes the file after an error. It cuts off what was not synced: after a failed sync, a read may return bytes that are
-// not on disk.
+// abandon closes the file after an error. It truncates the data that was not synced, because after a failed sync a read may return bytes
+// that are not on disk.
 func (p *partial) abandon() {
 	_ = p.file.Truncate(p.synced) // completeLeftover checks what is left
 	_ = p.file.Close()
@@ -107,7 +107,7 @@ func completeLeftover(disk fileutil.Disk, f File) error {
 		_ = file.Close() // it was only read
 		p.last, p.size = d.next-1, d.offset
 	}
-	if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
+	if _, isIOError := errors.AsType[*fs.PathError](err); isIOError {
 		return err // the disk has failed, and the file may be intact
 	}
 	if p.last < p.First {
@@ -117,7 +117,8 @@ func completeLeftover(disk fileutil.Disk, f File) error {
 	if err != nil {
 		return err
 	}
-	if err = p.file.Truncate(p.size); err == nil {
+	err = p.file.Truncate(p.size)
+	if err == nil {
 		err = p.complete()
 	}
 	if err != nil {

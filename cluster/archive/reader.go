@@ -20,7 +20,7 @@ type Reader struct {
 	files  []File          // ordered by their first index
 	used   map[string]bool // the paths of files that were read to their end or their damage, or belong to another cluster
 	next   uint64
-	damage error // of a complete file that should have had the entry at next
+	damage error // the error from a complete file that should have had the entry at next
 
 	current File
 	file    *os.File // nil between two files
@@ -41,18 +41,18 @@ func NewReader(cluster string, dirs []string, from uint64, warn func(error)) (*R
 // agrees with the majority, because a node that treats an entry differently drops its data.
 func (r *Reader) Skipped() []string {
 	var skipped []string
-	var reach uint64
+	var highest uint64
 	for _, f := range slices.Backward(r.files) {
 		end := max(f.First, f.Last)
-		if end < reach {
+		if end < highest {
 			continue
 		}
 		h, err := f.Header()
 		if err != nil || h.Cluster != r.cluster {
 			continue
 		}
-		if end > reach || len(h.Skipped) > len(skipped) {
-			skipped, reach = h.Skipped, end
+		if end > highest || len(h.Skipped) > len(skipped) {
+			skipped, highest = h.Skipped, end
 		}
 	}
 	return skipped
@@ -72,7 +72,8 @@ func (r *Reader) Next() (Entry, error) {
 		case err != nil:
 			r.leave(err)
 		case e.Index == r.next:
-			r.next, r.damage = r.next+1, nil
+			r.next++
+			r.damage = nil
 			return e, nil
 		}
 	}
@@ -90,7 +91,7 @@ func (r *Reader) leave(err error) {
 	r.noteDamage(r.current, fmt.Errorf("%s: %w", r.current.Path, err))
 }
 
-// noteDamage reports what is wrong with a file. It is normal that a partial file is cut short: its node is writing, or has crashed.
+// noteDamage reports what is wrong with a file. It is normal for a partial file to be cut short: its node is writing, or has crashed.
 func (r *Reader) noteDamage(f File, err error) {
 	if f.Last == 0 && errors.Is(err, errCut) {
 		return
@@ -133,13 +134,13 @@ func (r *Reader) firstAfterNext() int {
 // openListed opens the unused file that begins closest to next and may have that entry. It reports whether there is one.
 func (r *Reader) openListed() bool {
 	for _, f := range slices.Backward(r.files[:r.firstAfterNext()]) {
-		if f.Last != 0 && f.Last < r.next || r.used[f.Path] {
+		if (f.Last != 0 && f.Last < r.next) || r.used[f.Path] {
 			continue
 		}
 		r.used[f.Path] = true
 		file, d, err := f.open()
 		switch {
-		case f.Last == 0 && errors.Is(err, fs.ErrNotExist):
+		case f.Last == 0 && errors.Is(err, fs.ErrNotExist): // a partial file that has been completed or removed since it was listed
 		case err != nil:
 			r.noteDamage(f, err)
 		case d.Cluster != r.cluster:

@@ -41,8 +41,8 @@ type Status struct {
 	Err error
 }
 
-// Writer copies the entries that a node has applied from its log to the archive. No write waits for it, so a slow or full
-// disk stops only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
+// Writer copies the entries that a node has applied from its log to the archive. No client write waits for it, so a slow or full disk stops
+// only the archive. If an entry leaves the log before it is copied, the Writer leaves a gap in the archive, and continues after it.
 type Writer struct {
 	// Disk changes the files. It must not be changed once Run was called.
 	Disk fileutil.Disk
@@ -51,7 +51,7 @@ type Writer struct {
 	applied            Log
 	log                *slog.Logger
 	status             atomic.Pointer[Status]
-	flushes            chan chan struct{} // Run closes what it gets here after its next step
+	flushes            chan chan struct{} // Run closes each channel that it receives here, after its next step
 
 	// Only Run uses these:
 	first uint64   // the archive has all entries from first to next - 1
@@ -103,7 +103,7 @@ func (w *Writer) Flush(ctx context.Context) {
 	}
 }
 
-// step copies what was applied, and reports the outcome. With final, it leaves no partial file.
+// step copies what was applied, and reports the outcome. If final is set, it also completes the partial file.
 func (w *Writer) step(now time.Time, final bool) {
 	err := w.copyApplied(now)
 	fileIsDue := w.open != nil && (final || now.Sub(w.open.created) >= maxFileAge)
@@ -148,12 +148,12 @@ func (w *Writer) copyApplied(now time.Time) error {
 	}
 	for w.next <= last {
 		var e Entry
-		var missing, err error
+		var readErr, err error
 		if w.next >= first {
-			e, missing = w.applied.Read(w.next)
+			e, readErr = w.applied.Read(w.next)
 		}
-		if w.next < first || missing != nil {
-			err = w.leaveGap(w.nextReadable(last), missing)
+		if w.next < first || readErr != nil {
+			err = w.leaveGap(w.nextReadable(last), readErr)
 		} else {
 			err = w.add(e, skipped, now)
 		}
@@ -198,7 +198,7 @@ func (w *Writer) completeFile() error {
 	return nil
 }
 
-// nextReadable returns the first entry after next that the log has, or one after last.
+// nextReadable returns the index of the first readable entry after w.next, or an index beyond last if there is none.
 func (w *Writer) nextReadable(last uint64) uint64 {
 	first, _ := w.applied.Range()
 	index := max(first, w.next+1)
@@ -238,11 +238,11 @@ func (w *Writer) resume(oldest uint64) error {
 	var first, next uint64
 	for _, f := range files {
 		if f.Last == 0 {
-			continue // another node writes it
+			continue // a partial file that another node is writing
 		}
 		if f.First > next {
 			if next != 0 && f.First > max(next, oldest) {
-				break
+				break // a gap that the log may be able to fill
 			}
 			first = f.First
 		}

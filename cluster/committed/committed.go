@@ -93,8 +93,8 @@ func (s *Storage) CheckEntries(logs []*raft.Log) error {
 	return nil
 }
 
-// Index returns the last index of the committed prefix. An entry that a leader, or a former one, knows to be committed may not be on
-// its own disk yet, and does not count then. So other nodes may be told this index.
+// Index returns the last index of the committed prefix. A current or former leader may know that an entry is committed before the entry is
+// on its own disk. Such an entry does not count, so it is safe to tell other nodes this index.
 func (s *Storage) Index() uint64 {
 	return max(s.options.Snapshots.Newest().Index, min(s.options.CommitIndex(), s.options.Log.Durable()))
 }
@@ -127,11 +127,11 @@ func (s *Storage) SkipCommitted(a *raft.AppendEntriesRequest) {
 	if n := len(a.Entries); n > 0 {
 		last = a.Entries[n-1].Index
 	}
-	a.LeaderCommitIndex = min(a.LeaderCommitIndex, last) // the leader has confirmed no more than its entries
+	a.LeaderCommitIndex = min(a.LeaderCommitIndex, last) // the message confirms nothing beyond its own entries
 	for len(a.Entries) > 0 && a.Entries[0].Index <= end {
 		a.Entries = a.Entries[1:]
 	}
-	a.PrevLogEntry, a.PrevLogTerm = 0, 0 // Raft compares nothing then
+	a.PrevLogEntry, a.PrevLogTerm = 0, 0 // this makes Raft skip the comparison
 }
 
 // Install implements transport.Storage. The snapshot store calls incomingSnapshot.check on Raft's main loop.
@@ -154,7 +154,7 @@ type incomingSnapshot struct {
 	storage *Storage
 
 	had      bool // the snapshot was refused, because the node has its state already
-	diverged bool // the log reaches beyond the snapshot, with other entries than the leader's
+	diverged bool // the log reaches the snapshot's index, but its entries differ from the leader's
 }
 
 // check returns an error if Raft must not install the snapshot. It is called when the log can no longer change.

@@ -53,7 +53,7 @@ const (
 	identityFormatLoading = 3
 )
 
-// Reasons why a directory is refused. They follow "directory PATH".
+// Reasons why a directory is refused. Each completes a message that begins with "directory PATH".
 var (
 	ErrInUse   = errors.New("is used by another process: stop that one, or choose another --dir")
 	ErrNewer   = errors.New("was written by a newer version of redraft: start it with that one, or choose another --dir")
@@ -74,8 +74,8 @@ type Options struct {
 	Path string
 	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
-	// NodeID and LogStore must be those in node.json, if they are not empty. For a new identity, an empty NodeID means a random
-	// one, and an empty LogStore storage.WAL.
+	// NodeID and LogStore must match node.json, unless they are empty. For a new identity, an empty NodeID means a random ID, and an empty
+	// LogStore means storage.WAL.
 	NodeID, LogStore string
 	// CanRejoin says that the node can ask a cluster to take it back. Then a damaged node.json is replaced by a new identity,
 	// if NodeID is set.
@@ -102,7 +102,7 @@ type Dir struct {
 // Open locks a directory and reads the identity, or creates one. A new identity is not written until Save is called.
 func Open(o Options) (*Dir, error) { return openDir(o, groupName(0)) }
 
-// openDir opens a directory whose stores have a name.
+// openDir is like Open. stores is the name of the subdirectory that holds the stores.
 func openDir(o Options, stores string) (*Dir, error) {
 	if err := o.Disk.MkdirAll(o.Path, 0o700); err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func openDir(o Options, stores string) (*Dir, error) {
 	if err := d.acquire(); err != nil {
 		return nil, err
 	}
-	err := d.disk.Sync(d.path) // the last process may have ended before it did this
+	err := d.disk.Sync(d.path) // the previous process may have exited before it synced the directory
 	if err == nil {
 		err = d.load(&o)
 	}
@@ -150,17 +150,17 @@ func (d *Dir) load(o *Options) error {
 	if err != nil {
 		return err
 	}
-	damaged := json.Unmarshal(raw, &d.id)
-	if damaged == nil && (d.id.Format < 1 || d.id.NodeID == "") {
-		damaged = errNoIdentity
+	damage := json.Unmarshal(raw, &d.id)
+	if damage == nil && (d.id.Format < 1 || d.id.NodeID == "") {
+		damage = errNoIdentity
 	}
-	if damaged != nil {
+	if damage != nil {
 		if o.NodeID == "" || !o.CanRejoin {
-			return fmt.Errorf("%w (%w)", ErrDamaged, damaged)
+			return fmt.Errorf("%w (%w)", ErrDamaged, damage)
 		}
 		kept := path + keptMark + time.Now().UTC().Format(keptTimeFormat)
 		o.Log.Error("node.json is damaged: this node asks the cluster to take it back, as one whose directory was emptied",
-			"error", damaged, "kept", kept)
+			"error", damage, "kept", kept)
 		d.newIdentity(o)
 		return d.disk.WriteFile(kept, raw)
 	}
@@ -180,7 +180,8 @@ func (d *Dir) load(o *Options) error {
 	return nil
 }
 
-// checkNewID checks the ID of a new node, which replies and logs show. A member keeps any ID that it has, including in new groups.
+// checkNewID checks that a new node's ID is printable, because it appears in replies and logs. An existing member keeps whatever ID it has,
+// even when it joins a new data group.
 func (d *Dir) checkNewID() error {
 	id := d.id.NodeID
 	printable := utf8.ValidString(id) && !strings.ContainsFunc(id, unicode.IsControl)

@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// Each data group has a directory inside the node's directory. It has a node.json of its own, which says what this node is in that group.
-// So a node joins a data group, and recovers in it, with the same steps as in group 0. The methods in this file are called on the node's
-// Dir. Calls for different groups may run in parallel.
+// Each data group has a directory inside the node's directory. It has a node.json of its own, which records this node's identity in that
+// group. So a node joins a data group, and recovers in it, with the same steps as in group 0. The methods in this file are called on the
+// node's Dir. Calls for different groups may run in parallel.
 
 const (
 	groupPrefix = "group-"
@@ -35,8 +35,8 @@ func (d *Dir) Groups() ([]int, error) {
 	files, err := os.ReadDir(d.path)
 	var numbers []int
 	for _, f := range files {
-		number, wrong := strconv.Atoi(strings.TrimPrefix(f.Name(), groupPrefix))
-		if wrong == nil && number > 0 && f.Name() == groupName(number) {
+		number, parseErr := strconv.Atoi(strings.TrimPrefix(f.Name(), groupPrefix))
+		if parseErr == nil && number > 0 && f.Name() == groupName(number) {
 			numbers = append(numbers, number)
 		}
 	}
@@ -59,11 +59,11 @@ func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 	return openDir(o, groupStores)
 }
 
-// CloseGroup closes a result of OpenGroup. It waits for a Save that has begun, which could otherwise write to the next directory with
-// the same name.
+// CloseGroup closes a Dir that OpenGroup returned. It waits for a Save that has begun, which could otherwise write to the next directory
+// with the same name.
 func (d *Dir) CloseGroup() { d.Close() }
 
-// IsUnused reports whether a result of OpenGroup shows no sign that this node has ever been in the group.
+// IsUnused reports whether a Dir from OpenGroup shows no sign that this node has ever been in the group.
 func (d *Dir) IsUnused() (bool, error) {
 	files, err := os.ReadDir(d.path)
 	used := slices.ContainsFunc(files, func(f fs.DirEntry) bool {
@@ -108,11 +108,11 @@ func (d *Dir) TidyGroups(log *slog.Logger) error {
 			err = errors.Join(err, d.disk.RemoveAll(filepath.Join(d.path, f.Name())))
 		}
 	}
-	numbers, listing := d.Groups()
+	numbers, listErr := d.Groups()
 	for _, number := range numbers {
 		err = errors.Join(err, d.moveIfForeign(number, log))
 	}
-	return errors.Join(err, listing)
+	return errors.Join(err, listErr)
 }
 
 // DropGroup deletes the directory of a data group that is not open, if there is one. It renames the directory first, so that a crash
@@ -122,9 +122,11 @@ func (d *Dir) DropGroup(number int) error {
 	if err := d.disk.RemoveAll(dropped); err != nil {
 		return err
 	}
-	if err := d.disk.Rename(d.groupPath(number), dropped); errors.Is(err, fs.ErrNotExist) {
+	err := d.disk.Rename(d.groupPath(number), dropped)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	if err := d.disk.Sync(d.path); err != nil {

@@ -45,7 +45,7 @@ type Identity struct {
 	// the epoch.
 	AheadUntil int64 `json:"ahead_until,omitempty"`
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
-	// goes back, so that an old copy of the directory can be told from new stores.
+	// goes back, so that an old copy of the directory can be distinguished from new stores.
 	StoresCreated int64 `json:"made,omitempty"`
 	// Confirmed is the committed entry with which the leader last confirmed the node's join, recovery or new address.
 	// It may be zero. Package join says why it is kept.
@@ -73,7 +73,7 @@ type Position struct {
 type Origin struct {
 	// Name is for the operator, for example a path.
 	Name string `json:"name"`
-	// Digest tells this data from other data with the same name.
+	// Digest distinguishes this data from other data with the same name.
 	Digest string `json:"digest"`
 }
 
@@ -95,7 +95,7 @@ type Loss struct {
 	Kept string `json:"kept"`
 }
 
-// Member is a member in node.json. A node that has lost its log finds the others with it.
+// Member is a member in node.json. A node that has lost its log uses these records to find the others.
 type Member struct {
 	ID string `json:"id"`
 	// Addr is the address of its cluster port.
@@ -104,7 +104,7 @@ type Member struct {
 	Voter bool `json:"voter,omitempty"`
 }
 
-// Members returns the records of members.
+// Members converts Raft's servers to their records in node.json.
 func Members(servers []raft.Server) []Member {
 	records := make([]Member, 0, len(servers))
 	for _, s := range servers {

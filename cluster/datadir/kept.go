@@ -21,11 +21,11 @@ func (d *Dir) keptName() string {
 	return d.freeName(d.stores + keptMark + time.Now().UTC().Format(keptTimeFormat))
 }
 
-// freeName returns base, with a number after it if a file has that name.
+// freeName returns base, with a numeric suffix if a file already has that name.
 func (d *Dir) freeName(base string) string {
 	name := base
 	for i := 2; ; i++ {
-		if there, _ := fileutil.Exists(filepath.Join(d.path, name)); !there { // an error will come up again when the name is used
+		if exists, _ := fileutil.Exists(filepath.Join(d.path, name)); !exists { // an error will come up again when the name is used
 			return name
 		}
 		name = fmt.Sprintf("%s-%d", base, i)
@@ -53,17 +53,17 @@ func (d *Dir) MoveAside(loss *Loss) error { return d.moveTo(loss.Kept) }
 // moveTo renames a group's directory to name, unless that was done before a crash.
 func (d *Dir) moveTo(name string) error {
 	to := filepath.Join(d.path, name)
-	if there, err := fileutil.Exists(to); there || err != nil {
+	if exists, err := fileutil.Exists(to); exists || err != nil {
 		return err
 	}
-	there, err := fileutil.Exists(d.Stores())
+	exists, err := fileutil.Exists(d.Stores())
 	switch {
 	case err != nil:
 		return err
-	case there:
+	case exists:
 		err = d.disk.Rename(d.Stores(), to)
 	default:
-		err = d.disk.Mkdir(to, 0o700) // there is nothing to keep, but after a crash the name says that it was done
+		err = d.disk.Mkdir(to, 0o700) // there is nothing to keep, but the empty directory shows after a crash that this step is done
 	}
 	if err != nil {
 		return err
@@ -103,9 +103,11 @@ func (d *Dir) ReplaceStores(log *slog.Logger, create func(fresh string) error) e
 	if err := d.onStep("made"); err != nil {
 		return err
 	}
-	if there, err := fileutil.Exists(dir); err != nil {
+	exists, err := fileutil.Exists(dir)
+	if err != nil {
 		return err
-	} else if there {
+	}
+	if exists {
 		name := d.keptName()
 		if err := d.moveTo(name); err != nil {
 			return err

@@ -18,7 +18,7 @@ type Place struct {
 	// Lock is the result of Dir.LockID when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
 	// directory.
 	Lock string `json:"lock,omitempty"`
-	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. While it is not empty, the node
+	// Tried lists the addresses at which the node has started since then, and which no leader has confirmed. While it is not empty, the node
 	// needs a leader's confirmation, whichever address it starts at. The slice is never changed, only replaced.
 	Tried []string `json:"tried,omitempty"`
 	// AcceptedAt is the address in Tried at which a node without a leader has accepted this one.
@@ -32,8 +32,8 @@ type Place struct {
 // anyLock is the Place.Lock that every directory matches.
 const anyLock = "any"
 
-// LockID identifies the lock file and its path until the machine restarts. A copy of the directory has another LockID, unless it is a clone
-// of the disk that has taken over the device number and the path. It is empty if the system does not identify its boots.
+// LockID identifies the lock file and its path until the machine reboots. A copy of the directory has a different LockID, unless it is a
+// clone of the disk with the same device number and path. LockID returns "" if the system has no boot ID.
 func (d *Dir) LockID() string {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -62,8 +62,8 @@ func (d *Dir) Vacated() []string {
 	return append(slices.Clone(id.Place.Tried), id.ClusterAddr)
 }
 
-// ConfirmMove lets the stopped node in the directory at path ask for its member's place, even if it was refused as a copy or was replaced.
-// With force, the caller vouches that the original never runs again, and has acknowledged nothing that the directory lacks.
+// ConfirmMove lets the stopped node in the directory at path claim its place in the cluster, even if it was refused as a copy or was
+// replaced. With force, the caller vouches that the original never runs again, and has acknowledged nothing that the directory lacks.
 func ConfirmMove(path string, force bool) error {
 	return editStopped(path, func(id *Identity) {
 		id.Place = Place{Tried: id.Place.Tried} // the other process may have run since, so nothing vouches for this directory

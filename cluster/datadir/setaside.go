@@ -19,12 +19,15 @@ func (d *Dir) asidePath(number int, mark string) string {
 	return filepath.Join(d.path, d.freeName(groupName(number)+mark+time.Now().UTC().Format(keptTimeFormat)))
 }
 
-// SetGroupAside renames the directory of a data group that is not open, and returns its new path. That is empty if there is no directory.
+// SetGroupAside renames the directory of a data group that is not open, and returns its new path. The path is empty if there is no
+// directory.
 func (d *Dir) SetGroupAside(number int) (string, error) {
 	to := d.asidePath(number, abandonedMark)
-	if err := d.disk.Rename(d.groupPath(number), to); errors.Is(err, fs.ErrNotExist) {
+	err := d.disk.Rename(d.groupPath(number), to)
+	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", err
 	}
 	return to, d.disk.Sync(d.path)
@@ -33,7 +36,7 @@ func (d *Dir) SetGroupAside(number int) (string, error) {
 // An Aside is the directory of a data group that was moved aside, because it was abandoned or belongs to another cluster.
 type Aside struct {
 	Path     string
-	Identity Identity // has the log store of the node if the directory's own identity cannot be read
+	Identity Identity // if the directory's node.json cannot be read, only LogStore is set, to the node's value
 	Stores   []string // the paths of the stores, including those that were kept after a loss
 	movedAt  string
 }
@@ -44,10 +47,10 @@ func (d *Dir) Asides(number int) (all []Aside, err error) {
 	for _, f := range files {
 		for _, mark := range []string{abandonedMark, foreignMark} {
 			if at, ok := strings.CutPrefix(f.Name(), groupName(number)+mark); ok {
-				a, problem := d.readAside(filepath.Join(d.path, f.Name()))
+				a, readErr := d.readAside(filepath.Join(d.path, f.Name()))
 				a.movedAt = at
 				all = append(all, a)
-				err = errors.Join(err, problem)
+				err = errors.Join(err, readErr)
 			}
 		}
 	}
@@ -57,7 +60,8 @@ func (d *Dir) Asides(number int) (all []Aside, err error) {
 
 func (d *Dir) readAside(path string) (Aside, error) {
 	a := Aside{Path: path}
-	if raw, err := os.ReadFile(filepath.Join(path, identityFile)); err != nil || json.Unmarshal(raw, &a.Identity) != nil {
+	raw, err := os.ReadFile(filepath.Join(path, identityFile))
+	if err != nil || json.Unmarshal(raw, &a.Identity) != nil {
 		a.Identity = Identity{LogStore: d.Identity().LogStore}
 	}
 	files, err := os.ReadDir(path)

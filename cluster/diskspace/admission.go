@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Admission decides which proposals a leader takes. It implements proposal.Space.
+// Admission decides which proposals a leader accepts. It implements proposal.Space.
 //
 // A proposal for which there is no room waits for the next check of the disks, and tries again. It is refused after Patience, or
 // at once while Limits.Refusing is set. All methods may be called from any goroutine.
@@ -25,8 +25,8 @@ type Admission struct {
 	checked chan struct{} // closed by the next call of Checked
 }
 
-// NewAdmission returns an Admission without limits. leads reports whether this node leads. needsSpace reports whether an item may
-// make the data larger; nil: no item does. check has the disks checked soon; it must not wait for that.
+// NewAdmission returns an Admission without limits. leads reports whether this node leads. needsSpace reports whether an item may make the
+// data larger; if it is nil, no item does. check requests a check of the disks, and must not wait for it.
 func NewAdmission(leads func() bool, needsSpace func(item []byte) bool, check func()) *Admission {
 	return &Admission{leads: leads, needsSpace: needsSpace, check: check, checked: make(chan struct{})}
 }
@@ -89,7 +89,7 @@ func (a *Admission) Checked() {
 	a.checked = make(chan struct{})
 }
 
-// Update replaces the limits, and returns the new ones. The arguments are those of NewLimits and Limits.Follow.
+// Update replaces the limits, and returns the new ones. The arguments are the same as for NewLimits and Limits.Follow.
 func (a *Admission) Update(now time.Time, reported []Voter, voters int, proposed, enough int64) *Limits {
 	l := NewLimits(reported, voters, proposed)
 	l.Follow(a.limits.Load(), now, proposed, enough, a.timedOut.Swap(false))

@@ -62,9 +62,9 @@ func TestStage(t *testing.T) {
 		{2, true, false, false},
 		{3, false, false, false},
 		{4, true, false, false},
-		{4 + calm - 1, false, false, false},
-		{4 + calm, false, false, true},
-		{5 + calm, false, false, false},
+		{4 + stageEndDelay - 1, false, false, false},
+		{4 + stageEndDelay, false, false, true},
+		{5 + stageEndDelay, false, false, false},
 	} {
 		if began, ended := s.Change(c.on, now.Add(c.after)); began != c.began || ended != c.ended {
 			t.Errorf("step %d: Change returned %v, %v, want %v, %v", i, began, ended, c.began, c.ended)

@@ -35,11 +35,11 @@ type Limits struct {
 	// Refusing says that proposals are refused at once if they may make the data larger.
 	Refusing bool
 
-	shortSince time.Time // when Spare was reached; zero if it is not
+	shortSince time.Time // when Spare was reached; zero while there is space to spare
 }
 
-// NewLimits calculates the limits from those of the voters that have reported lately, the leader included. voters is the number
-// of all voters, and proposed how much the leader has proposed.
+// NewLimits calculates the limits from the figures of the voters that have reported recently, including the leader. voters is the total
+// number of voters, and proposed is how many bytes the leader has proposed.
 func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	l := &Limits{Spare: math.MaxInt64, SpareForDeletes: math.MaxInt64}
 	if len(reported) == 0 {
@@ -60,9 +60,8 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	return l
 }
 
-// Follow decides whether proposals are refused, given the previous limits, which may be nil. Refusing begins when there has been no space
-// for Patience, or when timedOut says that a proposal has waited that long. It ends when the bytes that may be proposed exceed the argument
-// enough.
+// Follow sets l.Refusing, given the previous limits, which may be nil. Refusing begins when there has been no space for Patience, or when
+// timedOut says that a proposal has waited that long. It ends when the remaining space exceeds the threshold given in enough.
 func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, timedOut bool) {
 	if before == nil {
 		before = &Limits{}

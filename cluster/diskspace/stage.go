@@ -2,14 +2,14 @@ package diskspace
 
 import "time"
 
-// calm is how long a stage must have been over before its end is logged.
-const calm = 10 * time.Second
+// stageEndDelay is how long a stage must have been over before its end is logged.
+const stageEndDelay = 10 * time.Second
 
 // Stage is one of the measures that a node takes while space is short. It decides when the log should say that the stage begins and ends.
 // Space that comes and goes with each snapshot does not count as a change.
 type Stage struct {
 	on   bool
-	last time.Time // when it was on
+	last time.Time // when it was last on
 }
 
 // Change records whether the stage is on, and reports whether it has begun, or has been over for a while.
@@ -19,7 +19,7 @@ func (s *Stage) Change(on bool, now time.Time) (began, ended bool) {
 		s.on, s.last = true, now
 		return began, false
 	}
-	if s.on && now.Sub(s.last) >= calm {
+	if s.on && now.Sub(s.last) >= stageEndDelay {
 		s.on = false
 		return false, true
 	}

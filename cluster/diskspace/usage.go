@@ -21,7 +21,7 @@ type Usage struct {
 	Snapshot int64
 	// Segment is what a new segment of the log takes.
 	Segment int64
-	// OtherGroups is the number of other groups on the disk, and OthersReserved the sum of what they Need.
+	// OtherGroups is the number of other groups on the disk, and OthersReserved the sum of their Need results.
 	OtherGroups, OthersReserved int64
 }
 
@@ -44,7 +44,7 @@ func (u *Usage) SpareForDeletes() int64 { return u.Free/(1+u.OtherGroups) - u.Se
 type Report struct {
 	// Known is false if the node runs an older version, which tells nothing.
 	Known bool
-	// Spare and SpareForDeletes are those of Usage.
+	// Spare and SpareForDeletes are the results of the Usage methods with the same names.
 	Spare, SpareForDeletes int64
 }
 
@@ -73,7 +73,7 @@ func (r Report) OrUnlimited() Report {
 	return Report{Known: true, Spare: maxReported, SpareForDeletes: maxReported}
 }
 
-// DecodeReport decodes what Append has appended, and returns the bytes after it. If it has appended nothing, the report is not Known.
+// DecodeReport decodes what Append has appended, and returns the bytes after it. If Append appended nothing, the report is not Known.
 func DecodeReport(b []byte) (r Report, rest []byte) {
 	spare, n := binary.Varint(b)
 	if n <= 0 {

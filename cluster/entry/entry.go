@@ -124,23 +124,23 @@ func appendSources(dst []byte, sources []Source) []byte {
 	return dst
 }
 
-// Decode verifies the checksum of data and parses it. The items are appended to room and share the memory of data.
-// Decode allocates no more than the items in data need, whatever count data claims.
-func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
+// Decode verifies the checksum of data and parses it. The items are appended to dst, and share memory with data. Decode allocates only for
+// the items that data really holds, whatever count it claims.
+func Decode(data []byte, dst [][]byte) (Head, [][]byte, error) {
 	var head Head
 	if len(data) < headSize+1+ChecksumSize {
-		return head, room, ErrShort
+		return head, dst, ErrShort
 	}
 	if data[0] != version1 && data[0] != version2 {
-		return head, room, ErrVersion
+		return head, dst, ErrVersion
 	}
 	body := data[:len(data)-ChecksumSize]
 	sum := data[len(data)-ChecksumSize:]
 	if Checksum(body) != binary.LittleEndian.Uint32(sum) {
-		return head, room, ErrChecksum
+		return head, dst, ErrChecksum
 	}
 	if body[1] != 0 {
-		return head, room, ErrFlags
+		return head, dst, ErrFlags
 	}
 	head = Head{
 		Origin:      binary.LittleEndian.Uint64(body[2:]),
@@ -154,11 +154,11 @@ func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
 		var err error
 		rest, err = head.decodeSources(rest)
 		if err != nil {
-			return head, room, err
+			return head, dst, err
 		}
 	}
-	items, err := decodeItems(rest, room)
-	if err == nil && !head.fits(len(items)-len(room)) {
+	items, err := decodeItems(rest, dst)
+	if err == nil && !head.fits(len(items)-len(dst)) {
 		err = ErrSources
 	}
 	return head, items, err
@@ -166,7 +166,7 @@ func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
 
 // decodeSources decodes the term and the sources at the beginning of b, and returns what follows them.
 func (h *Head) decodeSources(b []byte) (rest []byte, err error) {
-	number := func() uint64 {
+	readUvarint := func() uint64 {
 		v, n := binary.Uvarint(b)
 		if n <= 0 {
 			err, b = ErrShort, nil
@@ -175,10 +175,10 @@ func (h *Head) decodeSources(b []byte) (rest []byte, err error) {
 		b = b[n:]
 		return v
 	}
-	h.Term = number()
-	const least = 8 + 4 // bytes of a source
-	count := number()
-	if err != nil || count > uint64(len(b))/least {
+	h.Term = readUvarint()
+	const minSourceSize = 8 + 4 // the incarnation, and four varints of at least one byte each
+	count := readUvarint()
+	if err != nil || count > uint64(len(b))/minSourceSize {
 		return nil, ErrShort
 	}
 	if count > 0 {
@@ -191,18 +191,18 @@ func (h *Head) decodeSources(b []byte) (rest []byte, err error) {
 		}
 		s.Incarnation = binary.LittleEndian.Uint64(b)
 		b = b[8:]
-		s.Request = number()
-		s.First = int(min(number(), maxItems))
-		s.Offset = int(min(number(), maxItems))
-		s.Count = int(min(number(), maxItems))
+		s.Request = readUvarint()
+		s.First = int(min(readUvarint(), maxItems))
+		s.Offset = int(min(readUvarint(), maxItems))
+		s.Count = int(min(readUvarint(), maxItems))
 	}
 	return b, err
 }
 
-// maxItems is more than the items of any entry.
+// maxItems is larger than the number of items in any entry.
 const maxItems = 1 << 30
 
-// fits reports whether the sources are in order, and name only items that an entry with so many items has.
+// fits reports whether the sources are in order, and stay within an entry that has the given number of items.
 func (h *Head) fits(items int) bool {
 	end := 0
 	for _, s := range h.Sources {
@@ -215,23 +215,23 @@ func (h *Head) fits(items int) bool {
 }
 
 // decodeItems decodes the count and the items, which follow the head.
-func decodeItems(b []byte, room [][]byte) ([][]byte, error) {
+func decodeItems(b []byte, dst [][]byte) ([][]byte, error) {
 	count, n := binary.Uvarint(b)
 	if n <= 0 {
-		return room, ErrShort
+		return dst, ErrShort
 	}
 	b = b[n:]
 	for ; count > 0; count-- {
 		size, n := binary.Uvarint(b)
 		if n <= 0 || size > uint64(len(b)-n) {
-			return room, ErrShort
+			return dst, ErrShort
 		}
 		end := n + int(size)
-		room = append(room, b[n:end:end])
+		dst = append(dst, b[n:end:end])
 		b = b[end:]
 	}
 	if len(b) != 0 {
-		return room, ErrLong
+		return dst, ErrLong
 	}
-	return room, nil
+	return dst, nil
 }

@@ -17,7 +17,8 @@ func Name(index uint64, data []byte) string {
 func ParseName(name string) (index uint64, err error) {
 	number, sum, _ := strings.Cut(name, ":")
 	index, err = strconv.ParseUint(number, 10, 64)
-	if _, wrong := strconv.ParseUint(sum, 16, 32); err != nil || wrong != nil || len(sum) != 2*ChecksumSize {
+	_, sumErr := strconv.ParseUint(sum, 16, 32)
+	if err != nil || sumErr != nil || len(sum) != 2*ChecksumSize {
 		return 0, fmt.Errorf("%q does not name an entry: want its index, a colon, and its checksum in 8 hexadecimal digits, "+
 			"as the log of the node gives it", name)
 	}

@@ -26,15 +26,16 @@ const (
 )
 
 const (
-	key  = "event" // of the attribute
-	kept = 100     // events in a Journal
-	// keptFlushes is how many of the kept events may be flushes. Clients can cause any number of these, which must not displace the others.
-	keptFlushes = 40
+	attrKey   = "event" // the key of the attribute that marks an event
+	maxEvents = 100     // how many events a Journal keeps
+	// maxFlushEvents is how many of those events may be flushes. Clients can cause any number of flushes, which must not displace other
+	// events.
+	maxFlushEvents = 40
 )
 
 // Attr returns the attribute that makes a line an event. It has to be given with the line itself, not with slog.Logger.With. The
 // level of the line has to be info or higher.
-func (k Kind) Attr() slog.Attr { return slog.String(key, string(k)) }
+func (k Kind) Attr() slog.Attr { return slog.String(attrKey, string(k)) }
 
 // Subject returns the name of a group for use in messages: "the cluster" for group 0, which all nodes are in, and "group N" otherwise.
 func Subject(group int) string {
@@ -56,7 +57,7 @@ func Of(group int) string {
 type Journal struct {
 	mu      sync.Mutex
 	records []record // the oldest first
-	count   uint64   // of all events so far
+	count   uint64   // the number of events so far
 }
 
 type record struct {
@@ -84,9 +85,9 @@ func (j *Journal) add(at time.Time, kind, text string) {
 			flushes = append(flushes, i)
 		}
 	}
-	if kind == string(Flush) && len(flushes) == keptFlushes {
+	if kind == string(Flush) && len(flushes) == maxFlushEvents {
 		j.records = slices.Delete(j.records, flushes[0], flushes[0]+1)
-	} else if len(j.records) == kept {
+	} else if len(j.records) == maxEvents {
 		j.records = slices.Delete(j.records, 0, 1)
 	}
 	j.records = append(j.records, record{j.count, at, kind, text})
@@ -108,7 +109,7 @@ func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
 
 func (h handler) Handle(ctx context.Context, r slog.Record) error {
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key == key {
+		if a.Key == attrKey {
 			h.journal.add(r.Time, a.Value.String(), r.Message)
 		}
 		return true

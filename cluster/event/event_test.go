@@ -35,12 +35,12 @@ func TestFlushesDisplaceOnlyFlushes(t *testing.T) {
 	var j Journal
 	log := j.Watch(slog.New(slog.DiscardHandler))
 	log.Info("an election", Election.Attr())
-	for i := range 2 * kept {
+	for i := range 2 * maxEvents {
 		log.Info(fmt.Sprint(i), Flush.Attr())
 	}
 	var got []string
 	j.Each(func(_ uint64, _ time.Time, _, text string) { got = append(got, text) })
-	if len(got) != 1+keptFlushes || got[0] != "an election" || got[keptFlushes] != "199" {
+	if len(got) != 1+maxFlushEvents || got[0] != "an election" || got[maxFlushEvents] != "199" {
 		t.Errorf("the journal has %q", got)
 	}
 }

@@ -10,14 +10,14 @@ func (f systemFile) control(call func(fd int) error) error {
 	if err != nil {
 		return err
 	}
-	var failed error
+	var callErr error
 	err = raw.Control(func(fd uintptr) {
-		for failed = unix.EINTR; failed == unix.EINTR; {
-			failed = call(int(fd))
+		for callErr = unix.EINTR; callErr == unix.EINTR; {
+			callErr = call(int(fd))
 		}
 	})
 	if err != nil {
 		return err
 	}
-	return failed
+	return callErr
 }

@@ -13,7 +13,7 @@ import (
 // Truncate and WriteFile.
 type Disk struct{ fs FS }
 
-// NewDisk returns the Disk that uses an FS, or the system if that is nil.
+// NewDisk returns a Disk that uses files, or the operating system's files if files is nil.
 func NewDisk(files FS) Disk { return Disk{files} }
 
 func (d Disk) files() FS {
@@ -142,8 +142,9 @@ func (d Disk) WriteFile(path string, content []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if closed := f.Close(); err == nil {
-		err = closed
+	closeErr := f.Close()
+	if err == nil {
+		err = closeErr
 	}
 	if err == nil {
 		err = d.Rename(tmp, path)

@@ -18,8 +18,8 @@ type FS interface {
 	Remove(name string) error
 	// Sync makes the content of a file durable, or the names in a directory.
 	Sync(name string) error
-	// Transact calls change, in which a database library creates or changes the file with a name by itself. The library syncs the
-	// content, and a crash leaves all of the change or nothing. change must not use the FS.
+	// Transact calls change, which lets a database library create or modify the named file directly. The library syncs the content, and a
+	// crash leaves either all of the change or none of it. change must not use the FS.
 	Transact(name string, change func() error) error
 	// Space returns the free space and the size of the file system that has dir, in bytes. free excludes the space reserved for root.
 	Space(dir string) (free, total int64, err error)
@@ -37,7 +37,7 @@ type File interface {
 	Sync() error
 	// SyncData is like Sync, but need not write the file's times.
 	SyncData() error
-	// Allocate extends the file with zeros to a size, and reserves their space if the file system can.
+	// Allocate extends the file with zeros to the given size, and reserves their space if the file system can.
 	Allocate(size int64) error
 }
 
@@ -66,8 +66,9 @@ func (system) Sync(name string) error {
 		return err
 	}
 	err = f.Sync()
-	if closed := f.Close(); err == nil {
-		err = closed
+	closeErr := f.Close()
+	if err == nil {
+		err = closeErr
 	}
 	return err
 }

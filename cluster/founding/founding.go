@@ -93,7 +93,8 @@ func Step(expect int, own State, answers []Answer) Decision {
 	return d
 }
 
-// isWithdrawn reports whether the founder of p answers that it has withdrawn that attempt. No answer may be from a member.
+// isWithdrawn reports whether the founder of p answers that it has withdrawn that attempt. The caller has checked that no answer is from a
+// member.
 func isWithdrawn(p Promise, answers []Answer) bool {
 	return p != Promise{} && slices.ContainsFunc(answers, func(a Answer) bool {
 		return a.Err == nil && a.Report.Token == p.Founder && a.Report.Promise != p
@@ -104,7 +105,8 @@ func isWithdrawn(p Promise, answers []Answer) bool {
 func view(expect int, token string, answers []Answer) (seen []string, waiting string) {
 	tokens := map[string]bool{token: true}
 	for _, a := range answers {
-		switch r := a.Report; {
+		r := a.Report
+		switch {
 		case a.Err != nil:
 			return nil, fmt.Sprintf("%s does not answer: %v", a.Addr, a.Err)
 		case r.Met:
@@ -136,7 +138,7 @@ func disagreement(seen []string, answers []Answer) string {
 	return ""
 }
 
-// proceed takes steps 4 to 6, when the nodes agree.
+// proceed performs steps 4 to 6, when the nodes agree.
 func (d *Decision) proceed(answers []Answer) {
 	own, founder := &d.State, d.Seen[0]
 	d.Waiting = "the nodes are choosing the one that founds the cluster"

@@ -13,7 +13,7 @@
 // # The steps
 //
 //  1. The node records the loss in node.json (datadir.Loss). Then it moves what is left of the group's files aside. After a
-//     crash it begins here again, and an older version refuses the directory. In the other order, a crash could leave a directory
+//     crash it begins here again, and an older version refuses the directory. If the order were reversed, a crash could leave a directory
 //     that looks as if its node had just joined.
 //  2. It does not start Raft. So it neither votes, nor acknowledges entries, nor grants leases.
 //  3. It asks the leader. The leader then proposes an entry, and answers when the entry has been applied, with its term T. This node cannot

@@ -39,7 +39,7 @@ type Client struct {
 	Find func(ctx context.Context) (addr string, err error)
 	// Call sends a request to the node at addr, and returns the answer.
 	Call func(ctx context.Context, addr string, request []byte) (answer []byte, err error)
-	// Started is when this node was started. Before that, it may have voted.
+	// Started is when this node was started. It may have voted before then.
 	Started time.Time
 	Log     *slog.Logger
 	// OnStep, which must be set, is called after each step of a recovery. An error ends it there, like a crash.
@@ -56,15 +56,15 @@ type Client struct {
 // returned, even after an error.
 func (c *Client) AddedBy() string { return c.addedBy }
 
-// Confirmed returns the index of the entry with which the leader has confirmed that this node joins or recovers. It is 0 if the node did
-// neither in this start. It may be called when Join and Recover have returned.
+// Confirmed returns the index of the entry with which the leader confirmed this node's join or recovery. It is 0 if the node has neither
+// joined nor recovered since it started. It may be called once Join and Recover have returned.
 func (c *Client) Confirmed() uint64 { return c.confirmed }
 
-// ErrOtherCluster follows "directory PATH" in an error of Check.
+// ErrOtherCluster comes after "directory PATH" in an error from Check.
 var ErrOtherCluster = errors.New("belongs to another cluster")
 
 const (
-	// joinRetryMin and joinRetryMax are the pauses between two attempts to join, at first and at most.
+	// joinRetryMin and joinRetryMax are the initial and the maximum pause between two attempts to join.
 	joinRetryMin = 100 * time.Millisecond
 	joinRetryMax = 5 * time.Second
 	// checkTimeout is how long Check waits for the node that Client.Find returns.
@@ -120,19 +120,19 @@ func (c *Client) Join(ctx context.Context) error {
 	}
 }
 
-// groupRetryMax is the longest pause between two requests to a data group. Its members are known to be there, or about to be.
+// groupRetryMax is the longest pause between two requests to a data group. Its members are known to be running, or about to start.
 const groupRetryMax = 500 * time.Millisecond
 
-// longestPause returns the longest pause between two requests. inCluster is that for group 0.
-func (c *Client) longestPause(inCluster time.Duration) time.Duration {
+// longestPause returns the longest pause between two requests. forRoot is the value for group 0.
+func (c *Client) longestPause(forRoot time.Duration) time.Duration {
 	if c.Group != 0 {
 		return groupRetryMax
 	}
-	return inCluster
+	return forRoot
 }
 
-// Check returns an error if this node's directory belongs to another cluster than the node that Find returns. If that node
-// cannot be reached, this one starts with its directory.
+// Check returns an error if this node's directory and the node that Find returns belong to different clusters. If that node cannot be
+// reached, Check returns nil, and this node starts with the data in its directory.
 func (c *Client) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

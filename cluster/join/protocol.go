@@ -12,13 +12,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// ProtocolVersion is the version of everything that all nodes must have in common. A node with another one cannot join.
+// ProtocolVersion is the version of everything that all nodes must have in common. A node with a different version cannot join.
 const ProtocolVersion = 1
 
 // Architecture must be the same on all nodes of a cluster. Otherwise the results of floating-point calculations could differ.
 const Architecture = runtime.GOARCH
 
-// maxRedirects is how many times a request is sent on to the node that the last one has named as the leader.
+// maxRedirects is how many times a request follows a redirect to the leader.
 const maxRedirects = 3
 
 // The kinds of requests that a node makes about its own membership. The strings are part of the protocol.
@@ -26,7 +26,7 @@ const (
 	KindJoin     = "join"     // become a member without a vote
 	KindAnnounce = "announce" // change the node's addresses
 	KindPromote  = "promote"  // get a vote, if the node is not too far behind
-	KindCheck    = "check"    // find out whether the node's data belong to this cluster
+	KindCheck    = "check"    // find out whether the node's data belongs to this cluster
 	KindRecover  = "recover"  // take part again after a loss of data
 	KindRemoved  = "removed"  // find out whether the node's removal from the cluster is committed
 	KindWithdraw = "withdraw" // undo a join, because the node cannot finish its start
@@ -73,13 +73,13 @@ type Response struct {
 	Voter bool `json:"voter,omitempty"`
 	// Added says that the node was not a member before it asked to join, so that KindWithdraw can undo that.
 	Added bool `json:"added,omitempty"`
-	// Term and Index are those of an entry that a majority without the asking node has acknowledged. Candidate is the address
+	// Term and Index identify an entry that a majority without the asking node has acknowledged. Candidate is the address
 	// under which the leader stood for election in Term. They are set for join, recover and announce. A leader of an
 	// earlier version leaves them out.
 	Term      uint64 `json:"term,omitempty"`
 	Index     uint64 `json:"index,omitempty"`
 	Candidate string `json:"candidate,omitempty"`
-	// Members are the members, with the addresses at which the answering node has found them. LastTerm and LastIndex are those of the
+	// Members are the members, with the addresses at which the answering node has found them. LastTerm and LastIndex identify the
 	// last entry in its log. They are set for check.
 	Members  []datadir.Member `json:"members,omitempty"`
 	LastTerm uint64           `json:"last_term,omitempty"`
@@ -131,7 +131,7 @@ func Permanent(err error) error {
 	}
 }
 
-// NewRequest returns a request of this node, which has applied the entry at an index.
+// NewRequest returns a request from this node. applied is the last index that the node has applied.
 func (c *Client) NewRequest(kind string, applied uint64) *Request {
 	return &Request{
 		Kind:      kind,
@@ -151,7 +151,7 @@ func (c *Client) NewRequest(kind string, applied uint64) *Request {
 // ErrNoLeader is the error of Send if the node that was asked knows no leader.
 var ErrNoLeader = errors.New("the cluster has no leader at the moment")
 
-// Send sends a request to the node at addr, or to the leader that this node names. An error may be a refusal; see Permanent.
+// Send sends a request to the node at addr, or to the leader that the node names. An error may be a refusal; see Permanent.
 func (c *Client) Send(ctx context.Context, addr string, request *Request) (*Response, error) {
 	body, err := json.Marshal(request)
 	if err != nil {

@@ -24,7 +24,7 @@ var (
 	errNoMembersKnown = errors.New("this node knows no other member: give one with --join")
 )
 
-// recoveryRetryMin and recoveryRetryMax are the pauses between two requests of a node in recovery, at first and at most.
+// recoveryRetryMin and recoveryRetryMax are the initial and the maximum pause between two requests during recovery.
 const (
 	recoveryRetryMin = 100 * time.Millisecond
 	recoveryRetryMax = 5 * time.Second
@@ -76,7 +76,7 @@ func (c *Client) Recover(ctx context.Context) error {
 }
 
 // waitOutElection waits until every election in which this node may have voted before its restart must be over, because it has forgotten
-// that vote. If a second node has forgotten its vote too, a candidate could otherwise win with both although it lacks writes.
+// that vote. Otherwise, if a second node has forgotten its vote too, a candidate that lacks writes could win with those two votes.
 func (c *Client) waitOutElection(ctx context.Context) error {
 	select {
 	case <-time.After(time.Until(c.Started.Add(2 * c.ElectionTimeout))): // the longest election in Raft
@@ -143,7 +143,7 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 	}
 }
 
-// requestRecovery asks one member after the other, and each time the leader that the member names.
+// requestRecovery asks each member in turn, and follows its redirect to the leader.
 func (c *Client) requestRecovery(ctx context.Context, members []datadir.Member) (*Response, error) {
 	var addrs []string
 	for _, m := range members {
@@ -153,8 +153,8 @@ func (c *Client) requestRecovery(ctx context.Context, members []datadir.Member) 
 	}
 	var failures []error
 	if c.Find != nil {
-		soon, cancel := context.WithTimeout(ctx, recoveryRetryMax)
-		addr, err := c.Find(soon)
+		findCtx, cancel := context.WithTimeout(ctx, recoveryRetryMax)
+		addr, err := c.Find(findCtx)
 		cancel()
 		if err != nil {
 			failures = append(failures, err)
@@ -166,8 +166,8 @@ func (c *Client) requestRecovery(ctx context.Context, members []datadir.Member) 
 		return nil, errNoMembersKnown
 	}
 	for _, addr := range addrs {
-		soon, cancel := context.WithTimeout(ctx, proposal.Timeout)
-		response, err := c.Send(soon, addr, c.NewRequest(KindRecover, 0))
+		sendCtx, cancel := context.WithTimeout(ctx, proposal.Timeout)
+		response, err := c.Send(sendCtx, addr, c.NewRequest(KindRecover, 0))
 		cancel()
 		if err == nil {
 			return response, nil
@@ -216,8 +216,8 @@ func (c *Client) cannotRecoverError(loss *datadir.Loss, alone bool) error {
 		loss.What, c.Dir.KeptPath(loss), advice, c.Dir.Identity().ClusterID)
 }
 
-// knownMembers returns the members that this node knew last. If node.json is of an older version, and does not list them, they
-// are those of the newest snapshot.
+// knownMembers returns the members that this node last knew. If node.json comes from an older version that does not list them, it returns
+// the members in the newest snapshot.
 func (c *Client) knownMembers(loss *datadir.Loss) []datadir.Member {
 	if known := c.Dir.Identity().Members; len(known) > 0 {
 		return known

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// BootTime returns the time since the machine was started. If CountsSleep, that includes the time for which it was suspended.
+// BootTime returns the time since the machine was started. If CountsSleep is true, that includes time spent suspended.
 // Go's monotonic clock stands still while the machine sleeps, and a leader that wakes up would trust a lease that is over.
 //
 // The clock may stand still while a hypervisor pauses a virtual machine; docs/internals/consensus.md, rule 3, says what follows.
@@ -19,7 +19,7 @@ func BootTime() time.Duration {
 	return time.Duration(ts.Nano())
 }
 
-// CountsSleep reports whether BootTime is known to go on while the machine sleeps. That is so on Linux.
+// CountsSleep reports whether BootTime is known to keep running while the machine sleeps, as it does on Linux.
 //
 // If it returns false, a Holder must not use BootTime. A Voter may use it: a clock that stands still only makes its grants and its startup
 // delay longer.

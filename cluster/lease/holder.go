@@ -15,8 +15,8 @@ const releaseTimeout = 50 * time.Millisecond
 
 // Group is what a Holder needs from its Raft group.
 type Group interface {
-	// Leadership returns an identity of this node's current leadership, which can be compared, and its term. The term is 0 if
-	// this node does not lead or has not applied an entry of its term yet.
+	// Leadership returns a comparable value that identifies this node's current leadership, and its term. The term is 0 if this node does not
+	// lead or has not applied an entry of its term yet.
 	Leadership() (id any, term uint64)
 	// Leads reports whether Raft is the leader in a term.
 	Leads(term uint64) bool
@@ -27,7 +27,7 @@ type Group interface {
 	// Grant and Release pass a request to the Voter of this node.
 	Grant(Request) bool
 	Release(Request)
-	// Send sends an encoded request to another voter, and reports whether that has granted the lease.
+	// Send sends an encoded request to another voter, and reports whether that voter has granted the lease.
 	Send(ctx context.Context, voter Peer, request []byte) bool
 }
 
@@ -56,7 +56,7 @@ type Holder struct {
 	group    Group
 	id       string // of this node
 	duration time.Duration
-	sequence atomic.Uint64 // of the newest request or release
+	sequence atomic.Uint64 // the Sequence of the newest request or release
 	requests sync.WaitGroup
 
 	wake    chan struct{} // wakes Run; it has room for one
@@ -65,13 +65,13 @@ type Holder struct {
 	lastUse time.Duration // when needsRenewal last saw that a read had needed the lease; only Run accesses it
 
 	current    atomic.Pointer[held]
-	generation atomic.Uint64 // grows with each Pause and Resume; a lease counts only in its own
+	generation atomic.Uint64 // grows with each Pause and Resume; a lease is valid only in the generation in which it was requested
 
 	mu     sync.Mutex // guards paused, and changes of current and generation
 	paused int        // how many Pauses have not been resumed
 }
 
-// NewHolder returns a Holder for the node with the given ID, which requests leases of a duration.
+// NewHolder returns a Holder for the node with the given ID, which requests leases of the given duration.
 func NewHolder(group Group, id string, duration time.Duration) *Holder {
 	return &Holder{group: group, id: id, duration: duration, Now: BootTime, wake: make(chan struct{}, 1)}
 }
@@ -94,7 +94,7 @@ func (h *Holder) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		h.renew(ctx)
-		h.asleep.Store(true) // before needsRenewal, so that it or Wake notices a change
+		h.asleep.Store(true) // set before needsRenewal, so that either it or Wake notices a change
 		if h.needsRenewal() {
 			h.asleep.Store(false)
 			timer.Reset(h.duration/4 - time.Since(began))
@@ -102,7 +102,7 @@ func (h *Holder) Run(ctx context.Context) {
 	}
 }
 
-// Wake tells Run that a lease is needed, for example because this node has begun to lead. If Run does not sleep, it costs next to nothing.
+// Wake tells Run that a lease is needed, for example because this node has begun to lead. It costs next to nothing while Run is awake.
 func (h *Holder) Wake() {
 	if !h.used.Load() {
 		h.used.Store(true)
@@ -131,7 +131,7 @@ func (h *Holder) needsRenewal() bool {
 	return now-h.lastUse < idleAfter
 }
 
-// forever is when the lease of an only voter expires. As long as there is no other voter, nobody else can be elected. Before that
+// forever is when the lease of a sole voter expires. As long as there is no other voter, nobody else can be elected. Before that
 // changes, the lease is dropped.
 const forever time.Duration = math.MaxInt64
 
@@ -157,6 +157,7 @@ func (h *Holder) renew(ctx context.Context) {
 			need--
 		}
 	}
+	// A tenth of the duration is left as a margin for clocks that run at different speeds.
 	expires := sent + h.duration/10*9
 	if len(others) == 0 {
 		expires = forever
@@ -166,8 +167,8 @@ func (h *Holder) renew(ctx context.Context) {
 	}
 }
 
-// collectGrants sends a request to all voters at once, and reports whether the required number of them, need, has granted it. It returns as
-// soon as it knows. The other requests go on: they renew the grants of their voters.
+// collectGrants sends a request to all voters at once, and reports whether at least need of them have granted it. It returns as soon as it
+// knows. The remaining requests continue, because they renew their voters' grants.
 func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Request, need int) bool {
 	grants := make(chan bool, len(voters))
 	body := request.encode(opRequest)
@@ -178,7 +179,7 @@ func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Requ
 			return h.group.Send(ctx, v, body)
 		})))
 	}
-	for open := len(voters); open > 0 && need > 0; open-- {
+	for pending := len(voters); pending > 0 && need > 0; pending-- {
 		if <-grants {
 			need--
 		}
@@ -212,7 +213,7 @@ func (h *Holder) set(fresh *held) {
 func (h *Holder) Valid(leadership any) bool {
 	l := h.current.Load()
 	valid := h.isValid(l, leadership)
-	if !valid || l.expires != forever { // the lease of an only voter needs no renewal
+	if !valid || l.expires != forever { // the lease of a sole voter needs no renewal
 		h.Wake()
 	}
 	return valid

@@ -77,7 +77,7 @@ func (r *Request) encode(op byte) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(r.Duration))
 }
 
-// Decode decodes what a Holder has sent. from is the id of the sender. release tells a release from a request for a lease.
+// Decode decodes what a Holder has sent. from is the id of the sender. release is true for a release, and false for a request.
 func Decode(from string, b []byte) (r Request, release bool, err error) {
 	if len(b) != requestSize || b[0] > opRelease {
 		return r, false, errMalformed

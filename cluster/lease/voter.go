@@ -12,15 +12,15 @@ import (
 // The methods may be called from any goroutine.
 type Voter struct {
 	now         func() time.Duration // BootTime, except in tests
-	maxDuration time.Duration        // of a lease that is granted
+	maxDuration time.Duration        // the longest lease that it grants
 	log         *slog.Logger
-	warned      sync.Once // about a leader that asks for longer leases
+	warned      sync.Once // limits the warning about leases that are too long to one line
 
 	mu         sync.Mutex
 	startupEnd time.Duration // until then this node votes for nobody, because of what it may have granted before its start
-	last       Request       // the newest request or release that was followed
+	last       Request       // the newest request or release that was accepted
 	expires    time.Duration // when the grant of last ends
-	openVotes  int           // votes for others that Raft has and has not answered
+	openVotes  int           // vote requests that were passed to Raft and are not answered yet
 }
 
 // NewVoter returns the Voter of a node that has just started. maxDuration is the longest lease that it grants. startupDelay
@@ -107,7 +107,7 @@ func (v *Voter) StartupEnd() time.Duration {
 	return v.startupEnd
 }
 
-// CampaignDelay returns how long this node, whose id is self, may not ask for votes because of a grant to another node.
+// CampaignDelay returns how long this node, whose id is self, must wait before it asks for votes, because of a grant to another node.
 func (v *Voter) CampaignDelay(self string) time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()

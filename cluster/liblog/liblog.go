@@ -22,7 +22,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// repeatAfter is how long a warning is not repeated.
+// repeatAfter is the minimum time before the same warning is logged again.
 const repeatAfter = time.Minute
 
 // New returns a logger for a library. Each message begins with name. Loggers that are made from it with Named, ResetNamed and
@@ -58,10 +58,11 @@ func (r *recentMessages) repeated(msg string) bool {
 }
 
 func (l *logger) Log(level hclog.Level, msg string, args ...any) {
-	if text := warning(msg); text != "" && !slices.ContainsFunc(args, isMissing) && !l.recent.repeated(text) {
+	text := warning(msg)
+	if text != "" && !slices.ContainsFunc(args, isMissing) && !l.recent.repeated(text) {
 		l.to.Warn(text, l.attributes(args)...)
 	}
-	if msg == "failed to contact quorum of nodes, stepping down" { // at most once a term; otherwise the election would have no reason
+	if msg == "failed to contact quorum of nodes, stepping down" { // at most once per term; explains the election that follows
 		l.to.Info("this node gives up its leadership, because no majority of the voters has answered within heartbeat-timeout")
 	}
 	if l.enabled(level) {
@@ -139,9 +140,9 @@ func (l *logger) ImpliedArgs() []any { return l.implied }
 func (l *logger) Name() string       { return l.name }
 
 func (l *logger) With(args ...any) hclog.Logger {
-	with := *l
-	with.implied = l.attributes(args)
-	return &with
+	child := *l
+	child.implied = l.attributes(args)
+	return &child
 }
 
 // Named returns a logger whose messages begin with both names, with a dot between them.

@@ -26,8 +26,8 @@ import (
 //
 //   - The dialer sends its proof first. Someone who connects to a node gets no HMAC from it on which to try guesses of the
 //     secret.
-//   - The dialer gives up if the listener has the dialer's own node id. So nobody can pass its hello on to its own
-//     listener and have that answer.
+//   - The dialer gives up if the listener has the dialer's own node ID. So an attacker cannot relay the dialer's hello to the dialer's
+//     own listener, and use that listener's answer.
 const (
 	dialerLabel   = "redraft link 1: proof of the dialer\x00"
 	listenerLabel = "redraft link 1: proof of the listener\x00"
@@ -49,7 +49,7 @@ type peer struct {
 	layer   *streamLayer // of its group, for purposeRaft
 }
 
-// serverHandshake authenticates the dialer of conn. If it refuses the dialer, it tells it why, unless the dialer should not know.
+// serverHandshake authenticates the dialer of conn. If it refuses the dialer, it sends the reason, unless the dialer should not learn it.
 // The caller closes conn on an error.
 func (l *Link) serverHandshake(conn net.Conn) (peer, error) {
 	dialer, err := l.authenticateDialer(conn)
@@ -64,6 +64,7 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if err != nil {
 		return peer{}, err
 	}
+	// Record a connection from this Link to itself; see hasReceived.
 	if _, own := l.nonces.Load(theirs.nonce); own {
 		l.nonces.Store(theirs.nonce, true)
 	}
@@ -120,8 +121,8 @@ func (l *Link) provedSecret(received, first, second []byte) ([]byte, bool) {
 	return l.options.Secret, proves(l.options.Secret)
 }
 
-// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener, whose id must be
-// expected unless that is empty. The caller closes conn on an error.
+// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's identity. Unless expected
+// is empty, the listener must have that ID. The caller closes conn on an error.
 func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p purpose, group int) (Peer, error) {
 	ours := l.newHello(p, uint16(group))
 	copy(ours.nonce[:], offerMark)
@@ -200,7 +201,8 @@ func (l *Link) newHello(p purpose, group uint16) hello {
 	return h
 }
 
-// readCode reads the code of a message of the listener. If that is a refusal, it reads all of it and returns the error.
+// readCode reads the code at the start of a message from the listener. If the message is a refusal, readCode reads the rest of it, and
+// returns it as an error.
 func readCode(r io.Reader) error {
 	var b [refusalSize]byte
 	if _, err := io.ReadFull(r, b[:1]); err != nil {

@@ -67,7 +67,7 @@ type pendingCall struct {
 	sentAt     time.Time
 	prev, next *pendingCall // in the queue
 
-	onDone func([]byte, error) // of Link.Start; it gets the result in place of the fields below
+	onDone func([]byte, error) // set by Link.Start; it receives the result instead of the fields below
 	done   chan struct{}       // of capacity 1; receives once the call has its result
 	answer []byte
 	err    error
@@ -102,9 +102,9 @@ type clientConn struct {
 	queue         callQueue               // calls that are not sent yet, in order
 	inFlight      map[uint64]*pendingCall // sent and not answered, by number
 	inFlightBytes int                     // size of their requests
-	number        uint64                  // of the latest request
+	number        uint64                  // the number of the latest request
 	offset        int64                   // bytes given to the writer
-	fastest       recentMinimum           // of the times until an answer
+	fastest       recentMinimum           // the shortest recent round trip
 	pingDue       bool
 	writerAwake   bool  // the writer is running, or was woken
 	err           error // why the connection is broken; set once
@@ -151,7 +151,7 @@ func (c *clientConn) read() error {
 		if err != nil {
 			return err
 		}
-		if answer.number == 0 { // to a ping
+		if answer.number == 0 { // the answer to a ping
 			continue
 		}
 		if !c.complete(answer) {
@@ -207,7 +207,8 @@ func (c *clientConn) await(ctx context.Context, call *pendingCall) ([]byte, erro
 	select {
 	case <-call.done:
 	case <-ctx.Done():
-		if outcome := c.abandon(call); outcome != nil {
+		outcome := c.abandon(call)
+		if outcome != nil {
 			return nil, &Error{c.addr, outcome, context.Cause(ctx)}
 		}
 		<-call.done

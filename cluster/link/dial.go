@@ -20,32 +20,32 @@ func splitTo(to string) (id, addr string, named bool) {
 	return to[:max(i, 0)], to[i+1:], i >= 0
 }
 
-// Identify returns the id of the node that listens at addr. It opens a connection of its own for that.
+// Identify returns the id of the node that listens at addr. It uses a separate connection.
 func (l *Link) Identify(ctx context.Context, addr string) (id string, err error) {
-	there, err := l.PeerAt(ctx, addr)
-	return there.ID, err
+	remote, err := l.PeerAt(ctx, addr)
+	return remote.ID, err
 }
 
 // PeerAt is like Identify, but also returns the address that the node gives for itself.
 func (l *Link) PeerAt(ctx context.Context, addr string) (Peer, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.options.timeouts.dial)
 	defer cancel()
-	conn, there, err := l.dial(ctx, To("", addr), purposeCalls, 0)
+	conn, remote, err := l.dial(ctx, To("", addr), purposeCalls, 0)
 	if err != nil {
 		return Peer{}, &Error{addr, ErrNotSent, err}
 	}
 	_ = conn.Close()
-	return there, nil
+	return remote, nil
 }
 
 // dial opens a connection to a node, authenticates the node, and returns the connection and the node. It gives up when ctx
 // ends or the Link is closed.
 func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) (net.Conn, Peer, error) {
-	conn, there, err := l.dialWith(ctx, l.options.Secret, to, purpose, group)
+	conn, remote, err := l.dialWith(ctx, l.options.Secret, to, purpose, group)
 	if errors.Is(err, ErrSecret) && len(l.options.FallbackSecret) > 0 {
 		return l.dialWith(ctx, l.options.FallbackSecret, to, purpose, group)
 	}
-	return conn, there, err
+	return conn, remote, err
 }
 
 // dialWith makes one attempt of dial, with the given secret.
@@ -71,9 +71,10 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	}
 	_ = conn.SetDeadline(deadline)
 	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is not a named result
-	var there Peer
-	if err = tlsHandshake(conn); err == nil {
-		there, err = l.clientHandshake(conn, secret, expected, purpose, group)
+	var remote Peer
+	err = tlsHandshake(conn)
+	if err == nil {
+		remote, err = l.clientHandshake(conn, secret, expected, purpose, group)
 		if err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}
@@ -88,7 +89,7 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 		_ = conn.Close()
 		return nil, Peer{}, err
 	}
-	return conn, there, nil
+	return conn, remote, nil
 }
 
 // target identifies one outgoing connection for calls.
@@ -107,8 +108,8 @@ type connector struct {
 	current *clientConn
 	dialing *dialAttempt // nil if none is in progress
 	backoff time.Duration
-	retryAt time.Time // no dial before
-	lastErr error     // of the latest dial
+	retryAt time.Time // no dial is made before this time
+	lastErr error     // the error of the latest dial
 }
 
 // dialAttempt is a dial in progress. conn and err may be read once done is closed.
@@ -182,9 +183,9 @@ func (c *connector) dial(attempt *dialAttempt) {
 	timeouts := c.link.options.timeouts
 	ctx, cancel := context.WithTimeout(c.link.ctx, timeouts.dial)
 	defer cancel()
-	conn, there, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
+	conn, remote, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
 	if err == nil {
-		attempt.conn, err = c.link.newClientConn(c.target, there.ID, conn)
+		attempt.conn, err = c.link.newClientConn(c.target, remote.ID, conn)
 	}
 	attempt.err = err
 

@@ -52,7 +52,7 @@ var (
 		"or to a copy of it with the same node id: every node needs an address and an id of its own")
 	// ErrSelf is the ErrSameID for a connection that has reached this very process.
 	ErrSelf = fmt.Errorf("%w; it is this process", ErrSameID)
-	// ErrWrongNode means that another node answers than the one that was called.
+	// ErrWrongNode means that the node that answers is not the one that was called.
 	ErrWrongNode = errors.New("another node answers at this address")
 	// ErrGroup means that the peer does not serve the group of a stream. A node that joins or starts does not do so yet.
 	ErrGroup = errors.New("the peer does not serve this group (yet)")

@@ -14,7 +14,7 @@ const (
 	// minFrameLength is the length of a frame without a body. The length does not count itself.
 	minFrameLength = 8 + 1 + 2
 
-	// writeSize is the number of bytes up to which small frames are joined into one write.
+	// writeSize is the size in bytes up to which small frames are combined into one write.
 	writeSize = 256 << 10
 	// firstAllocation is the number of bytes that are allocated for a body before any of it has arrived.
 	firstAllocation = 64 << 10

@@ -10,8 +10,8 @@ import (
 )
 
 // handshakes limits the number of incoming connections whose peers have not authenticated yet. Anyone can open such connections,
-// and each takes memory and an open file. When there is one too many, it closes one: the oldest of the source address with the
-// most.
+// and each takes memory and an open file. When the limit is exceeded, it closes the oldest connection from the source address that has the
+// most connections.
 //
 // A peer needs one round trip to authenticate, two with TLS, and longer if a packet is lost. An attacker can get the peer's connection
 // closed before then only if both of these are true:
@@ -30,7 +30,7 @@ type handshakes struct {
 	total   uint64                  // number of connections that were ever added
 	known   map[netip.Addr]struct{} // source addresses from which a peer has authenticated
 	sources map[netip.Addr]*source  // source addresses of the open connections
-	bySize  sourceHeap              // the same; the first is the one that loses a connection
+	bySize  sourceHeap              // the same sources; the first one is the next to lose a connection
 }
 
 // knownAllowance is more than the number of connections that one node opens to another at the same time.
@@ -55,12 +55,12 @@ type source struct {
 // MaxHandshakes returns the limit on incoming connections whose peers have not authenticated yet. It is 2048, or an eighth of the
 // files that this process may open, if that is less. Each connection takes up to 50 KB of memory.
 func MaxHandshakes() int {
-	const most, least = 2048, 16
+	const maxLimit, minLimit = 2048, 16
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return least
+		return minLimit
 	}
-	return int(max(least, min(files.Cur/8, most)))
+	return int(max(minLimit, min(files.Cur/8, maxLimit)))
 }
 
 func newHandshakes(limit int) *handshakes {

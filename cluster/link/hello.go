@@ -85,8 +85,8 @@ func cutString(b []byte, limit int) (s string, rest []byte, ok bool) {
 	return string(b[1:n]), b[n:], true
 }
 
-// readHello reads the dialer's hello, and returns its bytes as well, for the proofs. It reads at most maxHelloSize bytes, and
-// only the header if that is not one of this protocol.
+// readHello reads the dialer's hello. It also returns the raw bytes, which the proofs need. It reads at most maxHelloSize bytes, and stops
+// after the header if the header does not belong to this protocol.
 func readHello(r io.Reader) (h hello, wire []byte, err error) {
 	wire = make([]byte, helloHeaderSize, maxHelloSize)
 	if _, err := io.ReadFull(r, wire); err != nil {
@@ -102,7 +102,7 @@ func readHello(r io.Reader) (h hello, wire []byte, err error) {
 	return readHelloBody(r, wire, size)
 }
 
-// readHelloBody reads a hello of size bytes behind the given header. It returns the header and these bytes as well.
+// readHelloBody reads a hello of size bytes that follows the given header. It also returns the raw bytes, including the header.
 func readHelloBody(r io.Reader, header []byte, size int) (hello, []byte, error) {
 	n := len(header)
 	if n+size > maxHelloSize {
@@ -116,7 +116,7 @@ func readHelloBody(r io.Reader, header []byte, size int) (hello, []byte, error) 
 	return h, wire, err
 }
 
-// replyCode is the first byte of each message of the listener. It is codeOK, or the reason for which it refuses the dialer.
+// replyCode is the first byte of each message from the listener. It is codeOK, or the reason for refusing the dialer.
 type replyCode byte
 
 const (

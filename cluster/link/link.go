@@ -137,7 +137,7 @@ func (l *Link) Disconnect() {
 	for _, c := range closers {
 		_ = c.Close()
 	}
-	l.cancel() // after the connections are closed: what handlers return because of it must not be sent as their answer
+	l.cancel() // after the connections are closed: the errors of cancelled handlers must not be sent as answers
 }
 
 // start runs f on a goroutine that Close waits for. After Close it does nothing and returns false.
@@ -151,7 +151,7 @@ func (l *Link) start(f func()) bool {
 	return true
 }
 
-// track has Close close c. After Close it does nothing and returns false.
+// track registers c so that Close closes it. After Close it does nothing and returns false.
 func (l *Link) track(c io.Closer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -171,7 +171,7 @@ func (l *Link) untrack(c io.Closer) {
 // aliveChecker is a connection for calls: a clientConn or a serverConn. Only the goroutine of Link.keepalive calls checkAlive.
 type aliveChecker interface{ checkAlive() }
 
-// keepalive regularly has every connection for calls check whether its peer is alive.
+// keepalive periodically asks every connection for calls to check whether its peer is alive.
 func (l *Link) keepalive() {
 	timer := time.NewTimer(periodic.UntilNextRun(l.options.timeouts.check))
 	defer timer.Stop()
@@ -198,7 +198,7 @@ func (l *Link) keepalive() {
 	}
 }
 
-// checksIn returns the number of checks of keepalive in the time d, at least 1.
+// checksIn returns how many keepalive checks it takes to cover d; the result is at least 1.
 func (l *Link) checksIn(d time.Duration) int {
 	interval := l.options.timeouts.check
 	return max(1, int((d+interval-1)/interval))

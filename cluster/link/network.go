@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Network is a replacement for TCP. Its methods are those of net.ListenConfig and net.Dialer.
+// Network is a replacement for TCP. Its methods match those of net.ListenConfig and net.Dialer.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)

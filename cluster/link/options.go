@@ -41,7 +41,7 @@ type Options struct {
 	Handle func(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error)
 	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer is not authenticated yet. It must return soon.
 	OnHello func(from net.Addr, clusterID, nodeID string)
-	// HandleSession serves a stream that the node with the id from has opened with DialSession. The stream is closed when it returns.
+	// HandleSession serves a stream that another node has opened with DialSession; from is its ID. The stream is closed when it returns.
 	// Close closes the stream, and waits for it to return. nil refuses all such streams.
 	HandleSession func(from string, conn net.Conn)
 	// AdmitSession reports whether an authenticated node may open such a stream. nil admits all.
@@ -58,7 +58,7 @@ type Options struct {
 	TLS func() (listen, dial *tls.Config)
 	// WrapConn, if not nil, replaces each new TCP connection before it is used.
 	WrapConn func(net.Conn) net.Conn
-	// Network has the listener, and makes the connections. nil means TCP.
+	// Network creates the listener, and makes the connections. nil means TCP.
 	Network Network
 	// Dial, if not nil, replaces the dialer of Network. Tests use it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)

@@ -14,12 +14,12 @@ func (l *Link) RoundTrip(to string) time.Duration {
 	return c.fastest.get()
 }
 
-// minimumPeriod is the minimum time for which a recentMinimum remembers a measurement.
-const minimumPeriod = 10 * time.Second
+// measurementPeriod is the minimum time for which a recentMinimum remembers a measurement.
+const measurementPeriod = 10 * time.Second
 
 // recentMinimum is the shortest of the times that were measured in the current period and in the one before.
 type recentMinimum struct {
-	began             time.Time // the current period; zero before the first measurement
+	began             time.Time // when the current period began; zero before the first measurement
 	current, previous time.Duration
 }
 
@@ -28,7 +28,7 @@ func (m *recentMinimum) add(d time.Duration, now time.Time) {
 	switch {
 	case m.began.IsZero():
 		*m = recentMinimum{now, d, d}
-	case now.Sub(m.began) >= minimumPeriod:
+	case now.Sub(m.began) >= measurementPeriod:
 		*m = recentMinimum{now, d, m.current}
 	default:
 		m.current = min(m.current, d)

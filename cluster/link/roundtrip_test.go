@@ -9,7 +9,8 @@ import (
 func TestRecentMinimum(t *testing.T) {
 	var m recentMinimum
 	now := time.Now()
-	for i, step := range []struct{ pause, took, want time.Duration }{{0, 5, 5}, {0, 1, 1}, {0, 9, 1}, {time.Hour, 7, 1}, {minimumPeriod, 8, 7}} {
+	steps := []struct{ pause, took, want time.Duration }{{0, 5, 5}, {0, 1, 1}, {0, 9, 1}, {time.Hour, 7, 1}, {measurementPeriod, 8, 7}}
+	for i, step := range steps {
 		now = now.Add(step.pause)
 		m.add(step.took, now)
 		if m.get() != step.want {

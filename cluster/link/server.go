@@ -34,7 +34,7 @@ type serverConn struct {
 	spare    []frame // memory for the next answers
 
 	mu          sync.Mutex
-	answers     []frame // that the writer has not taken
+	answers     []frame // answers that the writer has not taken yet
 	pongDue     bool    // a ping was received
 	writerAwake bool    // the writer is running, or was woken
 	broken      bool
@@ -58,12 +58,13 @@ func (l *Link) serve(conn net.Conn, from Peer) {
 		_ = s.writer.run() // the peer notices that the connection ends
 		s.fail()
 	}))
-	if err := s.read(&running); l.ctx.Err() == nil {
+	err := s.read(&running)
+	if l.ctx.Err() == nil {
 		l.options.Log.Debug("cluster connection ended", "node", from.ID, "reason", err)
 	}
 }
 
-// read receives requests until the connection breaks, and handles each on a goroutine of running.
+// read receives requests until the connection breaks, and handles each on a goroutine that it adds to running.
 func (s *serverConn) read(running *sync.WaitGroup) error {
 	r := bufio.NewReaderSize(activityReader{s.conn, &s.active}, readBufferSize)
 	for {
@@ -100,7 +101,7 @@ func (s *serverConn) handle(request frame) {
 	s.enqueue(answer)
 }
 
-// enqueue has the writer send an answer. The number 0 stands for the answer to a ping.
+// enqueue queues an answer for the writer. The number 0 stands for the answer to a ping.
 func (s *serverConn) enqueue(answer frame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

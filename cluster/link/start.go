@@ -25,7 +25,7 @@ func (l *Link) Start(to string, kind byte, group int, body []byte, done func(ans
 	return Started{conn, call}, true
 }
 
-// End gives a call up, unless it has its result. When End returns, the call's function done has returned or will never be called.
+// End abandons a call, unless it already has its result. When End returns, the call's done callback has returned or will never be called.
 func (s *Started) End() {
 	if s.call != nil && s.conn.abandon(s.call) == nil {
 		s.conn.link.recycle(s.call)

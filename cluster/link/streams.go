@@ -24,12 +24,12 @@ type streamLayer struct {
 
 	mu     sync.Mutex
 	closed bool
-	conns  map[net.Conn]struct{} // open
+	conns  map[net.Conn]struct{} // the open streams
 }
 
 var _ raft.StreamLayer = (*streamLayer)(nil)
 
-// Streams opens the stream layer of a group. A node that dials a stream for a group without one is refused. Each group has one
+// Streams opens the stream layer of a group. A node that dials a stream for a group without a layer is refused. Each group has one
 // stream layer at a time: opening another closes the first. After Link.Close, the new layer is closed already.
 func (l *Link) Streams(group int) raft.StreamLayer {
 	return l.GuardedStreams(group, func(Peer, bool) bool { return true })
@@ -93,11 +93,11 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		defer cancel()
 	}
 	_, addr, _ := splitTo(string(address))
-	conn, there, err := s.link.dial(ctx, string(address), purposeRaft, s.group)
+	conn, remote, err := s.link.dial(ctx, string(address), purposeRaft, s.group)
 	if err != nil {
 		return nil, &Error{addr, ErrNotSent, err}
 	}
-	opened, ok := s.add(conn, Peer{ID: there.ID, Addr: addr}, true)
+	opened, ok := s.add(conn, Peer{ID: remote.ID, Addr: addr}, true)
 	if !ok {
 		return nil, &Error{addr, ErrNotSent, errClosed}
 	}
@@ -159,7 +159,7 @@ type stream struct {
 	net.Conn
 	layer  *streamLayer
 	peer   Peer
-	dialed bool // by this node, which sends requests on it; the other node only answers
+	dialed bool // this node dialed, and sends the requests; the other node only answers
 }
 
 // StreamBytes returns the bytes of Raft's requests that this node has received and sent since Listen: entries, snapshots,

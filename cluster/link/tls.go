@@ -58,7 +58,7 @@ func (l *Link) tlsServer(conn net.Conn) net.Conn {
 	return conn
 }
 
-// tlsClient does the same for an outgoing connection.
+// tlsClient is like tlsServer, for an outgoing connection.
 func (l *Link) tlsClient(conn net.Conn) net.Conn {
 	if _, config := l.options.TLS(); config != nil {
 		return &tlsConn{tls.Client(conn, config), conn}
@@ -74,13 +74,13 @@ func tlsHandshake(conn net.Conn) error {
 	}
 	err := secure.Handshake()
 	var notTLS tls.RecordHeaderError
-	var network net.Error
+	var netErr net.Error
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &notTLS) && string(notTLS.RecordHeader[:len(magic)]) == magic:
 		return &refusalError{reason: errNoTLS}
-	case errors.As(err, &notTLS), errors.As(err, &network) && network.Timeout():
+	case errors.As(err, &notTLS), errors.As(err, &netErr) && netErr.Timeout():
 		return err // not from another node, so it is not logged
 	}
 	return &refusalError{reason: errTLS, detail: err.Error()}

@@ -16,8 +16,8 @@ import (
 type frameWriter struct {
 	conn      net.Conn
 	immediate bool // write without letting other goroutines run first
-	// fill appends the frames that may be sent now, until there are writeSize bytes or more. If it appends nothing, the writer
-	// sleeps. fill has noted that under the lock that guards the queue, so that the next sender calls wakeUp.
+	// fill appends the frames that may be sent now, until there are writeSize bytes or more. If it appends nothing, the writer goes to sleep.
+	// fill must record that under the lock that guards the queue, so that the next sender calls wakeUp.
 	fill   func(dst []byte) []byte
 	active *atomic.Bool // set when the peer has taken writeSize bytes of a large frame
 

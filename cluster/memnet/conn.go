@@ -11,7 +11,7 @@ import (
 type conn struct {
 	host          *Host
 	peer          string // the name of the other end's host
-	dialed        bool   // by this end
+	dialed        bool   // this end dialed
 	in, out       *pipe
 	local, remote *net.TCPAddr
 }
@@ -29,7 +29,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return n, c.wrap("write", err)
 }
 
-// CloseWrite ends the data that this end sends. It can still read.
+// CloseWrite closes the sending direction. This end can still read.
 func (c *conn) CloseWrite() error { return c.wrap("close", c.out.change(&c.out.writer, c.out.finish)) }
 
 // Close closes both directions. The other end can still read what was written.

@@ -18,7 +18,7 @@ type Fault struct {
 	// Cut drops every packet. Dials and data are sent again at intervals that double, so they arrive some time after the fault has
 	// ended, even if the sender has closed the connection by then.
 	Cut bool
-	// MaxWrite is Cut for writes of more than this many bytes, and for the data behind them, as on a path with a small MTU. 0 means
+	// MaxWrite is Cut for writes of more than this many bytes, and for the data after them, as on a path with a small MTU. 0 means
 	// no limit.
 	MaxWrite int
 	// Stall holds data back. It arrives as soon as the fault ends. Dials succeed.
@@ -42,7 +42,7 @@ func (n *Network) Inject(f Fault) (end func()) {
 	}
 }
 
-// Reset ends all connections between a host and other hosts at once, as a firewall does that has lost its state. Both ends get an error.
+// Reset ends all connections between a host and other hosts at once, like a firewall that has lost its state. Both ends get an error.
 func (n *Network) Reset(host string) {
 	for _, c := range n.connsOf(host) {
 		c.reset()
@@ -50,7 +50,7 @@ func (n *Network) Reset(host string) {
 }
 
 // Abandon closes the connections between a host and other hosts at that host's end, and does not tell the other end. That end gets an
-// error when it writes, and otherwise the end of the data after keepAliveTime.
+// error when it writes, or otherwise EOF after keepAliveTime.
 func (n *Network) Abandon(host string) {
 	for _, c := range n.connsOf(host) {
 		c.abandon()
@@ -114,7 +114,7 @@ func (f *Fault) add(other *Fault) {
 	}
 }
 
-// lowerLimit returns the lower of two limits, of which 0 means none.
+// lowerLimit returns the lower of two limits, where 0 means no limit.
 func lowerLimit(a, b int) int {
 	if a == 0 || b == 0 {
 		return max(a, b)
@@ -122,10 +122,10 @@ func lowerLimit(a, b int) int {
 	return min(a, b)
 }
 
-// drops reports whether a write of a size is lost, and has to be sent again.
-func (f *Fault) drops(size int) bool { return f.Cut || f.MaxWrite > 0 && size > f.MaxWrite }
+// drops reports whether a write of the given size is lost, and has to be sent again.
+func (f *Fault) drops(size int) bool { return f.Cut || (f.MaxWrite > 0 && size > f.MaxWrite) }
 
-// holds reports whether a write of a size cannot arrive.
+// holds reports whether a write of the given size cannot arrive.
 func (f *Fault) holds(size int) bool { return f.Stall || f.drops(size) }
 
 // drawDelay returns the time that the fault adds to a write.

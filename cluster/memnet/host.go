@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Host is a process on a machine with a name, by which a Fault can find its connections. It may listen at any address. Its methods may
+// Host is a process on a named machine. A Fault finds its connections by that name. It may listen at any address. Its methods may
 // be called from any goroutine.
 type Host struct {
 	network *Network
@@ -14,7 +14,7 @@ type Host struct {
 	closed  bool // guarded by network.mu
 }
 
-// Host returns a new process on the machine with a name.
+// Host returns a new process on the machine with the given name.
 func (n *Network) Host(name string) *Host { return &Host{network: n, name: name} }
 
 // Listen is like Network.Listen.

@@ -1,7 +1,7 @@
 // Package memnet is a TCP network in memory, for tests that run several nodes in one process.
 //
-// A Network is like one host that has every IP address. The only name that it knows is "localhost". Addresses are *net.TCPAddr, errors
-// are those of package net, and connections have deadlines, bounded buffers, and a method CloseWrite.
+// A Network is like one host that has every IP address. The only name that it knows is "localhost". Addresses are *net.TCPAddr, errors have
+// the types of package net, and connections have deadlines, bounded buffers, and a CloseWrite method.
 //
 // A test that injects faults gives each node a [Host], and calls [Network.Inject] with the names of hosts.
 //
@@ -24,7 +24,8 @@ import (
 const (
 	defaultLatency = 500 * time.Microsecond
 	// The ports that a Network chooses by itself.
-	firstPort, ports = 32768, 32768
+	firstPort = 32768
+	portCount = 32768
 )
 
 // Network connects its listeners with those who dial them. Its methods may be called from any goroutine. The zero value is a
@@ -122,19 +123,19 @@ func (n *Network) connect(h *Host, to *net.TCPAddr, family string) (*conn, error
 	if l != nil {
 		peer = l.host.name
 	}
-	there := n.between(h.name, peer, false)
-	back := n.between(peer, h.name, true)
+	outbound := n.between(h.name, peer, false)
+	inbound := n.between(peer, h.name, true)
 	switch {
 	case h.closed:
 		return nil, net.ErrClosed
-	case there.Cut || back.Cut:
+	case outbound.Cut || inbound.Cut:
 		return nil, errLost
-	case there.Refuse || back.Refuse || l == nil || len(l.pending) == backlog:
+	case outbound.Refuse || inbound.Refuse || l == nil || len(l.pending) == backlog:
 		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
 	from := &net.TCPAddr{IP: loopback(to.IP), Port: n.freePort()}
-	up := newPipe(n.Latency, there)
-	down := newPipe(n.Latency, back)
+	up := newPipe(n.Latency, outbound)
+	down := newPipe(n.Latency, inbound)
 	dialed := &conn{host: h, peer: peer, dialed: true, in: down, out: up, local: from, remote: to}
 	accepted := &conn{host: l.host, peer: h.name, in: up, out: down, local: to, remote: from}
 	for _, c := range []*conn{dialed, accepted} {
@@ -171,11 +172,11 @@ func familyOf(network string, ip net.IP) string {
 	return "tcp6"
 }
 
-// freePort returns a port without a listener, or 0 if there is none. Ports take turns, so a server that restarts finds its port free.
-// The caller holds mu.
+// freePort returns a port without a listener, or 0 if there is none. Ports are chosen round-robin, so a server that restarts finds its port
+// free. The caller holds mu.
 func (n *Network) freePort() int {
-	for range ports {
-		port := firstPort + n.chosen%ports
+	for range portCount {
+		port := firstPort + n.chosen%portCount
 		n.chosen++
 		if n.listenerAt(&net.TCPAddr{IP: net.IPv4zero, Port: port}, "tcp") == nil {
 			return port

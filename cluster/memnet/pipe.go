@@ -19,7 +19,7 @@ type pipe struct {
 
 	mu             sync.Mutex
 	changed        sync.Cond
-	fault          Fault // the sum of those that affect it
+	fault          Fault // the sum of the faults that affect this pipe
 	reader, writer end
 	buffer         bytes.Buffer // written and not read
 	arrived        int          // how many bytes of buffer may be read
@@ -39,10 +39,10 @@ type end struct {
 	closed   bool
 }
 
-// segment is a number of bytes that arrive together. One without bytes ends the data.
+// segment is a number of bytes that arrive together. An empty segment marks EOF.
 type segment struct {
 	size    int
-	arrival time.Time // unless a fault holds it, or the segment before it is later
+	arrival time.Time // may be delayed further by a fault, or by the segment before it
 }
 
 // maxSlowSegment is the size of the segments on a link with a limited rate.
@@ -85,7 +85,8 @@ func (p *pipe) read(b []byte) (int, error) {
 		case p.ended:
 			return 0, io.EOF
 		case len(p.inTransit) > 0 && !p.fault.holds(p.inTransit[0].size):
-			if next := p.inTransit[0].arrival; until.IsZero() || next.Before(until) {
+			next := p.inTransit[0].arrival
+			if until.IsZero() || next.Before(until) {
 				until = next
 			}
 		}
@@ -115,7 +116,8 @@ func (p *pipe) setFault(f Fault) {
 	}
 	p.deliver()
 	if len(p.inTransit) > 0 {
-		if first := &p.inTransit[0]; p.fault.drops(first.size) && !f.drops(first.size) {
+		first := &p.inTransit[0]
+		if p.fault.drops(first.size) && !f.drops(first.size) {
 			first.arrival = nextRetransmission(first.arrival, time.Now())
 		}
 	}
@@ -201,10 +203,11 @@ func (p *pipe) schedule(size int) {
 	}
 }
 
-// wait waits for a change, but not beyond until, unless that is zero. The caller holds mu.
+// wait waits for a change, or until the given time if that is not zero. The caller holds mu.
 func (p *pipe) wait(until time.Time) {
 	if !until.IsZero() {
-		defer time.AfterFunc(time.Until(until), p.wake).Stop()
+		timer := time.AfterFunc(time.Until(until), p.wake)
+		defer timer.Stop()
 	}
 	p.changed.Wait()
 }
@@ -215,7 +218,7 @@ func (p *pipe) wake() {
 	p.changed.Broadcast()
 }
 
-// change calls f with mu held on behalf of an end, unless that is closed.
+// change calls f with mu held on behalf of an end, unless that end is closed.
 func (p *pipe) change(e *end, f func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -227,7 +230,7 @@ func (p *pipe) change(e *end, f func()) error {
 	return nil
 }
 
-// finish ends the data.
+// finish sends EOF.
 func (p *pipe) finish() { p.finishAfter(p.fault.Delay) }
 
 func (p *pipe) finishAfter(delay time.Duration) {

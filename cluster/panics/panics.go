@@ -2,8 +2,8 @@
 //
 // The rules:
 //
-//  1. Each goroutine that a node starts runs a result of Guard, or defers Catch.
-//  2. Each method that a goroutine of a library calls defers Catch.
+//  1. Each goroutine that a node starts runs a function that Guard returned, or defers Catch.
+//  2. Each method that is called on a library's goroutine defers Catch.
 //  3. Anything that other goroutines wait for must happen in a deferred call, or through Reply. Otherwise the node could not stop after a
 //     panic.
 package panics
@@ -30,7 +30,7 @@ func (e *Error) Unwrap() error {
 	return err
 }
 
-// Catch recovers from a panic, and calls fatal with an *Error. It also stores that in *result, unless result is nil. Catch has to be
+// Catch recovers from a panic, and calls fatal with an *Error. It also stores the error in *result, unless result is nil. Catch has to be
 // deferred directly. If fatal is nil, the panic is not recovered.
 func Catch(fatal func(error), result *error) {
 	if fatal == nil {
@@ -53,7 +53,7 @@ func Guard(fatal func(error), f func()) func() {
 	}
 }
 
-// Reply returns a function that sends the result of f. If f panics, it sends failure instead, and the panic goes on.
+// Reply returns a function that sends the result of f. If f panics, it sends failure instead, and the panic continues.
 func Reply[T any](to chan<- T, failure T, f func() T) func() {
 	return func() {
 		result := failure

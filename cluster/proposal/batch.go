@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// batchState says who may touch the sinks of a batch. It only grows.
+// batchState says who may touch the sinks of a batch. It only moves forward.
 type batchState int
 
 const (
@@ -26,16 +26,16 @@ const (
 // The proposer's mutex guards it until done is closed.
 type Batch struct {
 	items     [][]byte
-	sinks     []any // of each item; nil where the session no longer waits
-	size      int   // of the items, in bytes
+	sinks     []any // one per item; nil where the session no longer waits
+	size      int   // the total size of the items, in bytes
 	starts    []int // the index of the first item of each proposal
-	abandoned []int // those of starts whose session no longer waits
+	abandoned []int // the elements of starts whose session no longer waits
 	sequence  uint64
 	created   time.Time
 	state     batchState
 	overlaps  bool        // other entries may be sent while this one is in flight
 	firstOf   *Leadership // the leadership whose first entry this is, or nil
-	// leadership is the one in which the proposals were made. They are refused if it ends before the batch is sent.
+	// leadership is the leadership in which the proposals were made. They are refused if it ends before the batch is sent.
 	leadership *Leadership
 	sources    []entry.Source // the requests of other nodes among the proposals
 
@@ -46,7 +46,7 @@ type Batch struct {
 	doubtIndex uint64 // inDoubt: the index of the entry, if it is still in the log
 
 	ready []func()      // called after done is closed; see Proposer.Start
-	done  chan struct{} // closed when what follows is final
+	done  chan struct{} // closed when the fields below are final
 	index uint64
 	err   error
 	rest
@@ -55,7 +55,7 @@ type Batch struct {
 // rest records the fate of the items of a batch whose entry was applied.
 type rest struct {
 	// applied is the number of items that were applied. If the entry ended in the middle of a proposal, remainder carries the
-	// rest of that proposal: the items from applied up to remainderEnd. following carries the proposals behind it. Either may
+	// rest of that proposal: the items from applied up to remainderEnd. following carries the proposals after it. Either may
 	// be nil.
 	applied      int
 	remainderEnd int

@@ -15,33 +15,33 @@ type Clocks interface {
 	SkipTo() time.Duration
 }
 
-// clock makes the timestamps of a leader's entries. It starts at a base, follows the machine's monotonic clock, and leans
-// towards the time of Clocks by at most a tenth of the time that passes. So wall clocks that are set, forward or back, neither
-// expire keys at once nor delay their expiry.
+// clock makes the timestamps of a leader's entries. It starts at a base, follows the computer's monotonic clock, and slews towards the time
+// of Clocks by at most a tenth of the time that passes. So setting the wall clocks forward or back neither expires keys at once nor delays
+// their expiry.
 type clock struct {
 	now     time.Duration // the last timestamp, as time since the epoch
 	elapsed time.Duration // the monotonic time of that timestamp, since the clock was started
 }
 
-// slewShare sets how fast timestamps lean towards the wall clocks: by one tenth of the elapsed time.
+// slewShare sets how fast timestamps slew towards the wall clocks: by one tenth of the elapsed time.
 const slewShare = clocks.SlewShare
 
 func newClock(base int64) *clock {
 	return &clock{now: time.Duration(base) * time.Millisecond}
 }
 
-// unadjusted returns the time when elapsed has passed on the monotonic clock since the start, without any leaning.
+// unadjusted returns the time without any slewing. elapsed is the monotonic time since the clock was started.
 func (c *clock) unadjusted(elapsed time.Duration) time.Duration {
 	return c.now + max(0, elapsed-c.elapsed)
 }
 
-// next returns the timestamp in ms when elapsed has passed on the monotonic clock since the start, and the wall clocks show
-// wall since the epoch. It never goes back.
+// next returns the next timestamp in ms. elapsed is the monotonic time since the clock was started, and wall is what the wall clocks show,
+// as time since the epoch. The result never goes back.
 func (c *clock) next(elapsed, wall time.Duration) int64 {
 	passed := max(0, elapsed-c.elapsed)
-	lean := wall - (c.now + passed)
-	lean = max(-passed/slewShare, min(passed/slewShare, lean))
-	c.now += passed + lean
+	slew := wall - (c.now + passed)
+	slew = max(-passed/slewShare, min(passed/slewShare, slew))
+	c.now += passed + slew
 	c.elapsed += passed
 	return c.now.Milliseconds()
 }

@@ -5,7 +5,7 @@ import "time"
 // batchDelay is a short wait before an entry is sent, so that more proposals get into it. Most of what an entry costs does not
 // depend on the number of its items, so one full entry is cheaper than two half full ones.
 //
-// Without it, sessions that write all the time split into two groups: one group's proposals are in the entry on its way while
+// Without it, sessions that write all the time split into two groups: one group's proposals are in the entry in flight while
 // the other's wait for the next entry, and each entry carries one of the groups.
 //
 // The delay ends once the number of waiting proposals reaches the number of writers in the last entry, and lasts at most a quarter of the
@@ -21,8 +21,8 @@ type batchDelay struct {
 }
 
 const (
-	delayShare    = 4  // the delay is at most this part of an entry's time: a quarter
-	manyProposals = 16 // from here on, delayShare does not apply
+	delayShare    = 4  // the delay is at most a quarter of the time that an entry takes
+	manyProposals = 16 // delayShare does not apply to an entry with at least this many proposals
 	maxDelay      = time.Millisecond
 	maxNextSkip   = 64
 )
@@ -36,7 +36,7 @@ func (d *batchDelay) entryDone(proposals, queue int, took time.Duration, now tim
 	d.deadline = now.Add(min(took, maxDelay))
 }
 
-// remaining returns how long to wait for more than the proposals in the queue; 0 means that the entry is to be sent now.
+// remaining returns how long to wait for more proposals, given the number in the queue; 0 means send the entry now.
 func (d *batchDelay) remaining(queue int, now time.Time) time.Duration {
 	if d.skip > 0 || d.enough(queue) || !now.Before(d.deadline) {
 		return 0

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// NewLeadership returns a leadership that begins now, and whose timestamps lean towards the wall clock of this node.
+// NewLeadership returns a leadership that begins now, and whose timestamps slew towards the wall clock of this node.
 //
-// Deprecated: Use BeginLeadership, with which one wrong clock does not move the timestamps.
+// Deprecated: Use BeginLeadership, which keeps a single wrong clock from moving the timestamps.
 func NewLeadership(wall func() time.Time) *Leadership { return BeginLeadership(oneClock(wall)) }
 
 // oneClock is the Clocks of a single wall clock.

@@ -62,7 +62,7 @@ var (
 
 // Causes of an UnknownError.
 var (
-	// ErrStopping means that this node stops.
+	// ErrStopping means that this node is stopping.
 	ErrStopping = errors.New("this node is stopping")
 	// ErrLostLeadership means that this node lost its leadership before the outcome was certain.
 	ErrLostLeadership = errors.New("leadership was lost while the entry was being committed")

@@ -85,7 +85,7 @@ func (p *Proposer) leadershipLost(b *Batch, index uint64) {
 	b.state = inDoubt
 	b.doubtIndex = index
 	p.inDoubt++
-	p.logAdvancedLocked(p.logIndex) // the log may have gone on before Raft's answer came
+	p.logAdvancedLocked(p.logIndex) // the log may have advanced before Raft's answer came
 }
 
 // Expire ends batches and queued proposals that have waited too long. It must be called often.
@@ -97,7 +97,7 @@ func (p *Proposer) Expire(now time.Time) {
 	defer p.mu.Unlock()
 	for _, b := range p.inFlight {
 		switch {
-		case now.Sub(b.created) <= Timeout || b.firstOf != nil && b.state != inDoubt:
+		case now.Sub(b.created) <= Timeout || (b.firstOf != nil && b.state != inDoubt): // keep waiting
 		case b.state == inDoubt:
 			p.finishLocked(b, 0, &UnknownError{ErrLostLeadership})
 		default:

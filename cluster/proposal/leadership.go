@@ -40,14 +40,14 @@ type Reading struct {
 // Now returns the current timestamp: the reading's timestamp plus the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
-// Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it leans towards the time of clocks.
+// Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it slews towards the time of clocks.
 func (r *Reading) Continued(clocks Clocks) int64 {
 	c := newClock(r.Timestamp)
 	elapsed := time.Since(r.At)
 	return c.next(elapsed, clocks.Nearest(c.unadjusted(elapsed)))
 }
 
-// BeginLeadership returns a leadership that begins now. Its timestamps lean towards the time of clocks.
+// BeginLeadership returns a leadership that begins now. Its timestamps slew towards the time of clocks.
 func BeginLeadership(clocks Clocks) *Leadership {
 	return &Leadership{clocks: clocks, electedAt: time.Now(), ready: make(chan struct{}), ended: make(chan struct{})}
 }
@@ -96,8 +96,8 @@ func (l *Leadership) nextTimestamp() int64 {
 	return timestamp
 }
 
-// catchUp moves the clock forward to a timestamp, if that is ahead. For example, an item sets the machine's clock when slots come from a
-// group with a later one. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
+// catchUp moves the clock forward to timestamp, if that is ahead of it. For example, an item sets the machine's clock when slots arrive
+// from a group whose clock is later. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
 func (l *Leadership) catchUp(timestamp int64) {
 	if l.clock == nil || timestamp <= l.clock.now.Milliseconds() {
 		return
@@ -107,7 +107,8 @@ func (l *Leadership) catchUp(timestamp int64) {
 	l.nextTimestamp()
 }
 
-// smallOffset is the largest difference from the time of Clocks that needs no care. It is gone within ten seconds (see slewShare).
+// smallOffset is the largest difference from the time of Clocks that needs no special handling. Slewing removes it within ten seconds (see
+// slewShare).
 const smallOffset = clocks.Tolerance
 
 // skipTarget returns Clocks.SkipTo as a timestamp, or 0 if there is no lag to skip.
@@ -118,7 +119,7 @@ func (l *Leadership) skipTarget() int64 {
 	return 0
 }
 
-// advanceIfIdle moves the clock of an idle log up to the present. Otherwise it would lean by a tenth of the whole idle time at once when
+// advanceIfIdle moves the clock of an idle log up to the present. Otherwise it would slew by a tenth of the whole idle time at once when
 // the wall clocks are set, and differ from the clocks of busy groups. Only the proposer's goroutine calls it.
 func (l *Leadership) advanceIfIdle() {
 	if last := l.last.Load(); last != nil && time.Since(last.At) > time.Second {
@@ -150,7 +151,8 @@ const recordInterval = 500
 // nextEntry returns when the log needs an entry even if nobody proposes one, or 0 for never. due is when the machine wants one, or 0.
 // last is the time of the last entry. All are timestamps.
 func (l *Leadership) nextEntry(due, last int64) int64 {
-	if record := last + recordInterval; (due == 0 || record < due) && l.Offset() > smallOffset {
+	record := last + recordInterval
+	if (due == 0 || record < due) && l.Offset() > smallOffset {
 		return record
 	}
 	return due
@@ -162,7 +164,7 @@ const tickInterval = 10
 // tickDue reports whether an empty entry is due, so that the machine's clock moves on although nobody writes. due is when the
 // machine wants one, as a timestamp, or 0. If none is due, wait is how long until one may be. Only the proposer's goroutine
 // calls it.
-func (l *Leadership) tickDue(due int64) (now bool, wait time.Duration) {
+func (l *Leadership) tickDue(due int64) (isDue bool, wait time.Duration) {
 	if due == 0 {
 		return false, time.Hour
 	}

@@ -60,7 +60,8 @@ func (w *Pending) Wait(ctx context.Context) (uint64, error) {
 	p := w.proposer
 	if errors.Is(w.err, ErrDisksFull) {
 		w.ready = nil // Start has called it
-		for began := time.Now(); errors.Is(w.err, ErrDisksFull) && p.space.Wait(began, w.items, ctx.Done()); {
+		began := time.Now()
+		for errors.Is(w.err, ErrDisksFull) && p.space.Wait(began, w.items, ctx.Done()) {
 			w.batch, w.at, w.err = p.enqueue(w)
 		}
 	}

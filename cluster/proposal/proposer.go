@@ -48,7 +48,7 @@ type Group interface {
 	BeginTerm(l *Leadership) (items [][]byte, err error)
 	// Apply is raft.Apply.
 	Apply(data []byte, timeout time.Duration) raft.ApplyFuture
-	// NamesTerms reports whether all nodes know entries with a Term.
+	// NamesTerms reports whether all nodes understand entries that have a Term.
 	NamesTerms() bool
 	// Due returns the timestamp, in ms, at which the machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64
@@ -56,13 +56,13 @@ type Group interface {
 	Clock() int64
 	// Fatal stops the node because of an error.
 	Fatal(err error)
-	// TransferStuck stops the node because Raft refuses all entries, for a transfer of the leadership that never ends.
+	// TransferStuck stops the node because Raft rejects all entries during a leadership transfer that never ends.
 	TransferStuck()
 }
 
 // Space knows whether the disks have room for entries.
 type Space interface {
-	// HasRoom reports whether there is room for a proposal of size bytes behind the queued bytes of other proposals. It must
+	// HasRoom reports whether there is room for a proposal of size bytes in addition to the queued bytes of other proposals. It must
 	// not block.
 	HasRoom(queued, size int, items [][]byte) bool
 	// Wait waits for a change after HasRoom has returned false. since is when the proposal was first made. It returns false if
@@ -80,7 +80,7 @@ type Options struct {
 	MaxItemBytes, QueueBytes int
 	// ElectionTimeout is Raft's election timeout.
 	ElectionTimeout time.Duration
-	// RefuseInDoubt says that a batch in doubt was not applied. Only a build with a deliberate bug sets it.
+	// RefuseInDoubt reports a batch that is in doubt as not applied. Only a build with a deliberate bug sets it.
 	RefuseInDoubt bool
 }
 
@@ -93,7 +93,7 @@ type Proposer struct {
 	space       Space
 	options     Options
 	origin      uint64 // this node, as entries name it
-	incarnation uint64 // drawn at each start, so that entries from before it are not taken for new ones
+	incarnation uint64 // drawn at each start, so that entries from before it are not mistaken for new ones
 	requests    Requests
 	wake        chan struct{}
 
@@ -126,7 +126,8 @@ func New(group Group, space Space, o Options) *Proposer {
 		wake:        make(chan struct{}, 1),
 		inFlight:    map[uint64]*Batch{},
 	}
-	p.requests.incarnation, p.requests.open = p.incarnation, map[uint64]*Request{}
+	p.requests.incarnation = p.incarnation
+	p.requests.open = map[uint64]*Request{}
 	return p
 }
 
@@ -240,7 +241,9 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	tick, alone, sleep := p.keepTime(l, busy)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if l != p.group.Leadership() || busy && p.window.entries == 0 { // a notice has come meanwhile, and found Run awake
+	leadershipChanged := l != p.group.Leadership()
+	allAnswered := busy && p.window.entries == 0
+	if leadershipChanged || allAnswered { // the notice came while Run was awake, so make it loop again without sleeping
 		p.idle = true
 		return nil, nil, 0, true
 	}
@@ -249,7 +252,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	switch {
 	case p.closed:
 		return nil, nil, 0, false
-	case l == nil || alone && p.window.entries > 0:
+	case l == nil || (alone && p.window.entries > 0): // nothing may be sent now
 	case !l.firstSent.Load():
 		l.firstSent.Store(true)
 		b = newBatch(l)
@@ -274,9 +277,9 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	return b, l, 0, true
 }
 
-// keepTime moves the clock of a leadership, which may be nil. tick says that an empty entry is due; otherwise none is for the time sleep.
-// alone says that the next entry must be the only one in flight: the term is not known yet, or the clock waits to skip. busy is
-// the result of isBusy.
+// keepTime advances the clock of leadership l, which may be nil. tick reports that an empty entry is due; otherwise sleep is how long until
+// one may be. alone reports that the next entry must be the only one in flight, because the term is not known yet, or the clock is waiting
+// to skip forward. busy is the result of isBusy.
 func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, alone bool, sleep time.Duration) {
 	if l == nil || !l.firstSent.Load() {
 		return false, true, forever
@@ -296,7 +299,7 @@ func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, alone bool, sleep t
 	}
 	recorded := p.group.Clock()
 	if !p.space.HasRoom(0, 0, nil) {
-		recorded = l.Now() // put off an entry that would only record the time, or it would fill the disks
+		recorded = l.Now() // postpone an entry that would only record the time, or it would fill the disks
 	}
 	tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), recorded))
 	return tick, alone, sleep
@@ -344,10 +347,10 @@ func (p *Proposer) queuedProposalsLocked() int {
 	return n
 }
 
-// refuseEarlierLocked refuses the proposals in the queue that were made in a leadership other than the given one; nil refuses all.
+// refuseEarlierLocked refuses the proposals in the queue that were made in a leadership other than current; nil refuses all.
 // They may have gone to another leader meanwhile.
-func (p *Proposer) refuseEarlierLocked(now *Leadership) {
-	for len(p.queue) > 0 && (now == nil || p.queue[0].leadership != now) {
+func (p *Proposer) refuseEarlierLocked(current *Leadership) {
+	for len(p.queue) > 0 && (current == nil || p.queue[0].leadership != current) {
 		p.queuedBytes -= p.queue[0].size
 		p.finishLocked(p.queue[0], 0, p.group.NotLeader())
 		p.queue = p.queue[1:]

@@ -12,14 +12,14 @@ import (
 //
 //   - The rest of the proposal that was cut in two goes to the end of the queue. So a long pipeline of expensive
 //     commands does not hold everybody else up.
-//   - The proposals behind that one go to the front of the queue.
+//   - The proposals after that one go to the front of the queue.
 //   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent since. An
 //     abandoned proposal that comes wholly after the cut is dropped too, if a later entry is already in flight.
 //
 // The commands of a session keep their order, because a session waits for its proposal before it makes another.
 
-// Finish ends a batch that the applier has taken: the entry was applied at index, in term, but only as many items as the argument applied
-// says. The other items are proposed again.
+// Finish ends a batch that the applier has taken. The entry has the given index and term, and applied is how many of its items were
+// applied. The remaining items are proposed again.
 func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 	if b.firstOf != nil {
 		b.firstOf.setTerm(term)
@@ -28,7 +28,8 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 	defer p.mu.Unlock()
 	b.applied, b.remainderEnd = applied, applied
 	if applied < len(b.items) {
-		if next, whole := slices.BinarySearch(b.starts, applied); !whole {
+		next, atBoundary := slices.BinarySearch(b.starts, applied)
+		if !atBoundary { // the entry ended in the middle of a proposal
 			b.remainderEnd = len(b.items)
 			if next < len(b.starts) {
 				b.remainderEnd = b.starts[next]
@@ -60,7 +61,7 @@ func (p *Proposer) requeueFollowingLocked(b *Batch) {
 		if i+1 < len(b.starts) {
 			end = b.starts[i+1]
 		}
-		if begin >= b.remainderEnd && begin < end && !(overtaken && slices.Contains(b.abandoned, begin)) {
+		if begin >= b.remainderEnd && begin < end && !(overtaken && slices.Contains(b.abandoned, begin)) { // see the top of this file
 			b.moved[begin] = following.addFrom(b, begin, end)
 		}
 	}
@@ -74,7 +75,7 @@ func (p *Proposer) requeueFollowingLocked(b *Batch) {
 // wait waits for the outcome of a proposal: count items, the first of which is at index at in b. It returns the index of the
 // entry that applied the last of them.
 func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, error) {
-	partly := false
+	partlyApplied := false
 	for {
 		if !b.isFinished() {
 			select {
@@ -87,15 +88,15 @@ func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, e
 			}
 		}
 		switch {
-		case b.err != nil && partly:
-			return 0, &UnknownError{fmt.Errorf("%w: %v", errPartlyApplied, b.err)} // b.err is true of the remainder only
+		case b.err != nil && partlyApplied:
+			return 0, &UnknownError{fmt.Errorf("%w: %v", errPartlyApplied, b.err)} // b.err applies only to the remainder
 		case b.err != nil || count == 0 || at+count <= b.applied: // a proposal without items only waits for the entry
 			return b.index, b.err
 		case at >= b.remainderEnd:
 			b, at = b.following, b.moved[at]
 		default:
-			done := max(0, b.applied-at) // of the items of this proposal
-			partly = partly || done > 0
+			done := max(0, b.applied-at) // how many of this proposal's items were applied
+			partlyApplied = partlyApplied || done > 0
 			count -= done
 			at = max(0, at-b.applied)
 			b = b.remainder

@@ -20,9 +20,9 @@ import (
 
 // RequestID identifies a request to the leader of a term.
 type RequestID struct {
-	Term        uint64 // of the leader that may take it
-	Incarnation uint64 // of the node that sends it
-	Number      uint64 // a counter of that node
+	Term        uint64 // the term of the leader that may accept it
+	Incarnation uint64 // the sender's incarnation
+	Number      uint64 // the sender's request counter
 }
 
 type requestKey struct{}
@@ -57,7 +57,7 @@ type received struct {
 
 const (
 	// receivedKept is how many numbers are remembered. Older requests are refused, so it has to be more than a node sends within the
-	// time that a request may take on its way.
+	// time that a request may spend in transit.
 	receivedKept = 1 << 18
 	// incarnationsKept is the number of incarnations whose requests a leader remembers. Beyond that, it forgets the incarnation that has
 	// been silent for longest.
@@ -173,17 +173,17 @@ type Requests struct {
 type Request struct {
 	all    *Requests
 	number uint64
-	term   uint64 // of the leader that may take it
+	term   uint64 // the term of the leader that may accept it
 	items  int
 	sinks  []any
 	ready  func() // may be nil
 
-	// The mutex of all guards these.
+	// The fields below are guarded by all.mu.
 	applied  int           // how many of its items this node has applied
 	applying bool          // the machine may use the sinks
 	missed   bool          // this node may have missed the entry with the items
 	index    uint64        // of the entry with the last item
-	changed  chan struct{} // closed when one of these has changed; nil while nobody waits
+	changed  chan struct{} // closed when one of the fields above changes; nil while nobody waits
 	ended    bool          // the request no longer follows the log
 }
 
@@ -195,7 +195,7 @@ func (l *Requests) Begin(term uint64, items int, sinks []any) (*Request, Request
 }
 
 // Start begins a request in r, which is new or has ended; see Begin. Unless ready is nil, it is called whenever Outcome may know more. It
-// runs under the mutex of the Requests, so it must neither block nor call them.
+// runs under the mutex of the Requests, so it must neither block nor call their methods.
 func (l *Requests) Start(r *Request, term uint64, items int, sinks []any, ready func()) RequestID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -208,7 +208,7 @@ func (l *Requests) Start(r *Request, term uint64, items int, sinks []any, ready 
 	return RequestID{Term: term, Incarnation: l.incarnation, Number: r.number}
 }
 
-// Outcome is what this node knows from its log of a request.
+// Outcome is what this node's log says about a request.
 type Outcome int
 
 // The outcomes of a request.
@@ -233,21 +233,21 @@ func (r *Request) Outcome() (o Outcome, index uint64, changed <-chan struct{}) {
 
 // outcome returns what this node knows. The caller holds the mutex.
 func (r *Request) outcome() Outcome {
-	over := r.all.term.Load() > r.term
+	termIsOver := r.all.term.Load() > r.term
 	switch {
 	case r.applying:
 	case r.applied == r.items:
 		return Applied
 	case r.ended: // its items may have come since
-	case r.missed || over && r.applied > 0:
+	case r.missed || (termIsOver && r.applied > 0):
 		return Unknown
-	case over:
+	case termIsOver:
 		return NotApplied
 	}
 	return Open
 }
 
-// End ends a request. If the machine is applying its items, End waits until it has.
+// End ends a request. If the machine is applying its items, End waits until it has finished.
 func (r *Request) End() {
 	for changed := r.end(); changed != nil; changed = r.end() {
 		<-changed

@@ -15,7 +15,8 @@ import (
 // enqueueTimeout is how long Raft may take to accept an entry.
 const enqueueTimeout = time.Second
 
-// send hands a batch to Raft, and waits for the answer. If other entries may follow meanwhile, a goroutine of awaiting waits instead.
+// send hands a batch to Raft, and waits for the answer. If other entries may follow meanwhile, it waits on a new goroutine, which it adds
+// to awaiting.
 func (p *Proposer) send(b *Batch, l *Leadership, awaiting *sync.WaitGroup) {
 	started := time.Now()
 	if b.firstOf != nil && !p.beginTerm(b, l) {
@@ -114,7 +115,7 @@ func (p *Proposer) refusal(err error) error {
 // transferWatch notices that Raft answers "transfer in progress" for longer than a transfer of the leadership can take.
 type transferWatch struct {
 	mu          sync.Mutex
-	first, last time.Time // of an unbroken series of such answers
+	first, last time.Time // the start and the end of an unbroken series of such answers
 }
 
 // refused records such an answer, and reports whether the series has lasted for more than three election timeouts.

@@ -15,8 +15,8 @@ const forever = time.Hour
 //   - Together they are no larger than one full entry. So a node's report of its free disk space misses no more bytes than with one entry.
 type window struct {
 	roundTrip time.Duration // 0: one entry at a time
-	entries   int           // that Raft has not answered
-	bytes     int           // of their items
+	entries   int           // the number of entries that Raft has not answered
+	bytes     int           // the size of their items
 	lastSent  time.Time
 	took      time.Duration // the moving average of the time until Raft's answer
 }
@@ -36,6 +36,7 @@ func (w *window) remaining(size int, now time.Time) time.Duration {
 	case w.roundTrip == 0 || w.entries >= maxEntriesInFlight || w.bytes+size > entrySoftLimit:
 		return forever
 	}
+	// The first term spreads the entries over the round trip. The second is the time that the disks and the machine need for one entry.
 	spacing := max(max(w.took, w.roundTrip)/maxEntriesInFlight, w.took-w.roundTrip)
 	return max(0, spacing-now.Sub(w.lastSent))
 }
@@ -51,5 +52,6 @@ func (w *window) sent(size int, now time.Time) {
 func (w *window) answered(size int, took time.Duration) {
 	w.entries--
 	w.bytes -= size
+	// An exponential moving average, in which the newest sample has a weight of one eighth.
 	w.took += (took - w.took) / 8
 }

@@ -1,6 +1,6 @@
 // Package replacement decides when the leader removes a member that is gone, and when a new member may get its vote. It is for
-// clusters whose nodes are started by a program, so that nobody sends RAFT REMOVE. N is the number of voters that the cluster is to
-// have at least.
+// clusters whose nodes are started by a program, where nobody sends RAFT REMOVE. N is the minimum number of voters that the cluster should
+// have.
 //
 // The package has no clock and no network. enrollment.Replacer runs on the leader, asks the members every second, and passes the
 // result to a Policy.
@@ -24,8 +24,8 @@
 // N is 3, and A, B and C are the voters.
 //
 //   - Without rule 2: C is replaced by D, and B by E. Two of five voters are dead, and the next failure stops the cluster.
-//   - Without the timeout of rule 1: C restarts while D is added, and has to fetch all data again. It proves nothing that D has taken C's
-//     address, because C may come back with another address.
+//   - Without the timeout of rule 1: C restarts while D is added, and has to fetch all data again. Even if D has taken C's address, that
+//     proves nothing, because C may come back with another address.
 //   - Without the condition of rule 3: C is switched off for an hour, and removed. When it comes back, A fails before C has its vote
 //     again. B and C would have been a majority.
 //   - If rule 3 needed a candidate: five nodes are scaled down to three. Two of five voters are dead forever.

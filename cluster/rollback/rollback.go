@@ -1,5 +1,5 @@
 // Package rollback notices a node whose directory was replaced with an old copy, for example from a backup. Nothing in the copy shows that
-// it is old, so the other nodes have to remember how far the node had got.
+// it is old, so the other nodes have to remember how far the node had progressed.
 //
 // Without that, acknowledged writes are lost. Nodes A and B have acknowledged a write, and C has not received it. B is stopped
 // and started on a copy from before the write. Then A crashes. B and C elect a leader that does not have the write.
@@ -9,7 +9,7 @@
 //
 //  1. Every second the leader exchanges positions with each member: each tells the other all positions that it knows. So every node knows
 //     the position of every other node, with a delay of about two seconds at most.
-//  2. If a node is told a position of its own that is ahead of where it is now, it has lost data. It notes that in node.json and stops. The
+//  2. If a node learns that it was once further ahead than it is now, it has lost data. It notes that in node.json and stops. The
 //     next start recovers it, as after any other loss of data.
 //  3. After its start, a node exchanges positions with another node before the first vote passes between the two, in either
 //     direction. In the example, C knows B's position and tells it before they vote.
@@ -26,7 +26,7 @@ import (
 	"sync"
 )
 
-// ErrOldVersion is an error of Group.Exchange.
+// ErrOldVersion is returned by Group.Exchange if the other node's version does not support positions.
 var ErrOldVersion = errors.New("the node knows no positions")
 
 // Group is the group that a Detector watches, on this node.
@@ -43,7 +43,7 @@ type Group interface {
 	Lost(why string, storesCreated int64)
 }
 
-// State says how far this node is.
+// State describes this node's progress.
 type State struct {
 	// Last is the last index of its log, and Applied the last one that its Machine has applied.
 	Last, Applied uint64
@@ -56,7 +56,7 @@ type State struct {
 	Addr string
 }
 
-// position records how far a node had got. The JSON is part of the protocol.
+// position records how far a node had progressed. The JSON is part of the protocol.
 type position struct {
 	ID            string `json:"id"`
 	Applied       uint64 `json:"applied"`
@@ -65,8 +65,8 @@ type position struct {
 	Addr          string `json:"addr,omitempty"`
 }
 
-// Detector has the newest known position of each node, and notices when this node has fallen behind its own. Its methods may be
-// called from any goroutine.
+// Detector has the newest known position of each node, and notices when this node has fallen behind its own earlier position. Its methods
+// may be called from any goroutine.
 type Detector struct {
 	// IgnoreLoss switches on a seeded bug, in builds with the tag seededbug: this node never notices that it has lost something.
 	IgnoreLoss bool
@@ -110,8 +110,8 @@ func (d *Detector) Exchange(ctx context.Context, id, addr string) bool {
 	if err != nil {
 		return false
 	}
-	complete, err := d.add(id, answer)
-	return complete && err == nil
+	intact, err := d.add(id, answer)
+	return intact && err == nil
 }
 
 // Receive handles positions that another node has sent, and returns the answer. An error means that they cannot be read.
@@ -167,7 +167,7 @@ func (d *Detector) lostSince(was position) string {
 	switch {
 	case d.IgnoreLoss || was.StoresCreated < now.StoresCreated:
 		return ""
-	case was.StoresCreated > now.StoresCreated && elsewhere: // its successor: this node keeps its data, and stops when it is told
+	case was.StoresCreated > now.StoresCreated && elsewhere: // a successor's position: keep the data, and stop when fenced
 		return ""
 	case was.StoresCreated > now.StoresCreated:
 		return "a log that was begun later than the one it has"

@@ -16,8 +16,8 @@ import (
 //
 //   - The machine applies only entries that are on this disk (Log.WaitDurable). Thus nothing else is answered, read or put in a
 //     snapshot.
-//   - No follower is told that an entry is committed until it is on this disk, so no follower applies it earlier either. The transport sees
-//     to that.
+//   - No follower is told that an entry is committed until it is on this disk, so no follower applies it earlier either. The transport
+//     enforces that.
 //   - A node that has lost leadership sees only entries that are on its disk (Log.GetLog). A follower looks into its log
 //     before it says that it has an entry which it was sent before.
 //   - Only commands are written asynchronously: the library acts at once upon a membership that it regards as committed.
@@ -27,7 +27,7 @@ import (
 type asyncWrites struct {
 	leads   func() bool                   // see Options.Leads
 	durable atomic.Uint64                 // the last index that is on disk
-	running atomic.Pointer[chan struct{}] // of the last asynchronous write; closed when it has ended
+	running atomic.Pointer[chan struct{}] // closed when the last asynchronous write has ended
 }
 
 // allowed reports whether entries may be written asynchronously.

@@ -31,7 +31,7 @@ func openBoltLog(disk fileutil.Disk, path string) (*boltLog, error) {
 	return &boltLog{BoltStore: store, disk: disk, path: path}, nil
 }
 
-// boltLog is a log of the kind boltdb. Each change is a transaction of its disk.
+// boltLog is a log of the kind boltdb. Each change runs in Disk.Transact.
 type boltLog struct {
 	*raftboltdb.BoltStore
 	disk fileutil.Disk
@@ -77,7 +77,7 @@ func (l *readOnlyBoltLog) Close() error {
 	return errors.Join(syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN), l.BoltStore.Close())
 }
 
-// checkBoltLog reads a log of the kind boltdb. The error is a *damage.Error if the log is not whole.
+// checkBoltLog reads a log of the kind boltdb. The error is a *damage.Error if the log is damaged or incomplete.
 func checkBoltLog(path string, ignoreDamage bool) (log wal.Extent, err error) {
 	_, err = boltfile.Read(path, func(bucket string, key, _ []byte) error {
 		if bucket != boltLogBucket {
@@ -117,7 +117,7 @@ func checkBoltLog(path string, ignoreDamage bool) (log wal.Extent, err error) {
 }
 
 // openDamagedBoltLog opens a log of the kind boltdb for reading, and returns its last index. The log is nil if there is no file. It is also
-// nil if the file's structure is damaged, because the library would crash on it. In that case the result why says what is wrong.
+// nil if the file's structure is damaged, because the library would crash on it. In that case why describes the damage.
 func openDamagedBoltLog(path string) (log *readOnlyBoltLog, last uint64, why string, err error) {
 	_, err = boltfile.Read(path, func(bucket string, key, _ []byte) error {
 		if bucket == boltLogBucket && len(key) == 8 {

@@ -67,12 +67,12 @@ func (c *entryCache) trim() {
 	c.added = false
 }
 
-// remove removes the entries min to max.
-func (c *entryCache) remove(min, max uint64) {
+// remove removes the entries from first to last, inclusive.
+func (c *entryCache) remove(first, last uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for slot, e := range c.slots {
-		if e != nil && e.Index >= min && e.Index <= max {
+		if e != nil && e.Index >= first && e.Index <= last {
 			c.clear(uint64(slot))
 		}
 	}

@@ -30,7 +30,7 @@ func (c *closable) use(f func(Backend) error) error {
 	return f(c.backend)
 }
 
-// write is use for a change.
+// write is like use, for calls that change the log.
 func (c *closable) write(f func(Backend) error) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -39,13 +39,19 @@ func (c *closable) write(f func(Backend) error) error {
 
 // FirstIndex implements raft.LogStore.
 func (c *closable) FirstIndex() (index uint64, err error) {
-	err = c.use(func(b Backend) (err error) { index, err = b.FirstIndex(); return err })
+	err = c.use(func(b Backend) (err error) {
+		index, err = b.FirstIndex()
+		return err
+	})
 	return index, err
 }
 
 // LastIndex implements raft.LogStore.
 func (c *closable) LastIndex() (index uint64, err error) {
-	err = c.use(func(b Backend) (err error) { index, err = b.LastIndex(); return err })
+	err = c.use(func(b Backend) (err error) {
+		index, err = b.LastIndex()
+		return err
+	})
 	return index, err
 }
 

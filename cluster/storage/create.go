@@ -1,7 +1,7 @@
 package storage
 
-// Create makes the stores of a group in dir: an empty log, and a term with a vote in it for the candidate at an address. A
-// term of 0 is not written, and neither is the vote then.
+// Create makes the stores of a group in dir: an empty log, the given term, and a vote in that term for the candidate at the given address.
+// If term is 0, neither the term nor the vote is written.
 func Create(dir string, o Options, term uint64, candidate string) error {
 	stable, err := OpenStableOn(o.Disk, dir, o.Fatal)
 	if err != nil {
@@ -10,8 +10,9 @@ func Create(dir string, o Options, term uint64, candidate string) error {
 	if term != 0 {
 		err = stable.setVote(term, candidate)
 	}
-	if closed := stable.Close(); err == nil {
-		err = closed
+	closeErr := stable.Close()
+	if err == nil {
+		err = closeErr
 	}
 	if err != nil {
 		return err

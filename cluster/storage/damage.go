@@ -15,7 +15,7 @@ import (
 // FindDamage looks for signs that the stores of the group in dir hold less than this node has acknowledged. It reads the log and the newest
 // snapshot from end to end, and changes nothing. It must be called before any store is opened, and only if the stores have been created.
 //
-// It returns nil if there are no signs. An error is one of reading, such as a missing permission, and says nothing about damage.
+// It returns nil if there are no signs. An error means that reading failed, for example on permissions, and says nothing about damage.
 // docs/internals/consensus.md lists what is noticed.
 func FindDamage(dir string, o Options) (*damage.Error, error) {
 	err := o.findDamage(dir)
@@ -26,7 +26,7 @@ func FindDamage(dir string, o Options) (*damage.Error, error) {
 	return nil, err
 }
 
-// findDamage is FindDamage with damage as an error.
+// findDamage is like FindDamage, but returns any damage as its error.
 func (o *Options) findDamage(dir string) error {
 	stable := filepath.Join(dir, stableFile)
 	logs := filepath.Join(dir, logDir)
@@ -54,7 +54,8 @@ func (o *Options) findDamage(dir string) error {
 		return err
 	}
 	// The file with the term is made before the log, and the log before there is a term.
-	switch newest := max(snapshotTerm, log.Term); {
+	newest := max(snapshotTerm, log.Term)
+	switch {
 	case !hasTerm && (hasLog || newest > 0):
 		return damage.New(stable, "missing, and there is a log or a snapshot beside it")
 	case term < newest:
@@ -63,7 +64,8 @@ func (o *Options) findDamage(dir string) error {
 		return damage.New(logFile, "missing, and this node has taken part in elections")
 	}
 	reached, err := readReached(logs)
-	if last := max(log.Last, snapshotIndex); err == nil && last < reached && !o.BugIgnoreLogDamage {
+	last := max(log.Last, snapshotIndex)
+	if err == nil && last < reached && !o.BugIgnoreLogDamage {
 		return damage.New(logs, "it ends with entry %d, and it has had entry %d", last, reached)
 	}
 	if err == nil && !hasTerm {
@@ -72,7 +74,7 @@ func (o *Options) findDamage(dir string) error {
 	return err
 }
 
-// checkLog reads the log in dir. The error is a *damage.Error if the log is not whole.
+// checkLog reads the log in dir. The error is a *damage.Error if the log is damaged or incomplete.
 func (o *Options) checkLog(dir string) (wal.Extent, error) {
 	if o.Kind == BoltDB {
 		return checkBoltLog(filepath.Join(dir, boltLogFile), o.BugIgnoreLogDamage)
@@ -81,7 +83,7 @@ func (o *Options) checkLog(dir string) (wal.Extent, error) {
 }
 
 // readTerm reads the term of this node from the file at path, and checks the file. It reports false if there is no file.
-func readTerm(path string) (term uint64, there bool, err error) {
+func readTerm(path string) (term uint64, exists bool, err error) {
 	values, err := readSettings(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, false, nil

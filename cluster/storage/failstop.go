@@ -25,8 +25,7 @@ func newFailStop(fatal func(error)) *failStop {
 	return &failStop{fatal: fatal, writes: map[uint64]time.Time{}}
 }
 
-// write calls do, unless a write has failed. It does not report an error of do: the caller passes that to fail, with a
-// description.
+// write calls do, unless an earlier write has failed. It does not report do's error: the caller passes that to fail, with a description.
 func (s *failStop) write(do func() error) error {
 	number, err := s.begin()
 	if err != nil {

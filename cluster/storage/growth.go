@@ -2,8 +2,8 @@ package storage
 
 import "github.com/hashicorp/raft"
 
-// reportsPerSegment is how often a growthReporter reports for the bytes of one segment. BoltDB needs more space than its entries have
-// bytes, because it copies the pages that it changes.
+// reportsPerSegment is how often a growthReporter reports while one segment's worth of bytes is written. BoltDB needs more space than the
+// size of its entries, because it copies the pages that it changes.
 const reportsPerSegment = 4
 
 // A growthReporter calls Options.Grown for a log without segments, so that the node measures its disk. If the node measured only

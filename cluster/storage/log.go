@@ -17,8 +17,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
 
-// maxEntry is the size in bytes beyond which a Log refuses an entry: raft-wal takes one over 64 MiB without an error and can
-// never read it again.
+// maxEntry is the size in bytes beyond which a Log rejects an entry. raft-wal accepts an entry over 64 MiB without an error, and can never
+// read it again.
 const maxEntry = 56 << 20
 
 // Backend is the log on disk, as raft-wal and raft-boltdb implement it.
@@ -100,7 +100,7 @@ func (l *Log) open(o *Options) error {
 		l.backend, err = wal.Open(l.dir, o.wal(l.guard.fail))
 	}
 	if err != nil {
-		l.backend = nil // not an interface of a nil pointer
+		l.backend = nil // don't leave a nil pointer in a non-nil interface
 		return err
 	}
 	first, err := l.backend.FirstIndex()
@@ -121,7 +121,7 @@ func (l *Log) open(o *Options) error {
 	return nil
 }
 
-// IsMonotonic tells raft to empty the log after installing a snapshot. raft-wal takes no gaps, and what any backend would
+// IsMonotonic tells raft to empty the log after installing a snapshot. raft-wal allows no gaps, and what any backend would
 // keep from before the snapshot may not be what the other nodes have there.
 func (l *Log) IsMonotonic() bool { return true }
 
@@ -147,7 +147,7 @@ func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || l.closed.Load() || l.ignoreDamage {
 		return err
 	}
-	_ = l.guard.fail(&unreadableEntry{index, err}) // which reports it
+	_ = l.guard.fail(&unreadableEntry{index, err}) // fail reports the error
 	*e = raft.Log{Index: index, Type: raft.LogCommand}
 	return nil
 }
@@ -209,39 +209,39 @@ func (l *Log) store(entries []*raft.Log) (err error) {
 	return nil
 }
 
-// DeleteRange removes the entries min to max, which are at either end of the log.
-func (l *Log) DeleteRange(min, max uint64) error {
+// DeleteRange removes the entries in the range from..to, inclusive. The range must be at the start or the end of the log.
+func (l *Log) DeleteRange(from, to uint64) error {
 	l.async.wait()
-	l.cache.remove(min, max)
-	defer l.large.remove(min, max)
+	l.cache.remove(from, to)
+	defer l.large.remove(from, to)
 	first, err := l.FirstIndex()
 	if err == nil {
-		err = l.guard.write(func() error { return l.delete(first, min, max) })
+		err = l.guard.write(func() error { return l.delete(first, from, to) })
 	}
 	if err != nil {
-		return l.guard.fail(fmt.Errorf("removing entries %d to %d from the log: %w", min, max, err))
+		return l.guard.fail(fmt.Errorf("removing entries %d to %d from the log: %w", from, to, err))
 	}
-	if min <= first {
-		l.compacted.Store(max)
+	if from <= first {
+		l.compacted.Store(to)
 	}
-	if max >= l.async.durable.Load() {
-		l.async.durable.Store(min - 1)
+	if to >= l.async.durable.Load() {
+		l.async.durable.Store(from - 1)
 	}
 	return nil
 }
 
-// delete removes entries of a log that begins with first.
-func (l *Log) delete(first, min, max uint64) error {
-	if max >= l.async.durable.Load() {
-		last := min - 1
-		if min <= first {
+// delete removes the entries in the range from..to. first is the log's first index.
+func (l *Log) delete(first, from, to uint64) error {
+	if to >= l.async.durable.Load() {
+		last := from - 1
+		if from <= first {
 			last = 0 // nothing is left
 		}
 		if err := l.reached.retreat(last); err != nil {
 			return err
 		}
 	}
-	return l.backend.DeleteRange(min, max)
+	return l.backend.DeleteRange(from, to)
 }
 
 // Close closes the log.

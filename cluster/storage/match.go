@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// A node that installs a snapshot of the leader's goes through these steps, and may be killed between any two of them:
+// A node that installs a snapshot from the leader goes through these steps, and may be killed between any two of them:
 //
 //  1. The snapshot is written to a directory with another name. What a crash leaves of it is removed at the next start.
 //  2. It gets its name, and is complete. The log still ends before it, or has other entries there.
@@ -33,8 +33,9 @@ func (l *Log) matchSnapshot() error {
 		return nil // it is empty, or the entries up to the snapshot were removed
 	}
 	if last >= snapshot.Index {
-		// An error is not a missing entry: nothing is removed that cannot be read.
-		if same, err := l.HasEntry(snapshot.Index, snapshot.Term); err != nil || same {
+		// An error does not mean that the entry is missing. Never remove entries because they cannot be read.
+		same, err := l.HasEntry(snapshot.Index, snapshot.Term)
+		if err != nil || same {
 			return err
 		}
 	}

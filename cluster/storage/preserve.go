@@ -17,8 +17,8 @@ import (
 // copyBytes is how many bytes of entries Preserve copies at once, and the size of the segments that it copies them to.
 const copyBytes = 1 << 20
 
-// Preserve keeps the committed entries first to last in the directory of other stores, where OpenReader finds them. Another call for the
-// same directory has to continue where this one ends.
+// Preserve keeps the committed entries from first to last in another stores directory, dir, where OpenReader finds them. A later call for
+// the same directory has to continue where this one ends.
 //
 // A log of the kind WAL only makes hard links. The other kind copies the entries, and gives up when proceed returns an error.
 func (l *Log) Preserve(dir string, first, last uint64, proceed func() error) (err error) {
@@ -57,7 +57,7 @@ func (l *Log) copyEntries(dir string, first, last uint64, proceed func() error) 
 				return err
 			}
 			batch = append(batch, e)
-			size = size + len(e.Data) + entryOverhead
+			size += len(e.Data) + entryOverhead
 		}
 		if err := proceed(); err != nil {
 			return err

@@ -30,7 +30,7 @@ func (l *Log) ReadCommitted(index uint64, e *raft.Log) error {
 	return readEntry(l.backend, index, e, false)
 }
 
-// WaitDurable waits until the entry at index, which was stored, is on disk, and reports whether it is: not if the write failed.
+// WaitDurable waits until the entry at index, which was stored, is on disk, and returns false if the write failed.
 func (l *Log) WaitDurable(index uint64) bool {
 	if l.async.durable.Load() < index {
 		l.async.wait()
@@ -66,7 +66,7 @@ func (l *Log) HasEntry(index, term uint64) (bool, error) {
 	return err == nil && e.Term == term, err
 }
 
-// LastCommand returns the newest command in the log, and false if there is none. It reads back to there, past the library's own
+// LastCommand returns the newest command in the log, and false if there is none. It reads the log backwards, skipping the library's own
 // entries.
 func (l *Log) LastCommand() (e raft.Log, ok bool, err error) {
 	first, err := l.FirstIndex()
@@ -78,7 +78,8 @@ func (l *Log) LastCommand() (e raft.Log, ok bool, err error) {
 		return e, false, err
 	}
 	for i := last; i >= max(first, 1); i-- {
-		switch err := l.GetLog(i, &e); {
+		err := l.GetLog(i, &e)
+		switch {
 		case errors.Is(err, raft.ErrLogNotFound): // removed meanwhile
 		case err != nil:
 			return e, false, err
@@ -91,7 +92,7 @@ func (l *Log) LastCommand() (e raft.Log, ok bool, err error) {
 	return e, false, nil
 }
 
-// Size returns the size of the log's files in bytes. A file that is removed meanwhile has none.
+// Size returns the size of the log's files in bytes. A file that is removed meanwhile is not counted.
 func (l *Log) Size() int64 {
 	files, err := os.ReadDir(l.dir)
 	if err != nil {

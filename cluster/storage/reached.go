@@ -66,7 +66,7 @@ func (r *reachedMark) note(index uint64) {
 	}
 }
 
-// retreat lowers the mark to an index, before the log is shortened to there. It returns when that is on disk.
+// retreat lowers the mark to an index, before the log is truncated to it. It returns when the mark is on disk.
 func (r *reachedMark) retreat(index uint64) error {
 	r.index.Store(index)
 	return r.write()
@@ -93,11 +93,11 @@ func (r *reachedMark) write() error {
 
 // close writes the mark a last time.
 func (r *reachedMark) close() {
-	_ = r.write() // as in note
+	_ = r.write() // if this fails, the old mark is still correct
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.file != nil {
-		_ = r.file.Close() // what counts was synced
+		_ = r.file.Close() // everything that matters was synced
 		r.file = nil
 	}
 }

@@ -21,32 +21,32 @@ var errReadOnly = errors.New("this log is read-only")
 type Salvaged struct {
 	Snapshot uint64 // index of the snapshot; 0: there is none
 	Last     uint64 // index of the last entry, in the log or in the snapshot; 0: nothing can be read
-	Term     uint64 // not below that of any entry
+	Term     uint64 // at least the term of every entry
 	Reached  uint64 // the highest index that the stores are known to have had; the entries after Last up to here are lost
 	Why      string // what is wrong with the entry after Last; empty: none is known to be missing
 
 	options     Options
 	log         entry.Reader // nil: there is none
 	closer      io.Closer    // of log
-	first, last uint64       // of the entries that can be read in log; both 0: none
+	first, last uint64       // the range of readable entries in log; both 0 if there are none
 }
 
 var _ Backend = (*Salvaged)(nil)
 
-// Salvage reads what is left of the stores of a group in the directory from, and changes none of it. It links the newest readable snapshot
-// into the target directory, which must have no snapshots yet. The caller must close the result.
-func Salvage(from, to string, o Options) (*Salvaged, error) {
+// Salvage reads what is left of the stores of a group in srcDir, and changes none of it. It links the newest readable snapshot
+// into dstDir, which must have no snapshots yet. The caller must close the result.
+func Salvage(srcDir, dstDir string, o Options) (*Salvaged, error) {
 	s := &Salvaged{options: o}
 	var err error
-	s.Snapshot, s.Term, err = snapshots.LinkNewestOn(o.Disk, from, to)
+	s.Snapshot, s.Term, err = snapshots.LinkNewestOn(o.Disk, srcDir, dstDir)
 	if err != nil {
 		return nil, err
 	}
-	end, err := s.open(filepath.Join(from, logDir))
+	end, err := s.open(filepath.Join(srcDir, logDir))
 	if err != nil {
 		return nil, err
 	}
-	mark, err := readReached(filepath.Join(from, logDir))
+	mark, err := readReached(filepath.Join(srcDir, logDir))
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

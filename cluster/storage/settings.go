@@ -133,7 +133,7 @@ func readSettings(path string) (map[string][]byte, error) {
 	}
 	sum := values[settingsSum]
 	if len(sum) != 8+entry.ChecksumSize || binary.LittleEndian.Uint64(sum) != tx {
-		return values, nil // written by a version without
+		return values, nil // written by a version without checksums
 	}
 	if entry.Checksum(append(appendTx(nil, tx), all...)) != binary.LittleEndian.Uint32(sum[8:]) {
 		return nil, damage.Errorf("the checksum of term and vote is wrong")

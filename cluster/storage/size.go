@@ -29,8 +29,8 @@ func SegmentBytes(limit, total int64) int64 {
 }
 
 // FirstToKeep returns the index of the first entry to keep, so that the log takes at most the given number of bytes on disk. 0 means that
-// all entries may stay. Entries after the snapshot's index always stay. With the kind WAL the index is the first of a segment, because
-// removing a part of one frees nothing.
+// all entries may stay. Entries after the snapshot's index always stay. For a WAL log, the result is the first index of a segment, because
+// removing part of a segment frees no space.
 func (l *Log) FirstToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	if l.kind == BoltDB {
 		return l.FirstEntryToKeep(bytes, snapshot)
@@ -52,7 +52,7 @@ func firstSegmentToKeep(segments []wal.Segment, bytes int64, snapshot uint64) ui
 	return 0
 }
 
-// entryOverhead is about how many bytes an entry takes on disk beside its data.
+// entryOverhead is about how many bytes an entry takes on disk in addition to its data.
 const entryOverhead = 64
 
 // FirstEntryToKeep is like FirstToKeep, but uses the sizes of the entries, even with the kind WAL. It reads the log backwards from the end.
@@ -68,7 +68,7 @@ func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	var e raft.Log
 	for i := last; i >= max(first, 1); i-- {
 		if err := l.GetLog(i, &e); err != nil {
-			return min(i, snapshot) + 1, nil // what is in front of a gap is of no use
+			return min(i, snapshot) + 1, nil // entries before a gap are useless
 		}
 		bytes -= int64(len(e.Data)) + entryOverhead
 		if bytes < 0 && i <= snapshot {

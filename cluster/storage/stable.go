@@ -23,14 +23,14 @@ const (
 // Stable keeps a group's term and vote in a bolt file. It implements raft.StableStore.
 //
 // The library writes a vote as two settings, the term and then the candidate. A crash in between would leave the old candidate under the
-// new term, a vote that was never cast. So the term is held back until the candidate comes, and both are written as one value. Until then
-// both read as they were. A write that fails stops the node, see failStop.
+// new term, which is a vote that was never cast. So the term is held back until the candidate arrives, and both are written as one value.
+// Until then, reads return the old values. A write that fails stops the node; see failStop.
 type Stable struct {
 	settings *settings
 	guard    *failStop
 
 	mu       waitlock.Mutex
-	voteTerm []byte // of a vote whose candidate has not come yet; nil: none
+	voteTerm []byte // the term of a vote whose candidate has not arrived yet, or nil
 }
 
 var _ raft.StableStore = (*Stable)(nil)

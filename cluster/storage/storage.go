@@ -74,7 +74,7 @@ type Options struct {
 	// Grown is called when the log has taken more of the disk: for each new segment, or as growthReporter says. It must not wait.
 	Grown func()
 
-	// For tests: they replace the file system of a log of the kind WAL, and the backend of a Log, by what they return.
+	// For tests: WrapFiles wraps the file system of a WAL log, and WrapLog wraps the backend of a Log.
 	WrapFiles func(types.VFS) types.VFS
 	WrapLog   func(Backend) Backend
 

@@ -9,12 +9,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hashicorp/raft counts entries and not bytes. It reads a whole entry to learn its term, and it reads 128 entries for a message that has
-// room for only four entries of 1 MiB. Its main loop reads all that is committed at once, while votes wait. So for a large entry that is
-// not in memory it gets a stub, which has only the index and the term. Whoever sends or applies a stub calls Fill. A stub counts as
-// entry.IsUnreadable, so it cannot be mistaken for the entry.
+// hashicorp/raft counts entries, not bytes. It reads a whole entry just to learn its term, and it reads 128 entries for a message that has
+// room for only four entries of 1 MiB. Its main loop reads all committed entries at once, while votes wait. So instead of a large entry
+// that is not in memory, the library gets a stub, which has only the index and the term. Code that sends or applies a stub calls Fill
+// first. A stub counts as entry.IsUnreadable, so it cannot be mistaken for the entry.
 
-// stubBytes is the size from which an entry has a stub.
+// stubBytes is the minimum size of an entry that is replaced by a stub.
 const stubBytes = 32 << 10
 
 // stubMark is in the Extensions of a stub.
@@ -40,7 +40,7 @@ func (l *Log) GetLogOrStub(index uint64, e *raft.Log) error {
 	return err
 }
 
-// Fill returns the entry for which e is a stub, and otherwise e. It fails if the log no longer has that entry.
+// Fill returns the full entry if e is a stub, and e itself otherwise. It fails if the log no longer has that entry.
 func (l *Log) Fill(e *raft.Log) (*raft.Log, error) {
 	if len(e.Data) > 0 || !bytes.Equal(e.Extensions, stubMark) {
 		return e, nil
@@ -49,7 +49,7 @@ func (l *Log) Fill(e *raft.Log) (*raft.Log, error) {
 	if err := l.GetLog(e.Index, whole); err != nil {
 		return nil, fmt.Errorf("reading entry %d: %w", e.Index, err)
 	}
-	if whole.Term != e.Term && len(whole.Data) > 0 || whole.Type != raft.LogCommand { // an unreadable entry has no term
+	if (whole.Term != e.Term && len(whole.Data) > 0) || whole.Type != raft.LogCommand { // an unreadable entry has no term
 		return nil, fmt.Errorf("entry %d of term %d was replaced", e.Index, e.Term)
 	}
 	return whole, nil
@@ -62,7 +62,7 @@ type largeEntries struct {
 	removals uint64            // calls of remove
 }
 
-// termOf returns the term of an entry, or 0 if it is not known. removals is for add.
+// termOf returns the term of an entry, or 0 if it is not known. The caller passes removals on to add.
 func (l *largeEntries) termOf(index uint64) (term, removals uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

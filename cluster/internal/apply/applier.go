@@ -73,7 +73,7 @@ type Applier struct {
 
 	// Only the applier writes these. Any goroutine may read them.
 	LastClock       atomic.Pointer[proposal.Reading] // the timestamp of the last entry, and when it was applied
-	MembershipIndex atomic.Uint64                    // of the newest change of the membership since the start
+	MembershipIndex atomic.Uint64                    // the index of the newest membership change since the node started
 	Installed       atomic.Uint64                    // the index of the last snapshot from a leader since the start
 	// LoadError is the error of the first snapshot that could not be restored. Read it only after raft.NewRaft has failed.
 	LoadError error
@@ -121,7 +121,7 @@ func (a *Applier) Apply(l *raft.Log) any {
 	}
 	intact = true
 	skip, err := a.Skipper.ShouldSkip(l)
-	if err != nil { // the group stops
+	if err != nil { // the group is stopping
 		a.stopped.Store(true)
 		return nil
 	}
@@ -187,7 +187,7 @@ func PrepareEntry(m Machine, head *entry.Head, term uint64, items [][]byte) (_ [
 	return items, false
 }
 
-// AdvanceMachine moves the Machine to a change of the membership. It returns the Machine's term, which never goes back.
+// AdvanceMachine advances the Machine past a membership change. It returns the Machine's term, which never goes back.
 func AdvanceMachine(m Machine, index, term uint64) uint64 {
 	_, last := m.Applied()
 	term = max(term, last)
@@ -219,14 +219,15 @@ func (a *Applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	return a.sinkBuf
 }
 
-// fail stops this node after a panic, because its state may no longer be that of the other nodes. name is empty if the entry
+// fail stops this node after a panic, because its state may no longer match the other nodes'. name is empty if the entry
 // itself is damaged.
 func (a *Applier) fail(index uint64, name string, cause any, b *proposal.Batch) {
 	a.stopped.Store(true)
 	err := fmt.Errorf("entry %d: %v", index, cause)
 	a.Log.Error("an entry cannot be applied, this node stops", "index", index, "cause", cause,
 		"stack", string(debug.Stack()))
-	if newer, ok := cause.(interface{ NeedsUpgrade() bool }); name != "" && !(ok && newer.NeedsUpgrade()) {
+	upgrade, ok := cause.(interface{ NeedsUpgrade() bool })
+	if name != "" && !(ok && upgrade.NeedsUpgrade()) { // skipping is not the remedy for damage or for an outdated version
 		a.Log.Error(skipping.Advice, "entry", a.Skipper.Qualified(name))
 	}
 	if b != nil {
@@ -308,8 +309,8 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	if a.State.Runs() {
 		a.unload()
 	}
-	about := snapshotMeta(source)
-	if err := a.Loads.Load(about, source, a.Machine.Restore); err != nil {
+	meta := snapshotMeta(source)
+	if err := a.Loads.Load(meta, source, a.Machine.Restore); err != nil {
 		// The store compares the checksum only at the end. So read the rest. Otherwise a damaged snapshot would be mistaken for one from
 		// another version.
 		_, _ = io.Copy(io.Discard, source)
@@ -320,16 +321,16 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 			return err
 		}
 	}
-	if about != nil {
-		a.Members.SetCommitted(about.Configuration.Servers)
-		a.Reporter.MembersApplied(about.ConfigurationIndex, about.Configuration.Servers)
+	if meta != nil {
+		a.Members.SetCommitted(meta.Configuration.Servers)
+		a.Reporter.MembersApplied(meta.ConfigurationIndex, meta.Configuration.Servers)
 	}
 	a.Restored()
 	return nil
 }
 
-// collectFrom is the size of the data, in bytes, above which unload runs the garbage collector.
-const collectFrom = 16 << 20
+// minSizeForGC is the size of the data, in bytes, from which unload runs the garbage collector.
+const minSizeForGC = 16 << 20
 
 // unload frees the memory of the Machine's old state, if the Machine is a cluster.Unloader. The leader's snapshot has replaced that state
 // on disk already.
@@ -338,7 +339,7 @@ func (a *Applier) unload() {
 	if !ok {
 		return
 	}
-	large := a.Snapshotter.DataSize() >= collectFrom
+	large := a.Snapshotter.DataSize() >= minSizeForGC
 	m.Unload()
 	if large { // by default the next collection would come when the heap has doubled
 		debug.FreeOSMemory()
@@ -371,7 +372,8 @@ type machineSnapshot struct {
 // Persist writes the snapshot. The library closes the sink.
 func (s *machineSnapshot) Persist(sink raft.SnapshotSink) (err error) {
 	defer panics.Catch(s.fatal, &err)
-	defer s.report()()
+	stopReport := s.report()
+	defer stopReport()
 	if err := s.write(s.paced(sink)); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (s *slowEntry) begin(index uint64, at time.Time) {
 
 func (s *slowEntry) end() { s.since.Store(0) }
 
-// CheckSlowEntry logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
+// CheckSlowEntry logs the entry that is being applied if it has taken too long. Each entry is logged only once. Housekeeping calls it every
+// second.
 func (a *Applier) CheckSlowEntry(now time.Time) {
 	s := &a.slow
 	since := s.since.Load()

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// authorFile is the name of the file that keeps an author whose commands are not in the log.
+// authorFile is the name of the file that records the author of commands that are no longer in the log.
 const authorFile = "author"
 
 // author is the process that has proposed the commands of a term. The zero value means that it is unknown.
@@ -37,7 +37,7 @@ func (m mark) append(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, entry.Checksum(dst[start:]))
 }
 
-// decodeMark returns the mark with which b ends, or the zero mark.
+// decodeMark returns the mark at the end of b, or the zero mark if there is no valid one.
 func decodeMark(b []byte) mark {
 	if len(b) < markSize {
 		return mark{}
@@ -70,18 +70,18 @@ func (g *Guard) read(index uint64) *raft.Log {
 	return e
 }
 
-// has reports whether the log has an entry.
+// has reports whether the log has an entry with p's index and term.
 func (g *Guard) has(p position) bool {
 	e := g.read(p.index)
 	return e != nil && e.Term == p.term
 }
 
-// lookBack is the most entries that lastCommand reads. Raft rarely writes several of its own entries in a row, but nothing limits their
-// number.
+// lookBack is the maximum number of entries that lastCommand reads. Raft rarely writes several of its own entries in a row, but nothing
+// limits their number.
 const lookBack = 16
 
-// lastCommand returns the last command up to an index. If the log has no such command within lookBack entries, it returns the author in
-// the file.
+// lastCommand returns the last command at or before index. If the log has no such command within lookBack entries, the mark has only the
+// author from authorFile.
 func (g *Guard) lastCommand(index uint64) mark {
 	for at := index; at > 0 && index-at < lookBack; at-- {
 		e := g.read(at)
@@ -95,7 +95,7 @@ func (g *Guard) lastCommand(index uint64) mark {
 	return mark{author: *g.kept.Load()}
 }
 
-// findAuthor returns the author of a term according to this node's log, or to the file.
+// findAuthor returns the author of a term according to this node's log, or to authorFile.
 func (g *Guard) findAuthor(term uint64) author {
 	if kept := *g.kept.Load(); kept.term == term {
 		return kept
@@ -121,13 +121,13 @@ func (g *Guard) findAuthor(term uint64) author {
 	return author{}
 }
 
-// load reads the file. If it is missing or damaged, the author is unknown.
+// load reads authorFile. If it is missing or damaged, the author is unknown.
 func (g *Guard) load() {
 	content, _ := os.ReadFile(filepath.Join(g.options.Dir, authorFile))
 	g.kept.Store(new(decodeMark(content).author))
 }
 
-// keep writes an author to the file. An error is ignored, because a full disk must not prevent a compaction.
+// keep writes an author to authorFile. An error is ignored, because a full disk must not prevent a compaction.
 func (g *Guard) keep(a author) {
 	g.keeping.Lock()
 	defer g.keeping.Unlock()

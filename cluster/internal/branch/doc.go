@@ -5,7 +5,7 @@
 //	The directories of A and B are copied at entry 10, and that of C at entry 20. The copies of A and B elect a leader, which commits
 //	other entries from 11 on. Then the copy of C starts.
 //
-// Raft repairs C only if its entries from 11 on have other terms than the leader's, and C has neither applied them nor put them in a
+// Raft repairs C only if its entries from 11 on have different terms from the leader's, and C has neither applied them nor put them in a
 // snapshot. Otherwise C would keep its own entries, add the leader's later ones, and serve different data. So a follower checks three rules
 // before Raft sees a message. None of these checks can fail in a cluster whose nodes have forgotten nothing.
 //

@@ -38,12 +38,12 @@ type Options struct {
 type Guard struct {
 	options Options
 
-	// These save reads of the log.
+	// These cache earlier results, to avoid reads of the log.
 	matched atomic.Pointer[position] // the last entry that has passed rule 1
 	agreed  atomic.Pointer[author]   // the last author that has passed rule 2
 
-	keeping sync.Mutex             // held while the file is written
-	kept    atomic.Pointer[author] // the content of the file
+	keeping sync.Mutex             // held while authorFile is written
+	kept    atomic.Pointer[author] // the content of authorFile
 
 	failure atomic.Pointer[error] // the argument of Options.Stop
 }
@@ -72,8 +72,8 @@ func (g *Guard) AddMark(message *raft.AppendEntriesRequest) {
 // Compacting must be called before the entries up to an index are removed from the log.
 func (g *Guard) Compacting(index uint64) { g.keep(g.lastCommand(index).author) }
 
-// CheckBranch returns an error if Raft must not get a message, because the sender's log has branched off. It calls Options.Stop then, and
-// refuses all later messages too. A message of an earlier term passes, because Raft rejects it.
+// CheckBranch returns an error if a message must be kept from Raft, because the sender's log has branched off. In that case it calls
+// Options.Stop, and rejects all later messages too. It lets a message from an earlier term through, because Raft rejects it anyway.
 func (g *Guard) CheckBranch(message *raft.AppendEntriesRequest) error {
 	if failure := g.failure.Load(); failure != nil {
 		return *failure
@@ -118,7 +118,7 @@ func (g *Guard) checkCommitted(message *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// lastUpTo returns the last entry up to an index that a message names. It returns the zero position if there is none.
+// lastUpTo returns the last entry that the message mentions at or before index. It returns the zero position if there is none.
 func lastUpTo(message *raft.AppendEntriesRequest, index uint64) position {
 	if message.PrevLogEntry > index {
 		return position{}

@@ -24,9 +24,9 @@ import (
 // moveWarningAfter is how long a newcomer waits before it tells the operator why.
 const moveWarningAfter = 10 * time.Second
 
-// Claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another process
-// is the member. claim and sendClaim may be called from any goroutine. Begin is called before Raft starts, and the other methods only from
-// Search.Run.
+// Claimant plays this process's part in the protocol of package fence. It gets a new address confirmed in a group, and stops the node if
+// another process is the member. claim and sendClaim may be called from any goroutine. Begin is called before Raft starts, and the other
+// methods only from Search.Run.
 type Claimant struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set
@@ -109,7 +109,7 @@ func (c *Claimant) claim() fence.Claim {
 	return claim
 }
 
-// advance takes the next step of a newcomer, with the answers of a search.
+// advance takes a newcomer's next step, based on the answers to a search.
 func (c *Claimant) advance(found []finding) {
 	for _, f := range found {
 		if (f.Leads || f.IsEarlierVersion()) && c.askLeader(f) {
@@ -133,8 +133,8 @@ func (c *Claimant) advance(found []finding) {
 	}
 }
 
-// lookForOriginal stops a newcomer if its original answers at the address that another node lists for it. No leader can tell the newcomer
-// that if the original itself leads, because two processes with one ID do not talk to each other.
+// lookForOriginal stops a newcomer if its original answers at the address that another node lists for it. If the original is itself the
+// leader, this is the only way to find out, because two processes with the same ID do not talk to each other.
 func (c *Claimant) lookForOriginal(members []datadir.Member) {
 	for _, m := range members {
 		if m.ID == c.Self.ID && m.Addr != c.Self.Addr && HasOriginalAt(c.Tasks.Context(), c.Link, m.Addr) {
@@ -174,7 +174,8 @@ func (c *Claimant) askLeader(leader finding) bool {
 	case c.Members.IsOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
 		c.DiscardState("the directory is an old copy, from when this node was the only voter")
 	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
-		// The leader has made that entry after the request. With an open gate, this node could depose the leader by its longer log.
+		// The leader created that entry after the request, yet it does not come after this node's last entry. With an open gate, this node
+		// could use its longer log to depose the leader.
 		c.StopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
 			response.Index, response.Term, last.Index, last.Term))
 	default:
@@ -201,7 +202,7 @@ func (c *Claimant) confirmed(leader *join.Response) {
 		id.Place = datadir.Place{Lock: c.Dir.LockID()}
 		if leader.Index != 0 { // a leader of an earlier version names no entry
 			id.Confirmed = datadir.Position{Term: leader.Term, Index: leader.Index}
-			id.MarkNewStores() // this log may rightly be shorter than the original's; see package rollback
+			id.MarkNewStores() // this log may legitimately be shorter than the original's; see package rollback
 		}
 	})
 	if err != nil {
@@ -222,7 +223,7 @@ func (c *Claimant) stopAsCopy(original string) {
 	}
 }
 
-// giveWay acts on the verdicts about this node's address, which a leader has confirmed in the past. It trusts only the members that it
+// giveWay acts on other members' verdicts about this node, whose address a leader has already confirmed. It trusts only the members that it
 // recognizes, because the nodes of a copied cluster would reject this node too.
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.

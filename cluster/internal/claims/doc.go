@@ -10,5 +10,5 @@
 //  3. The receiver judges the claim ([Judge]), and answers with its verdict and with the addresses that it knows.
 //  4. The sender acts on the verdicts ([Claimant]): it takes part in the group, keeps waiting, or stops.
 //
-// [Locks] remembers which directory each member last ran with, so that a directory that has moved can be told from a copy.
+// [Locks] remembers which directory each member last ran with, so that a directory that has moved can be distinguished from a copy.
 package claims

@@ -99,14 +99,17 @@ func (c *Judge) decide(ctx context.Context, id string, claim fence.Claim) fence.
 	current := c.Members.Address(member)
 	incumbent := fence.Silent
 	if current != claim.Addr {
-		if there, _ := peerAt(ctx, c.Link, claim.Addr); there.ID != id { // the claim has arrived late
+		peer, _ := peerAt(ctx, c.Link, claim.Addr)
+		if peer.ID != id { // the claim has arrived late
 			return fence.Undecided
 		}
 		incumbent = c.ProbeIncumbent(ctx, member, claim.Addr)
 	}
 	facts := c.facts(member)
 	facts.Claim, facts.Incumbent = claim, incumbent
-	if now, _ := c.Members.Find(id); now != member || facts.Current != current || ctx.Err() != nil {
+	latest, _ := c.Members.Find(id)
+	changed := latest != member || facts.Current != current // while this node waited for other nodes
+	if changed || ctx.Err() != nil {
 		return fence.Undecided
 	}
 	verdict := facts.Decide()
@@ -169,11 +172,11 @@ func (c *Judge) ProbeIncumbent(ctx context.Context, member raft.Server, claimed 
 	if addr == roster.PlaceholderAddr(member) || seeded.Bug == seeded.CopiedMember {
 		return fence.Silent
 	}
-	there, _ := peerAt(ctx, c.Link, addr)
-	if there.ID != string(member.ID) {
+	peer, _ := peerAt(ctx, c.Link, addr)
+	if peer.ID != string(member.ID) {
 		return fence.Silent
 	}
-	if there.Addr == claimed {
+	if peer.Addr == claimed {
 		return fence.Alias
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)

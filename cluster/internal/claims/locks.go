@@ -27,7 +27,7 @@ type Locks struct {
 	Members  *roster.Members
 	Claimant *Claimant
 
-	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
+	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which it is being sent
 
 	saving waitlock.Mutex // held while a lock ID is compared and saved
 }
@@ -75,8 +75,9 @@ func (l *Locks) record(id, lock string) {
 	}
 }
 
-// recordIfUnknown saves the lock ID from another member's answer. A node that was emptied needs that, because the others tell it their IDs
-// only once. An answer never replaces a known ID, because it may arrive after the claim of the member's next process.
+// recordIfUnknown saves the lock ID from another member's answer. A node whose directory was emptied relies on this, because the others
+// announce their lock IDs only once. An answer never replaces a known ID, because it may arrive after the claim of the member's next
+// process.
 func (l *Locks) recordIfUnknown(id, lock string) {
 	l.saving.Lock()
 	defer l.saving.Unlock()
@@ -88,7 +89,7 @@ func (l *Locks) recordIfUnknown(id, lock string) {
 // save writes a member's lock ID to the stable store, unless the group is stopping.
 func (l *Locks) save(id, lock string) {
 	done := make(chan struct{})
-	spawned := l.Tasks.Spawn(func() { // so the store stays open meanwhile
+	spawned := l.Tasks.Spawn(func() { // run as a task, so that the store stays open meanwhile
 		defer close(done)
 		_ = l.Stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
 	})

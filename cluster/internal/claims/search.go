@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// SearchTimeout limits a search, and maxNamed how many addresses it remembers that other nodes have named.
+	// SearchTimeout limits the duration of a search. maxNamed limits how many addresses from other nodes are remembered.
 	SearchTimeout = 5 * time.Second
 	maxNamed      = 100
 	// newcomerInterval is the time between two searches while this node's address is not confirmed.
@@ -63,12 +63,12 @@ type finding struct {
 	protocol.MemberResponse
 }
 
-// Run searches whenever that is needed, until the group stops.
+// Run searches whenever necessary, until the group stops.
 func (s *Search) Run() {
 	s.Claimant.checkOwnAddress()
-	for leaderless := 0; ; leaderless++ {
+	for roundsWithoutLeader := 0; ; roundsWithoutLeader++ {
 		if _, leader := s.State.Leader(); leader != "" {
-			leaderless = 0
+			roundsWithoutLeader = 0
 		}
 		if !s.Members.IsNewcomer() {
 			s.Locks.tell()
@@ -78,7 +78,7 @@ func (s *Search) Run() {
 		case s.Members.IsNewcomer():
 			s.Claimant.advance(s.search())
 			interval = newcomerInterval
-		case leaderless >= 2: // an election alone needs no search
+		case roundsWithoutLeader >= 2: // an election alone needs no search
 			s.Claimant.checkOwnAddress()
 			s.Claimant.giveWay(s.search())
 		case s.State.Leadership() != nil:
@@ -87,7 +87,7 @@ func (s *Search) Run() {
 			}
 			s.Claimant.giveWay(s.askAll(s.Tasks.Context(), s.Peers.Rejecting()))
 		}
-		if leaderless >= 2 && s.Self.Group != 0 {
+		if roundsWithoutLeader >= 2 && s.Self.Group != 0 {
 			s.AskIfRemoved(s.Tasks.Context())
 		}
 		if !tasks.Pause(s.Tasks.Context(), periodic.UntilNextRun(interval)) {
@@ -96,7 +96,7 @@ func (s *Search) Run() {
 	}
 }
 
-// search asks at all addresses that are known, and then at those that the answers name.
+// search queries all known addresses, and then any new addresses in the answers.
 func (s *Search) search() []finding {
 	ctx, cancel := context.WithTimeout(s.Tasks.Context(), SearchTimeout)
 	defer cancel()
@@ -190,7 +190,7 @@ func (s *Search) Remember(addr string) {
 	}
 }
 
-// askAll asks at several addresses at once, and returns the answers.
+// askAll queries several addresses concurrently, and returns the answers.
 func (s *Search) askAll(ctx context.Context, addrs []string) []finding {
 	answers := make(chan *finding)
 	for _, addr := range addrs {
@@ -209,11 +209,11 @@ func (s *Search) askAll(ctx context.Context, addrs []string) []finding {
 func (s *Search) ask(ctx context.Context, addr string) *finding {
 	ctx, cancel := context.WithTimeout(ctx, SearchTimeout)
 	defer cancel()
-	there, err := peerAt(ctx, s.Link, addr)
+	peer, err := peerAt(ctx, s.Link, addr)
 	if err != nil {
 		return nil
 	}
-	f := &finding{id: there.ID, addr: addr}
+	f := &finding{id: peer.ID, addr: addr}
 	if err := s.Claimant.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.MemberResponse); err != nil {
 		return nil
 	}

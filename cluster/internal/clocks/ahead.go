@@ -10,21 +10,21 @@ const SlewShare = 10
 // Zero means that the logs are not ahead. AheadUntil and the times of its methods are in ms since the epoch.
 type AheadUntil int64
 
-// NewAheadUntil returns the AheadUntil of logs that have the time log while the clocks show clock.
-func NewAheadUntil(log, clock int64) AheadUntil {
-	if log-clock <= Tolerance.Milliseconds() {
+// NewAheadUntil returns the AheadUntil for logs whose time is logTime while the clocks show clockTime.
+func NewAheadUntil(logTime, clockTime int64) AheadUntil {
+	if logTime-clockTime <= Tolerance.Milliseconds() {
 		return 0
 	}
-	return AheadUntil(clock + (log-clock)*SlewShare)
+	return AheadUntil(clockTime + (logTime-clockTime)*SlewShare)
 }
 
-// LogTime returns the time of the logs when the clocks show clock.
+// LogTime returns the time in the logs at the given clock time.
 func (u AheadUntil) LogTime(clock int64) int64 { return clock + max(0, int64(u)-clock)/SlewShare }
 
-// ClockTime returns what the clocks show when the logs have the time log.
+// ClockTime returns the clock time at which the logs reach the given time.
 func (u AheadUntil) ClockTime(log int64) int64 { return log - max(0, int64(u)-log)/(SlewShare-1) }
 
-// Near reports whether u and other differ so little that the cause may be the reading of clocks over the network.
+// Near reports whether u and other differ so little that the difference may come from reading clocks over the network.
 func (u AheadUntil) Near(other AheadUntil) bool {
 	const noise = 200 // ms of the logs' time
 	return max(u-other, other-u) <= noise*SlewShare
@@ -43,7 +43,8 @@ type StepDetector struct {
 // Observe takes a result of Majority. A change that comes with new members is not a step: they have outvoted the first node's clock.
 func (d *StepDetector) Observe(majority Range, members int) {
 	if majority.Narrow() {
-		d.stepped = d.stepped || members == d.members && d.last.Ahead(majority) > Tolerance
+		setBack := members == d.members && d.last.Ahead(majority) > Tolerance
+		d.stepped = d.stepped || setBack
 		d.last, d.members = majority, members
 	}
 }

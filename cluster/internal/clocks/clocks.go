@@ -5,9 +5,9 @@
 //   - If a majority of the clocks shows at least T, a correct clock is among them. So the true time is T or later.
 //   - If a majority shows at most T, it is T or earlier.
 //
-// The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are not
-// a majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
-// one clock is wrong and another node stops. A node that has restarted has no previous Range, and adopts another member's.
+// The narrowest such Range is the median if all members answer and their number is odd. The Range is wide if the correct clocks that answer
+// are not a majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the correct
+// time when one clock is wrong and another node stops. A node that has restarted has no previous Range, and adopts another member's.
 //
 // The package reads no clock. Except for AheadUntil, each time is an offset from the caller's monotonic clock: the time since the epoch,
 // minus what that clock shows. Such an offset stays valid as time passes.
@@ -57,8 +57,8 @@ func (r Range) Ahead(other Range) time.Duration {
 	return max(0, r.Earliest-other.Latest) + min(0, r.Latest-other.Earliest)
 }
 
-// Majority returns the time on which most of the members agree. readings are those of the members that have answered. If these are not a
-// majority, the result is Unknown.
+// Majority returns the time on which most of the members agree. readings come from the members that have answered. If those members are not
+// a majority, the result is Unknown.
 func Majority(readings []Range, members int) Range {
 	need := members/2 + 1
 	if len(readings) < need {
@@ -93,9 +93,9 @@ func AheadOfOthers(readings []Range, i int) time.Duration {
 	return readings[i].Ahead(Majority(others, len(others)))
 }
 
-// stale is how much a clock has to be behind the newest entry for Start to ignore it. It is far more than a right clock can be,
-// even after the clocks were adjusted.
-const stale = time.Minute
+// maxClockLag is how far a clock may be behind the newest entry before Start ignores it. A correct clock is never that far behind, even
+// after the clocks were adjusted.
+const maxClockLag = time.Minute
 
 // Start returns the time at which a new leader begins, unless the log has a later one. agreed is what the members have agreed on.
 // readings are the clocks that have just answered. logged is the time of the newest entry, plus what is known to have passed since.
@@ -105,7 +105,7 @@ const stale = time.Minute
 func Start(agreed Range, readings []Range, logged time.Duration) time.Duration {
 	var plausible []time.Duration
 	for _, r := range readings {
-		if r.Latest >= logged-stale {
+		if r.Latest >= logged-maxClockLag {
 			plausible = append(plausible, r.Earliest)
 		}
 	}
@@ -117,9 +117,9 @@ func Start(agreed Range, readings []Range, logged time.Duration) time.Duration {
 
 // Logs is what a new leader knows of the present time in the logs of the cluster. Each time is a lower bound, or 0 if it is unknown.
 type Logs struct {
-	Own    time.Duration // in the log of its group
+	Own    time.Duration // the time in its own group's log
 	Latest time.Duration // the latest in any group, according to all members that have answered
-	Stored time.Duration // the same according to the AheadUntil that this node has stored
+	Stored time.Duration // like Latest, but according to the AheadUntil that this node has stored
 }
 
 // Continue returns the time at which a new leader begins. start is the result of Start.
@@ -131,8 +131,8 @@ type Logs struct {
 //     delayed.
 //   - If its own log is more than Tolerance ahead, a time that stood still during the election would fall behind the other groups.
 //
-// A log that is right does not follow another one that is ahead, since its keys would expire early. Nor does it follow the stored time:
-// the clocks may have been wrong when that was stored.
+// A log with the correct time does not follow another log that is ahead, since its keys would expire early. Nor does it follow the stored
+// time: the clocks may have been wrong when that was stored.
 func Continue(start time.Duration, logs Logs) time.Duration {
 	switch {
 	case logs.Own-start > Tolerance:

@@ -1,6 +1,6 @@
 // Package compaction keeps the log of a Raft group short, and its disk from filling up.
 //
-// The log can only be truncated behind a snapshot, and a snapshot needs free space itself. So two components work together, each on a
+// The log can only be truncated up to a snapshot, and a snapshot needs free space itself. So two components work together, each on a
 // goroutine of its own:
 //
 //   - The [Snapshotter] takes a snapshot when enough has been applied since the last one. Then it removes the entries that the snapshot

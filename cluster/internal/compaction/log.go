@@ -11,14 +11,14 @@ import (
 // With LimitLog, a snapshot is taken when three eighths of the limit have been written since the last one. Another three eighths are kept
 // as the tail that the snapshot covers. The rest is for the segments at both ends, which are only partly in use.
 const (
-	logShare  = 3
-	logShares = 8
+	logShare        = 3
+	logShareDivisor = 8
 )
 
 // snapshotBytes returns how many bytes of the log may be written before the next snapshot.
 func (s *Snapshotter) snapshotBytes() int64 {
 	if limit := s.LogLimit(); limit > 0 {
-		return min(s.MaxBytes, limit/logShares*logShare)
+		return min(s.MaxBytes, limit/logShareDivisor*logShare)
 	}
 	// The parts of unfinished uploads do not count: a snapshot would only write them again.
 	if s.UploadedBytes != nil {
@@ -32,7 +32,7 @@ func (s *Snapshotter) snapshotBytes() int64 {
 func (s *Snapshotter) trailingTarget() int64 {
 	keep := max(s.KeepLog(), 2*s.Stores.Snapshots.Newest().Size)
 	if limit := s.LogLimit(); limit > 0 {
-		keep = min(keep, limit/logShares*logShare)
+		keep = min(keep, limit/logShareDivisor*logShare)
 	}
 	return keep
 }
@@ -62,20 +62,20 @@ func (s *Snapshotter) bytesLeft() int64 {
 }
 
 // ExpectedSize returns how many bytes the next snapshot will take: the current size of the data plus an eighth, because the data grows
-// while the snapshot is written. The data may have grown by more than the log since the last snapshot: COPY is a short command that adds
-// much.
+// while the snapshot is written. Since the last snapshot, the data may have grown by more than the log has, because a short command such as
+// COPY can add a lot of data.
 func (s *Snapshotter) ExpectedSize() int64 {
-	const least = 64 << 10
+	const overhead = 64 << 10
 	size := s.Stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
 	if s.DataBytes != nil {
 		data := s.DataSize()
 		size = min(data, max(size, s.Stores.Snapshots.Newest().Size+data-s.sinceSnapshot.data.Load()))
 	}
-	return size + size/8 + least
+	return size + size/8 + overhead
 }
 
-// LastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. That may be an older one than the
-// newest on disk, if the newest could not be loaded.
+// LastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. Raft may be using an older snapshot than the
+// newest one on disk, if the newest could not be loaded.
 func (s *Snapshotter) LastSnapshotIndex() uint64 {
 	index, _ := strconv.ParseUint(s.State.Raft().Stats()["last_snapshot_index"], 10, 64) // always a number
 	return index
@@ -132,7 +132,7 @@ type Archive interface {
 }
 
 const (
-	// maxArchiveBacklog is how many bytes the log may grow for an archive that lags.
+	// maxArchiveBacklog is how many bytes the log may grow by while the archive lags.
 	maxArchiveBacklog = 1 << 30
 	// archiveWait is how long the compaction after a snapshot waits for the archive.
 	archiveWait = time.Second
@@ -160,7 +160,7 @@ func (s *Snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	}
 	bytes := s.trailingBytes() + min(maxArchiveBacklog, s.space.LastUsage().Spare()/4)
 	if limit := s.LogLimit(); limit > 0 {
-		bytes = min(bytes, limit/logShares*logShare)
+		bytes = min(bytes, limit/logShareDivisor*logShare)
 	}
 	oldest, err := s.Stores.Log.FirstToKeep(bytes, snapshot)
 	return min(from, max(needed, oldest)), err

@@ -41,7 +41,7 @@ type Snapshotter struct {
 	space         *SpaceMonitor
 	wake          chan struct{}
 	sinceSnapshot replayCost
-	cancelled     atomic.Pointer[atomic.Bool] // of the snapshot that is being taken, or nil
+	cancelled     atomic.Pointer[atomic.Bool] // the cancel flag of the snapshot in progress, or nil
 	// requested says that a snapshot has to be taken even if little was applied.
 	requested atomic.Bool
 	// InProgress is held while a snapshot is taken, and while one from the leader is installed.
@@ -88,7 +88,7 @@ type SnapshotterConfig struct {
 
 // Attempts describes the attempts to take a snapshot since the start of the node.
 type Attempts struct {
-	Running int       // attempts under way, or waiting for one that is
+	Running int       // attempts that are under way, or waiting for another to finish
 	Began   time.Time // when the attempt under way began
 	Count   uint64    // successful attempts
 	Tried   bool      // an attempt has ended; Failed and Took describe the last one
@@ -130,7 +130,7 @@ func (s *Snapshotter) Request() {
 	s.notify()
 }
 
-// NotifyIfDue wakes Run if a snapshot is due, for example one that was put off.
+// NotifyIfDue wakes Run if a snapshot is due, for example one that was postponed.
 func (s *Snapshotter) NotifyIfDue() {
 	if s.due() {
 		s.notify()
@@ -257,7 +257,7 @@ func (s *Snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error
 	return s.takeDuringChanges(ctx, cancelled)
 }
 
-// maxChanges is the most consecutive membership changes that takeDuringChanges waits for.
+// maxChanges is the maximum number of consecutive membership changes that takeDuringChanges waits for.
 const maxChanges = 5
 
 // takeDuringChanges takes a snapshot even while the membership changes. The library refuses snapshots between the commit of a change and
@@ -270,10 +270,10 @@ func (s *Snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.B
 		if err == nil || cancelled.Load() || s.State.Raft().CommitIndex() <= before {
 			return err
 		}
-		soon, cancel := context.WithTimeout(ctx, time.Second)
-		applied := s.Progress.Wait(soon, before+1)
+		waitCtx, cancel := context.WithTimeout(ctx, time.Second)
+		waitErr := s.Progress.Wait(waitCtx, before+1)
 		cancel()
-		if applied != nil {
+		if waitErr != nil {
 			return err // there was another reason, or the entry is a no-op
 		}
 	}

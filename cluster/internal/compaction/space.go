@@ -52,7 +52,7 @@ type SpaceMonitor struct {
 
 	// Only Run uses these:
 	stages     spaceStages
-	aloneSince time.Time // when this leader's disk became the only one that is short of space; zero if it is not
+	aloneSince time.Time // when this leader's disk became the only one that is short of space; zero otherwise
 }
 
 // SpaceConfig has what a SpaceMonitor needs. All fields are required.
@@ -82,7 +82,7 @@ type SpaceConfig struct {
 // LastUsage returns the last measurement.
 func (s *SpaceMonitor) LastUsage() *diskspace.Usage { return s.usage.Load() }
 
-// Measure measures the disk now. If the file system does not answer, or does not say how large it is, there is plenty of space.
+// Measure measures the disk now. If the file system does not answer, or does not say how large it is, it assumes plenty of space.
 func (s *SpaceMonitor) Measure() *diskspace.Usage {
 	free, total, err := s.DiskSpace()
 	if err != nil || total == 0 || seeded.Bug == seeded.FullDisks {
@@ -107,7 +107,9 @@ func (s *SpaceMonitor) SegmentBytes() int64 { return s.usage.Load().Segment }
 func (s *SpaceMonitor) AllowsSnapshot() bool {
 	s.Undo.Release(s.IsShortNow)
 	u := s.Measure()
-	return u.Free > u.Segment*(1+u.OtherGroups) || u.Snapshot > 0 && u.Free > u.Snapshot+MinFree
+	roomForSegment := u.Free > u.Segment*(1+u.OtherGroups)
+	restFits := u.Snapshot > 0 && u.Free > u.Snapshot+MinFree
+	return roomForSegment || restFits
 }
 
 // minDisk returns the size of the last snapshot, one segment of the log, and the reserve. A disk of that size or less has no spare space,
@@ -133,7 +135,9 @@ func (s *SpaceMonitor) SnapshotPays() bool {
 		return false
 	}
 	gain := s.snapshotter.sinceSnapshot.bytes.Load()
-	if last, next := s.Stores.Snapshots.Newest().Size, s.snapshotter.ExpectedSize(); next < last/2 { // much was deleted
+	last := s.Stores.Snapshots.Newest().Size
+	next := s.snapshotter.ExpectedSize()
+	if next < last/2 { // much was deleted
 		gain += last - next
 	}
 	return gain >= max(u.Segment, u.Spare())
@@ -183,7 +187,7 @@ func (s *SpaceMonitor) check(now time.Time) {
 			s.Log.Warn("an older snapshot cannot be removed", "error", err)
 		}
 		s.snapshotter.compactIfIdle()
-		s.Undo.Release(s.IsShortNow) // it may have links to what was just removed
+		s.Undo.Release(s.IsShortNow) // the undo files may hold links to what was just removed
 		u = s.Measure()
 	}
 	s.updateLimits(now, u)

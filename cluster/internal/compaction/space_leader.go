@@ -45,7 +45,8 @@ func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 		}
 	}
 	limits := s.Admission.Update(now, reported, len(voters), proposed, own.Segment/2)
-	s.transferIfAlone(now, reported, own.Spare() <= 0 && limits.Spare-proposed > 4*own.Segment)
+	onlyLeaderIsShort := own.Spare() <= 0 && limits.Spare-proposed > 4*own.Segment
+	s.transferIfAlone(now, reported, onlyLeaderIsShort)
 }
 
 // transferIfAlone transfers the leadership to the voter with the most space when this node's disk has been short for a while, and

@@ -48,13 +48,13 @@ func (s *SpaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog
 	if u.Total == 0 {
 		return // unknown
 	}
-	least := s.minDisk(u)
-	began, ended := s.stages.smallDisk.Change(u.Total <= least, now)
+	minSize := s.minDisk(u)
+	began, ended := s.stages.smallDisk.Change(u.Total <= minSize, now)
 	switch {
 	case began:
 		log.Error("the disk is too small: beside the last snapshot there is no room for the next one, however short the log is. "+
 			"Writes that need space are refused if a majority of the nodes is short of it. Give the node a larger disk, or "+
-			"delete data", "least", least)
+			"delete data", "least", minSize)
 	case ended:
 		log.Info("the disk is large enough again")
 	}

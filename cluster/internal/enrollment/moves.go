@@ -14,7 +14,7 @@ import (
 
 // This file has the leader's side of what happens when a member has a new address: steps 2 to 4 in package fence.
 
-// originalRuns refuses a new address for a member that still answers at its current address.
+// originalRuns is the error that rejects a new address for a member that still answers at its current address.
 type originalRuns struct{ id, addr string }
 
 // Error says that the asking node is a copy.
@@ -30,7 +30,7 @@ func (e *originalRuns) Unwrap() error { return errMemberRunning }
 func (r *Requests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
 	member, ok := r.Members.Find(request.ID)
-	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
+	mayMove := caller.Addr == "" || (claim != nil && claim.Newcomer)
 	if ok && !mayMove && r.Members.Address(member) != request.Addr {
 		return protocol.ErrFenced
 	}
@@ -70,7 +70,8 @@ func (r *Requests) checkOriginal(ctx context.Context, request *join.Request) err
 	if request.ID == r.Self.ID || r.Members.Address(member) == request.Addr {
 		return nil
 	}
-	if incumbent := r.Judge.ProbeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
+	incumbent := r.Judge.ProbeIncumbent(ctx, member, request.Addr)
+	if incumbent == fence.Running || incumbent == fence.Following {
 		if r.Self.Group != 0 { // group 0 has fenced it, so it is about to stop
 			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.Members.Address(member))
 		}

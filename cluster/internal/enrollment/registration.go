@@ -22,8 +22,8 @@ import (
 // RegistrationInterval is how often a node retries its requests to the leader.
 const RegistrationInterval = 200 * time.Millisecond
 
-// Registration tells the cluster what changed when this node started. It tells the leader this node's address for
-// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see package claims.
+// Registration tells the cluster what changed when this node started. It sends the leader this node's client address, and asks for a vote
+// if the node has joined as a future voter. A new cluster address is confirmed first; see package claims.
 type Registration struct {
 	Self         protocol.Self
 	Tasks        *tasks.Set

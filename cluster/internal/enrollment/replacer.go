@@ -32,10 +32,10 @@ const candidateTimeout = 3 * time.Second
 type Replacer struct {
 	ReplacerConfig
 
-	kept string // the last member that Options.MayRemove has kept; only Run uses it
+	kept string // the last member whose removal Options.MayRemove refused; only Run uses it
 
 	mu      sync.Mutex
-	silence map[raft.ServerID]time.Duration // of the members that did not answer in the last round; only replaced, never changed
+	silence map[raft.ServerID]time.Duration // how long each member that missed the last round has been silent; only replaced, never changed
 	asked   map[raft.ServerID]time.Time     // when a candidate last asked for its vote
 }
 
@@ -73,7 +73,7 @@ func NewReplacer(c ReplacerConfig) *Replacer {
 // (Registration.CorrectAddress).
 func (r *Replacer) Run() {
 	var measuredBy *proposal.Leadership
-	for leaderless := 0; ; {
+	for roundsWithoutLeader := 0; ; {
 		select {
 		case <-time.After(periodic.UntilNextRun(protocol.StatusInterval)):
 		case <-r.Tasks.Done():
@@ -83,17 +83,17 @@ func (r *Replacer) Run() {
 			measuredBy = leadership
 			r.setSilence(nil)
 		}
-		leaderless++
+		roundsWithoutLeader++
 		if _, leader := r.State.Leader(); leader != "" && !r.Members.WasRemoved() {
-			leaderless = 0
+			roundsWithoutLeader = 0
 		}
 		switch {
 		case measuredBy != nil:
 			r.removeGone()
-		case leaderless >= 2: // a mere election is not a reason to ask
+		case roundsWithoutLeader >= 2: // a mere election is not a reason to ask
 			r.RejoinIfRemoved()
 		}
-		if leaderless == 0 {
+		if roundsWithoutLeader == 0 {
 			r.CorrectAddress()
 		}
 	}
@@ -214,12 +214,14 @@ func (r *Replacer) prepareJoin(ctx context.Context, request *join.Request) error
 	other, taken := r.Members.At(request.Addr)
 	member, known := r.Members.Find(request.ID)
 	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !r.Peers.IsRunning(ctx, member)
-	if displaces := taken && !known; !displaces && !moves {
+	displaces := taken && !known
+	if !displaces && !moves {
 		return nil
 	}
-	reach, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
+	reachCtx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	if id, err := r.Link.Identify(reach, request.Addr); err != nil || id != request.ID {
+	id, err := r.Link.Identify(reachCtx, request.Addr)
+	if err != nil || id != request.ID {
 		return errors.Join(fmt.Errorf("the leader does not find the joining node at %s", request.Addr), err)
 	}
 	if moves {

@@ -185,11 +185,11 @@ func (r *Requests) handleJoin(ctx context.Context, request *join.Request, respon
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
 			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
-	h := r.HeartbeatTimeout.Milliseconds()
-	l := r.LeaseTimeout.Milliseconds()
-	if request.Heartbeat != h || request.Lease != l {
+	heartbeatMS := r.HeartbeatTimeout.Milliseconds()
+	leaseMS := r.LeaseTimeout.Milliseconds()
+	if request.Heartbeat != heartbeatMS || request.Lease != leaseMS {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
-			request.Name(), ErrMemberTimeouts, request.Heartbeat, request.Lease, h, l)
+			request.Name(), ErrMemberTimeouts, request.Heartbeat, request.Lease, heartbeatMS, leaseMS)
 	}
 	if err := r.Replacer.prepareJoin(ctx, request); err != nil {
 		return err
@@ -201,13 +201,15 @@ func (r *Requests) handleJoin(ctx context.Context, request *join.Request, respon
 	if err := r.checkReachable(ctx, request); err != nil {
 		return err
 	}
-	if err := r.Changes.Add(ctx, request.ID, request.Addr); errors.Is(err, reconfig.ErrMemberID) {
+	err := r.Changes.Add(ctx, request.ID, request.Addr)
+	switch {
+	case errors.Is(err, reconfig.ErrMemberID):
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
 			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
-	} else if errors.Is(err, reconfig.ErrMemberAddr) {
+	case errors.Is(err, reconfig.ErrMemberAddr):
 		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with its old --node-id; "+
 			"or send RAFT REMOVE with that id to the leader first", err)
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
 	if known && seeded.Bug == seeded.EmptiedVoter {
@@ -285,7 +287,7 @@ func (r *Requests) confirmMajority(ctx context.Context, item []byte, response *j
 	return nil
 }
 
-// handleRecover answers a member that has lost something. The entry is proposed first: it proves that this node leads, and
+// handleRecover answers a member that has lost data. The entry is proposed first: it proves that this node leads, and
 // therefore that it knows the current members.
 func (r *Requests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
@@ -307,13 +309,13 @@ func (r *Requests) handleRecover(ctx context.Context, request *join.Request, res
 	return nil
 }
 
-// logRecovery logs that the node of a request is taken back after a loss of data.
+// logRecovery logs that the requesting node is readmitted after losing data.
 func (r *Requests) logRecovery(request *join.Request) {
 	r.Log.Warn(request.Name()+" has lost data"+event.Of(r.Self.Group)+" that it had acknowledged: a majority of the others has everything, "+
 		"and it begins with an empty log", event.Recovery.Attr())
 }
 
-// admit returns an error unless the node of a request may join now.
+// admit returns an error unless the requesting node may join now.
 func (r *Requests) admit(ctx context.Context, request *join.Request) error {
 	if r.Self.Group == 0 {
 		if err := r.AdmitToCluster(ctx, request.Client); err != nil {
@@ -332,8 +334,9 @@ func (r *Requests) admit(ctx context.Context, request *join.Request) error {
 	return r.adoptAddress(ctx, request)
 }
 
-// adoptAddress lets a node join a data group at the address that it has in group 0. If it is a member at another address, that is changed.
-// If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
+// adoptAddress lets a node join a data group at the address that it has in group 0. If the node is already a member at another address, its
+// address is updated. If another member has the address, that member gets a placeholder. Group 0 has made sure that only one process has
+// the node's ID.
 func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) error {
 	if _, member := r.Members.Find(request.ID); member {
 		return r.Changes.ChangeAddress(ctx, request.ID, request.Addr)
@@ -341,7 +344,7 @@ func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) erro
 	return r.Changes.Vacate(ctx, request.Addr, request.ID)
 }
 
-// handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the
+// handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must belong to the term in which the
 // leader saw that the node is not a member.
 func (r *Requests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
 	term := r.State.Raft().CurrentTerm()

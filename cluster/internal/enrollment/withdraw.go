@@ -13,7 +13,7 @@ import (
 
 var errNotNewMember = errors.New("the leader has changed since the node has joined, or the node has joined again")
 
-// unfitSettings is an error of Options.CheckJoinSettings. It refuses a node for good.
+// unfitSettings wraps an error from Options.CheckJoinSettings. It rejects a node permanently.
 type unfitSettings struct{ error }
 
 // checkSettings refuses a node that would exit because of its settings, so that it does not become a member in the first place. A leader
@@ -28,7 +28,7 @@ func (r *Requests) checkSettings(request *join.Request) error {
 	return nil
 }
 
-// newMembers has the result of step 1. The zero value is empty.
+// newMembers records the entries that added new members in the current term (step 1). The zero value is empty.
 type newMembers struct {
 	mu      sync.Mutex
 	term    uint64
@@ -49,14 +49,14 @@ func (c *newMembers) joined(id string, response *join.Response) {
 	}
 }
 
-// has reports whether a node has become a member with the entry at an index and in a term.
+// has reports whether the entry with the given term and index is the one that added the node as a member.
 func (c *newMembers) has(id string, term, index uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return index != 0 && c.term == term && c.entries[id] == index
 }
 
-// handleWithdraw takes step 3.
+// handleWithdraw performs step 3.
 func (r *Requests) handleWithdraw(ctx context.Context, request *join.Request) error {
 	if !r.newMembers.has(request.ID, r.State.Raft().CurrentTerm(), request.Applied) {
 		return errNotNewMember

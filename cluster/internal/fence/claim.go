@@ -10,7 +10,7 @@ type Claim struct {
 	Last Position `json:"last"`
 	// Newcomer says that no leader has confirmed Addr yet.
 	Newcomer bool `json:"newcomer,omitempty"`
-	// Lock identifies its directory. A newcomer names it only as the evidence for Vacated.
+	// Lock identifies its directory. A newcomer sends it only as evidence for Vacated.
 	Lock string `json:"lock,omitempty"`
 	// Vacated lists addresses at which the newcomer's own directory has run, and no longer runs. It is empty if the directory may be a copy.
 	Vacated []string `json:"vacated,omitempty"`
@@ -24,8 +24,8 @@ type Claim struct {
 // MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
 func (c *Claim) MayBeCopy() bool { return c.Newcomer && len(c.Vacated) == 0 }
 
-// CheckedAgainst returns the claim without the evidence that cannot be trusted. lock is the Lock with which the member has last run, or ""
-// if that is not known. If the member has continued with another directory, the claimant's directory is no better than a copy.
+// CheckedAgainst returns the claim without any evidence that cannot be trusted. lock is the Lock that the member last ran with, or "" if
+// unknown. If the member has since run with another directory, the claimant's directory is treated like a copy.
 func (c *Claim) CheckedAgainst(lock string) Claim {
 	checked := *c
 	if c.Lock != "" && lock != "" && c.Lock != lock {
@@ -42,7 +42,7 @@ type Position struct {
 
 // After reports whether a log that ends at p is more up to date than one that ends at q, as Raft defines that.
 func (p Position) After(q Position) bool {
-	return p.Term > q.Term || p.Term == q.Term && p.Index > q.Index
+	return p.Term > q.Term || (p.Term == q.Term && p.Index > q.Index)
 }
 
 // Verdict is the answer to a Claim. The strings are part of the protocol.
@@ -64,7 +64,7 @@ const (
 	Silent    Incumbent = iota // no process with the member's ID answers
 	Alias                      // the address leads to the claimant itself
 	Running                    // another process with the ID answers
-	Following                  // the same, and that process has a leader or is the leader
+	Following                  // like Running, and that process has a leader or is the leader
 )
 
 // Case is what a node knows when it judges a Claim.
@@ -82,7 +82,7 @@ type Case struct {
 	// Last is the last entry in the log of this node, and Applied is the last index that it has applied.
 	Last    Position
 	Applied uint64
-	// HasLeader says that this node has heard from a leader so recently that at most an election is under way.
+	// HasLeader says that this node has heard from a leader recently enough that, at worst, an election is under way.
 	HasLeader bool
 	// LeaderReported says that another node has a leader.
 	LeaderReported bool

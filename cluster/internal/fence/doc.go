@@ -47,13 +47,13 @@
 //
 // # The same directory
 //
-// A container that restarts at another address has no original. It shows that with the ID of its lock file, which is the one that it had at
-// its old address (Claim.Vacated). But a directory cannot know that a copy has run in its place since:
+// A container that restarts at another address has no original. It proves this with the ID of its lock file, which is the same as at its
+// old address (Claim.Vacated). But a directory cannot know whether a copy has run in its place since:
 //
 //	F stops, and continues at the same address with a copy of its directory. L and F acknowledge a write, and crash. The old directory
 //	starts at another address, and elects a leader with the third node.
 //
 // So after each start, a member and the others exchange their lock IDs, and save them. A newcomer with another lock ID counts as a possible
 // copy (Claim.CheckedAgainst). The ID also covers the directory's path, so a directory that was renamed to make room for its copy proves
-// nothing. The schedule remains possible if the old directory has kept its path, and the third node has never heard from the copy.
+// nothing. The scenario above remains possible if the old directory has kept its path, and the third node has never heard from the copy.
 package fence

@@ -40,7 +40,7 @@ func (g *Gate) Address(id, listed string) string {
 	return listed
 }
 
-// Accept makes addr the address of a member, for as long as the membership has the address listed.
+// Accept makes addr the address of a member, for as long as the member's address in the membership equals listed.
 func (g *Gate) Accept(id, listed, addr string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

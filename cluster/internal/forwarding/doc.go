@@ -1,8 +1,8 @@
 // Package forwarding sends a follower's writes to the leader, and finds out what became of them.
 //
-// A write must be applied at most once, even if the connection breaks before the answer arrives. So each frame is sent as a request with
-// the given ID, which names the leader's term (proposal.RequestID). The leader accepts each ID once, and records it in the entry. The
-// follower then has two ways to learn the outcome, and uses whichever is first:
+// A write must be applied at most once, even if the connection breaks before the answer arrives. So each frame is sent as a request with a
+// unique ID, which includes the leader's term (proposal.RequestID). The leader accepts each ID once, and records it in the entry. The
+// follower then has two ways to learn the outcome, and uses whichever comes first:
 //
 //   - The leader answers.
 //   - The follower's own log shows the entry. Or the log shows an entry of a later term, which proves that the request will never be

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// resendPause is how long a request waits for news in this node's log before it is sent to the same leader again.
+	// resendPause is how long a request waits to appear in this node's log before it is sent to the same leader again.
 	resendPause = 200 * time.Millisecond
 	// lastAnswerWait limits awaitLastAnswer.
 	lastAnswerWait = 500 * time.Millisecond
@@ -52,16 +52,16 @@ type Route struct {
 type Forwarder struct {
 	ready    func()
 	onAnswer func([]byte, error) // the method answered, allocated once
-	results  chan sendResult     // of call; it has room for one
+	results  chan sendResult     // receives the result of call; buffered for one value
 
 	route    *Route
-	id, addr string // of the leader; empty if none is known
+	id, addr string // the leader's; empty if none is known
 	to       string // link.To(id, addr)
 
 	identified bool   // the frame is sent as a request. Otherwise Wait sends it once
-	frame      []byte // if not identified
+	frame      []byte // set only if identified is false
 	request    proposal.Request
-	body       []byte       // of protocol.CallRequest
+	body       []byte       // the body of protocol.CallRequest
 	copies     int          // how many copies of the request the link has accepted
 	call       link.Started // the last copy
 }
@@ -82,7 +82,9 @@ func New(ready func()) *Forwarder {
 
 // Start begins to forward a frame. It does not block.
 func (f *Forwarder) Start(r *Route, frame []byte, items int, sinks []any) {
-	term := r.State.CurrentTerm() // first: a leader of an earlier term rejects the request, and a leader of a later term would never get it
+	// Read the term before the leader. A request whose term is too old is merely rejected, but the leader of a newer term would never
+	// get a request that was sent to its predecessor.
+	term := r.State.CurrentTerm()
 	if addr, id := r.State.Leader(); id != f.id || addr != f.addr {
 		f.id, f.addr, f.to = id, addr, link.To(id, addr)
 	}
@@ -94,7 +96,8 @@ func (f *Forwarder) Start(r *Route, frame []byte, items int, sinks []any) {
 		f.ready()
 		return
 	}
-	f.body = AppendRequest(f.body[:0], r.Proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
+	requestID := r.Proposer.Requests().Start(&f.request, term, items, sinks, f.ready)
+	f.body = AppendRequest(f.body[:0], requestID, frame)
 	if !f.send() {
 		f.ready()
 	}
@@ -110,17 +113,17 @@ func AppendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
 
 // DecodeRequest decodes what AppendRequest has appended.
 func DecodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error) {
-	const head = 3 * 8
-	if len(body) < head {
+	const headSize = 3 * 8
+	if len(body) < headSize {
 		return id, nil, protocol.ErrMalformed
 	}
 	id.Term = binary.BigEndian.Uint64(body)
 	id.Incarnation = binary.BigEndian.Uint64(body[8:])
 	id.Number = binary.BigEndian.Uint64(body[16:])
-	return id, body[head:], nil
+	return id, body[headSize:], nil
 }
 
-// send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group stops.
+// send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group is stopping.
 func (f *Forwarder) send() (ok bool) {
 	if f.route.Tasks.Stopping() {
 		return false
@@ -150,8 +153,8 @@ func (f *Forwarder) answered(b []byte, err error) {
 		r = sendResult{final: f.copies == 1, err: protocol.DecodeNotLeader(b)}
 	}
 	f.results <- r
-	// Ending the request here keeps the Machine away from the sinks, so Wait does not block. If the Machine has them, the request calls
-	// ready afterwards.
+	// Ending the request here stops the Machine from taking the sinks, so Wait does not block. If the Machine already has them, the request
+	// calls ready later.
 	if !r.final || f.request.TryEnd() {
 		f.ready()
 	}
@@ -166,12 +169,12 @@ func (f *Forwarder) Wait(ctx context.Context) (answer []byte, index uint64, err 
 	case f.addr == "":
 		return nil, 0, f.route.State.NotLeader()
 	}
-	ctx.Done() // Options.HandleForward may block without it
+	ctx.Done() // Submission.Wait promises this call before it blocks, and Options.HandleForward may block without making it
 	answer, err = f.route.SendOnce(ctx, f.route.Self.Group, f.id, f.addr, f.frame)
 	return answer, 0, err
 }
 
-// end gives up what is left of the request. Afterwards neither the link nor the Machine uses anything of it.
+// end abandons what is left of the request. Afterwards neither the link nor the Machine refers to it.
 func (f *Forwarder) end(ctx context.Context) {
 	f.call.End()
 	if len(f.results) > 0 {
@@ -198,7 +201,8 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 	}
 	for {
 		var r sendResult
-		switch outcome, index, changed := f.request.Outcome(); {
+		outcome, index, changed := f.request.Outcome()
+		switch {
 		case outcome == proposal.Applied:
 			return nil, index, nil
 		case len(f.results) > 0:
@@ -266,7 +270,7 @@ func (f *Forwarder) dial() <-chan bool {
 	return dialed
 }
 
-// sendAfterDial sends a copy of the request, or reports on the channel results why it cannot.
+// sendAfterDial sends a copy of the request, or sends the reason why it cannot to f.results.
 func (f *Forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	withdrawn := connected && isWithdrawn(ctx)
 	switch {

@@ -14,7 +14,7 @@ var errReadOnly = errors.New("this node cannot go on, and does not change its lo
 // Log is a raft.LogStore without gaps. All exported fields are required.
 type Log struct {
 	Store raft.LogStore
-	// Fatal stops the node, and Failed reports whether anything has done so.
+	// Fatal stops the node, and Failed reports whether the node has been stopped by any fatal error.
 	Fatal  func(error)
 	Failed func() bool
 

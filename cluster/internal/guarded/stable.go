@@ -19,8 +19,9 @@ type Stable struct {
 	started atomic.Bool // NewRaft has written the term; each later write comes from the library's main loop
 }
 
-// SetUint64 implements raft.StableStore. If the main loop cannot write a term, SetUint64 ends that goroutine. After an error the library
-// would panic, and after a nil result it would act in a term that a restart forgets. Its deferred calls run, so Raft.Shutdown still works.
+// SetUint64 implements raft.StableStore. If the main loop cannot write a term, SetUint64 ends that goroutine, because it cannot safely
+// return: the library would panic on an error, and on success it would act in a term that a restart forgets. The goroutine's deferred calls
+// run, so Raft.Shutdown still works.
 //
 // NewRaft gets the error, since its caller can recover.
 func (s *Stable) SetUint64(key []byte, value uint64) error {

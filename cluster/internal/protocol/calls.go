@@ -43,8 +43,8 @@ const unknownCall = "unknown kind of call"
 // The first byte of an answer to CallForward, CallReadIndex, CallRequest and CallLease.
 const (
 	ReplyOK        byte = 0 // the result follows
-	ReplyNotLeader byte = 1 // the leader follows, as JSON of join.Leader; to CallLease it means that the lease is refused
-	ReplyInLog     byte = 3 // to CallRequest: the caller has to learn the outcome from its own log
+	ReplyNotLeader byte = 1 // the leader follows, as JSON of join.Leader; for CallLease it means that the lease is refused
+	ReplyInLog     byte = 3 // for CallRequest: the caller has to learn the outcome from its own log
 )
 
 // ErrMalformed means that the body of a call or its answer cannot be decoded.
@@ -81,7 +81,7 @@ func UnknownKind(kind byte) error {
 	return fmt.Errorf(unknownCall+" %d: the caller is of a newer version", kind)
 }
 
-// DecodeNotLeader returns the error that an answer of raftstate.State.NotLeaderReply stands for.
+// DecodeNotLeader returns the error that corresponds to a reply from raftstate.State.NotLeaderReply.
 func DecodeNotLeader(b []byte) error {
 	var hint join.Leader
 	if len(b) > 1 && b[0] == ReplyNotLeader {

@@ -46,6 +46,6 @@ var ErrMemberUnknown = errors.New("no node with this id in the cluster")
 
 // IsNotLeader reports whether err means that nothing was done because the node does not lead.
 func IsNotLeader(err error) bool {
-	var lead *NotLeaderError
-	return errors.As(err, &lead)
+	var notLeader *NotLeaderError
+	return errors.As(err, &notLeader)
 }

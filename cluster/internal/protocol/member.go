@@ -11,7 +11,7 @@ type MemberRequest struct {
 	Claim *fence.Claim `json:"claim,omitempty"`
 }
 
-// MemberResponse is the answer to CallMember. Its own fields answer a claim.
+// MemberResponse is the answer to CallMember. The fields that it adds to join.Response answer a claim.
 type MemberResponse struct {
 	join.Response
 	Verdict   fence.Verdict `json:"verdict,omitempty"`

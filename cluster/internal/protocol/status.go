@@ -23,12 +23,12 @@ type NodeStatus struct {
 	CallerIsMember bool     // the node that asks is a member, as far as this node knows
 	LeaderID       string   // the leader, as far as this node knows
 	ClientAddr     string   // its address for clients
-	FeatureLevel   uint64   // the newest one that its Machine can apply; 0 from a version that has none
+	FeatureLevel   uint64   // the newest level that its Machine can apply; 0 from a version without levels
 	Skipped        []string // see skipping.Skipper.List
 	Space          diskspace.Report
 	SentinelPort   uint64 // Options.SentinelPort
 	AgreedTime     int64  // in ms since the epoch; 0 if it does not know it. See timekeeping.Clocks.AgreedTime
-	LogTime        int64  // the same for timekeeping.Clocks.LatestLogTime. Only group 0 reports it
+	LogTime        int64  // likewise for timekeeping.Clocks.LatestLogTime. Only group 0 reports it
 	DataLimit      int64  // Options.DataLimit
 }
 
@@ -75,12 +75,16 @@ func (s *NodeStatus) Encode() []byte {
 	b = append(b, s.ClientAddr...)
 	b = binary.AppendUvarint(b, s.FeatureLevel)
 	skipped := strings.Join(s.Skipped, " ")
-	b = append(binary.AppendUvarint(b, uint64(len(skipped))), skipped...)
+	b = binary.AppendUvarint(b, uint64(len(skipped)))
+	b = append(b, skipped...)
+	// The remaining fields are optional. Trailing zeros are left out.
 	if s.SentinelPort == 0 && s.AgreedTime == 0 && s.LogTime == 0 && s.DataLimit == 0 {
 		return s.Space.Append(b)
 	}
-	b = binary.AppendUvarint(s.Space.OrUnlimited().Append(b), s.SentinelPort)
-	b = binary.AppendVarint(binary.AppendVarint(b, s.AgreedTime), s.LogTime)
+	b = s.Space.OrUnlimited().Append(b)
+	b = binary.AppendUvarint(b, s.SentinelPort)
+	b = binary.AppendVarint(b, s.AgreedTime)
+	b = binary.AppendVarint(b, s.LogTime)
 	if s.DataLimit == 0 {
 		return b
 	}

@@ -41,8 +41,8 @@ type Voter struct {
 	State    VoterState
 }
 
-// CheckMajority returns nil if a majority of a group's voters is current, not counting one node, whose ID is in the argument without. That
-// node need not be a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is an error too.
+// CheckMajority returns nil if a majority of a group's voters is current, not counting the node whose ID is without. That node need not be
+// a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is also an error.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {

@@ -38,10 +38,11 @@ func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 	defer cancel()
 	answers := make(chan LeaderMark, len(ids))
 	late := time.After(askAgainPause)
-	open := 0
-	atOnce := min(1, len(ids))
-	for open > 0 || len(ids) > 0 {
-		for _, id := range ids[:atOnce] {
+	pending := 0
+	// The first round asks only the likely leader. The second round asks all the others.
+	batchSize := min(1, len(ids))
+	for pending > 0 || len(ids) > 0 {
+		for _, id := range ids[:batchSize] {
 			requests.Go(panics.Guard(p.OnPanic, panics.Reply(answers, LeaderMark{}, func() LeaderMark {
 				if s, err := p.askStatus(ctx, number, id); err == nil && s.IsLeader && s.LeaderID == id {
 					return LeaderMark{ID: id, Term: s.Term}
@@ -49,12 +50,12 @@ func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 				return LeaderMark{}
 			})))
 		}
-		open += atOnce
-		ids = ids[atOnce:]
-		atOnce = len(ids)
+		pending += batchSize
+		ids = ids[batchSize:]
+		batchSize = len(ids)
 		select {
 		case m := <-answers:
-			open--
+			pending--
 			if m.ID != "" {
 				return m.ID, m.Term
 			}
@@ -64,14 +65,16 @@ func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 	return "", 0
 }
 
-// CheckWithout returns nil as soon as a group is shown to have a majority without the node with the given ID. Otherwise it returns the
-// error of CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
+// CheckWithout returns nil as soon as it has verified that a group keeps a majority without the node with the given ID. Otherwise it keeps
+// trying until ctx ends, and returns CheckMajority's error, so ctx needs a deadline. ids are the nodes to ask for the leader, as for
+// FindLeader.
 func (p *Poller) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	check := func(voters []Voter) error { return CheckMajority(number, voters, id) }
 	err := check(nil)
 	for ok := true; ok; ok = tasks.Pause(ctx, askAgainPause) {
 		attempt, cancel := context.WithTimeout(ctx, 2*protocol.StatusInterval) // the leader may change
-		if mark, voters := p.askLeader(attempt, number, ids); len(voters) > 0 {
+		mark, voters := p.askLeader(attempt, number, ids)
+		if len(voters) > 0 {
 			err = p.PollUntil(attempt, number, mark, voters, check)
 		}
 		cancel()
@@ -108,7 +111,7 @@ func (p *Poller) PollUntil(ctx context.Context, number int, mark LeaderMark, ids
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var requests sync.WaitGroup
-	var mu sync.Mutex // for voters and result
+	var mu sync.Mutex // guards voters and result
 	voters := make([]Voter, len(ids))
 	for i, id := range ids {
 		voters[i] = Voter{ID: id, Name: p.NameOf(id)}
@@ -136,7 +139,7 @@ func (p *Poller) PollUntil(ctx context.Context, number int, mark LeaderMark, ids
 	return result
 }
 
-// askState asks a voter for its status, and compares that with a mark.
+// askState asks a voter for its status, and compares the status with mark.
 func (p *Poller) askState(ctx context.Context, number int, mark LeaderMark, id string) VoterState {
 	s, err := p.askStatus(ctx, number, id)
 	switch {

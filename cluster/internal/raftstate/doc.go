@@ -6,7 +6,7 @@
 //   - [LeaderTime] has the time in the log, as the leader last reported it.
 //
 // A group creates all four before it opens its stores and starts Raft, and fills them in later. So a component keeps a pointer to the
-// State or the Stores, and never a copy of what is in them: at the time it is created, that is still nil.
+// State or the Stores, and never a copy of what is in them: those fields are still nil when the component is created.
 //
 // The package starts no goroutine and calls no other node.
 package raftstate

@@ -39,9 +39,9 @@ func (t *LeaderTime) note(timestamp int64) {
 	}
 }
 
-// isDelayed reports whether the time in the log has advanced too little between the last report and the next. That time runs at most a
-// tenth slower than the monotonic clock. isDelayed allows two tenths, so that reports are accepted again after the time has stood still
-// during an election.
+// isDelayed reports whether the next report was delayed, which shows as log time that has advanced too little since the last report. Log
+// time runs at most a tenth slower than the monotonic clock. isDelayed allows two tenths, so that reports are accepted again after log time
+// has stood still during an election.
 func isDelayed(next, last *proposal.Reading) bool {
 	passed := next.At.Sub(last.At)
 	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()

@@ -20,7 +20,7 @@ type Progress struct {
 	waiters map[*progressWaiter]struct{}
 }
 
-// progressWaiter waits for an index. reached is closed when that has been applied.
+// progressWaiter waits for an index. reached is closed when that index has been applied.
 type progressWaiter struct {
 	index   uint64
 	reached chan struct{}

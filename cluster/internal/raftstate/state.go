@@ -66,8 +66,8 @@ func (s *State) Leader() (addr, id string) {
 	if r == nil {
 		return "", ""
 	}
-	a, i := r.LeaderWithID()
-	return string(a), string(i)
+	raftAddr, raftID := r.LeaderWithID()
+	return string(raftAddr), string(raftID)
 }
 
 // CurrentTerm returns Raft's term, or 0 before Raft runs.

@@ -71,10 +71,10 @@ func (s *Stores) CheckOlderSnapshot() error {
 	return fmt.Errorf("an older snapshot lacks what the newest has, of index %d, and the log ends at %d", newest, last)
 }
 
-// SnapshotsNotNeeded reports whether Raft may be started again without any snapshot, after it has failed to load one: no snapshot
-// can be read, and the log goes back to the first entry. storage.FindDamage has checked that the log reaches as far as the
-// snapshots did. The library does not start while there are snapshots that it cannot read. After the failure it no longer sees
-// them.
+// SnapshotsNotNeeded reports whether Raft may be started again without a snapshot, after it has failed to load one. That is the case if no
+// snapshot is readable, and the log goes back to the first entry. storage.FindDamage has checked that the log reaches as far as the
+// snapshots did. A second start is needed because the library refuses to start while it sees unreadable snapshots, and the store hides them
+// only after the first failure.
 func (s *Stores) SnapshotsNotNeeded() bool {
 	usable, err := s.Snapshots.List()
 	if err != nil || len(usable) > 0 {

@@ -42,7 +42,7 @@ const (
 
 // sharedQuery is one query and its answer.
 type sharedQuery struct {
-	done chan struct{} // closed when the rest is final
+	done chan struct{} // closed when the other fields are final
 
 	asked time.Duration // just before the query began, on Options.LeaseClock
 	index uint64        // everything acknowledged before asked is at or below this index
@@ -61,7 +61,7 @@ func (c *coalescer) join(ctx context.Context) (*sharedQuery, error) {
 	}
 	running := c.running
 	c.mu.Unlock()
-	if !running { // the group stops
+	if !running { // the group is stopping
 		return nil, c.state.NotLeader()
 	}
 	select {

@@ -32,8 +32,8 @@ import (
 //
 //  1. Wait until the leadership is ready: an entry of its own term has been applied. Only then does the commit index cover what earlier
 //     leaders acknowledged. A commit index that points to the term's no-op is not enough, because the Machine never applies no-ops.
-//  2. Note the commit index: the read index. What is committed and not on the leader's disk yet does not count, because nobody has
-//     applied it.
+//  2. Note the commit index. This is the read index. Entries that are committed but not yet on the leader's disk do not count, because
+//     nobody has applied them.
 //  3. Prove that no newer leader had been elected when the read began, so that no other node can have acknowledged anything
 //     that is missing here. Either the lease is valid after step 2. Or a majority of the voters, asked after the read began,
 //     is in no newer term. A voter has a new term on its disk before it votes in it, so it cannot have forgotten the term.
@@ -52,7 +52,7 @@ type Reads struct {
 
 	mu         sync.Mutex
 	recent     []freshness           // newest last
-	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last question of voterQueries
+	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last of voterQueries
 }
 
 // Config has what Reads needs. All fields are required.
@@ -78,8 +78,8 @@ type Config struct {
 	LeaseClockStops bool
 }
 
-// freshness records that the state at index was current at the time in the field asked. The time is on Options.LeaseClock: on a clock that
-// stands still while the machine is suspended, an old state would seem to be new.
+// freshness records that the state at index was current at a given time. The time comes from Options.LeaseClock, because a clock that stops
+// while the computer is suspended would make an old state seem new.
 type freshness struct {
 	asked time.Duration
 	index uint64
@@ -151,7 +151,7 @@ func (r *Reads) deadlinePassed() bool {
 	return l != nil && due != 0 && due <= l.Now()
 }
 
-// confirmAlone takes steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
+// confirmAlone performs steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
 func (r *Reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
 	ready := l.Term() != 0
 	index = r.Committed.Index() // before the lease is checked
@@ -218,8 +218,8 @@ func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 // hedgeDelay is how long pollVoters waits for the minimum number of voters before it asks the others too.
 const hedgeDelay = 10 * time.Millisecond
 
-// pollVoters reports whether enough voters confirm that they have not moved beyond the given term. need is the number required. First it
-// asks only as many as it needs, and prefers those that answered last time.
+// pollVoters reports whether at least need voters confirm that they have not moved beyond the given term. At first it asks only as many as
+// it needs, and prefers those that answered last time.
 func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.ElectionTimeout)
 	defer cancel()
@@ -231,15 +231,16 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 	votes := make(chan vote, len(voters))
 	hedge := time.NewTimer(hedgeDelay)
 	defer hedge.Stop()
-	all, open := false, 0
-	for len(voters) > 0 || open > 0 || need <= 0 {
+	askAll := false
+	pending := 0
+	for len(voters) > 0 || pending > 0 || need <= 0 {
 		if need <= 0 {
 			return true
 		}
-		for len(voters) > 0 && (all || open < need) {
+		for len(voters) > 0 && (askAll || pending < need) {
 			v := voters[0]
 			voters = voters[1:]
-			open++
+			pending++
 			r.setUnanswered(v.ID, 1)
 			r.Tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
 				s, err := r.Peers.Request(ctx, v)
@@ -248,13 +249,13 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 		}
 		select {
 		case v := <-votes:
-			open--
+			pending--
 			if v.yes {
 				need--
 				r.setUnanswered(v.from, 0)
 			}
 		case <-hedge.C:
-			all = true
+			askAll = true
 		}
 	}
 	return false
@@ -300,11 +301,11 @@ func (r *Reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b[1:]), nil
 }
 
-// cancelWhenDeposed calls cancel as soon as this node follows another leader than the one with the given id. It returns when ctx ends.
+// cancelWhenDeposed calls cancel as soon as this node follows a leader other than the one with the given ID. It returns when ctx ends.
 func (r *Reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string) {
 	for {
 		changed := r.State.LeaderChanged()
-		if _, now := r.State.Leader(); now != "" && now != id {
+		if _, leader := r.State.Leader(); leader != "" && leader != id {
 			cancel()
 			return
 		}

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// patience is the factor by which Options.Wait is extended once a node of a cluster has connected. The longer wait covers several
+	// waitFactor is the factor by which Options.Wait is extended once a node of a cluster has connected. The longer wait covers several
 	// elections.
-	patience = 6
+	waitFactor = 6
 	// askTimeout limits a call of Options.Ask.
 	askTimeout = 2 * time.Second
 	// maxGuesses is how many addresses the node tries at a time for callers that have not proved anything.
@@ -31,7 +31,7 @@ const (
 
 var errRefused = errors.New("this node belongs to no cluster yet")
 
-// Notice is what a leader sends to the address of a member at which a node with another id answers. It is sent as JSON.
+// Notice is what a leader sends to a member's address when a node with a different ID answers there. It is sent as JSON.
 type Notice struct {
 	// Leader is the cluster address of the sender.
 	Leader string `json:"leader"`
@@ -57,7 +57,7 @@ type Options struct {
 	PingKind byte
 	// Wait is how long the node listens if no node of a cluster connects.
 	Wait time.Duration
-	// Ask returns the members that the node at an address (link.To) knows. It fails unless a majority confirms that this node leads.
+	// Ask returns the members that the node at an address (link.To) knows. It fails unless a majority confirms that the asked node leads.
 	Ask func(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error)
 }
 
@@ -74,7 +74,7 @@ type Watch struct {
 	caller    atomic.Pointer[string] // the host from which a node of a cluster has last connected
 
 	mu      sync.Mutex
-	asking  map[hint]chan struct{} // each is closed when its question is over
+	asking  map[hint]chan struct{} // each channel is closed when the query for its hint has finished
 	claim   *Claim
 	claimed chan struct{} // closed when claim is set
 }
@@ -118,7 +118,7 @@ func (w *Watch) Caller() string {
 func (w *Watch) Await(ctx context.Context) (*Claim, error) {
 	err := w.sleep(ctx, w.options.Wait)
 	if err == nil && w.Caller() != "" {
-		err = w.sleep(ctx, patience*w.options.Wait)
+		err = w.sleep(ctx, waitFactor*w.options.Wait)
 	}
 	w.mu.Lock()
 	pending := slices.Collect(maps.Values(w.asking))
@@ -155,7 +155,7 @@ func (w *Watch) Close() {
 	w.running.Wait()
 }
 
-// noteHello guesses the address of a node that connects.
+// noteHello guesses the cluster address of a node that connects: its host, with this node's port.
 func (w *Watch) noteHello(from net.Addr, clusterID, nodeID string) {
 	if clusterID == "" { // a node that wants to join
 		return
@@ -191,7 +191,7 @@ func (w *Watch) needsHint() bool {
 	return w.claim == nil && w.Caller() != ""
 }
 
-// refuseMessages refuses the messages of Raft until Close, and takes the address from those of a leader.
+// refuseMessages refuses the messages of Raft until Close, and uses the address in a leader's messages as a hint.
 func (w *Watch) refuseMessages() {
 	for {
 		select {
@@ -206,7 +206,8 @@ func (w *Watch) refuseMessages() {
 	}
 }
 
-// follow asks the node of a hint, unless that is under way or needless. It does not wait. After a failure the caller calls again.
+// follow queries the hinted node in the background, unless such a query is under way or unnecessary. It does not retry: the other node will
+// contact this one again, which produces a new hint.
 func (w *Watch) follow(h hint) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,7 +239,7 @@ func (w *Watch) ask(h hint) *Claim {
 		return nil
 	}
 	for _, m := range members {
-		if m.ID == h.member || h.member == "" && m.Addr == w.Addr() {
+		if m.ID == h.member || (h.member == "" && m.Addr == w.Addr()) {
 			return &Claim{Leader: h.addr, Member: m.ID, Members: members}
 		}
 	}

@@ -59,10 +59,10 @@ type Changer struct {
 
 	mu waitlock.Mutex
 
-	closed   atomic.Bool  // the group stops, and no further change or transfer begins
+	closed   atomic.Bool  // the group is stopping, so no further change or transfer may begin
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
 
-	failedTransfer atomic.Pointer[transferFailure] // the last one of this node; nil if there was none
+	failedTransfer atomic.Pointer[transferFailure] // this node's last failed transfer; nil if there was none
 }
 
 // transferFailure says when a transfer of the leadership has failed.
@@ -157,9 +157,9 @@ func (c *Changer) Add(ctx context.Context, id, addr string) error {
 	})
 }
 
-// ChangeAddress changes the address of a member, and fences the process at the old one. The caller has made sure that the member can be
-// reached there. If the membership has another member at that address, that one has moved as well, and its address is changed first: the
-// library requires all addresses to be distinct.
+// ChangeAddress changes the address of a member, and fences the process at the old address. The caller has made sure that the member can be
+// reached at the new one. If the membership lists another member at the new address, that member must have moved too. It gets a placeholder
+// first, because the library requires all addresses to be distinct.
 func (c *Changer) ChangeAddress(ctx context.Context, id, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -194,7 +194,7 @@ func (c *Changer) Vacate(ctx context.Context, addr, id string) error {
 func (c *Changer) DisplaceIfAt(ctx context.Context, member raft.Server, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now, _ := c.Members.At(addr); now != member {
+	if current, _ := c.Members.At(addr); current != member {
 		return errors.New("the membership has changed meanwhile")
 	}
 	return c.displace(ctx, member)
@@ -202,11 +202,11 @@ func (c *Changer) DisplaceIfAt(ctx context.Context, member raft.Server, addr str
 
 // displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
 func (c *Changer) displace(ctx context.Context, s raft.Server) error {
-	free := roster.PlaceholderAddr(s)
+	placeholder := roster.PlaceholderAddr(s)
 	release := c.Gate.Reserve(string(s.ID), c.Members.Address(s))
 	defer release()
-	c.Gate.Accept(string(s.ID), free, c.Members.Address(s))
-	return c.setAddress(ctx, s, free)
+	c.Gate.Accept(string(s.ID), placeholder, c.Members.Address(s))
+	return c.setAddress(ctx, s, placeholder)
 }
 
 func (c *Changer) setAddress(ctx context.Context, s raft.Server, addr string) error {
@@ -233,14 +233,14 @@ func (c *Changer) Remove(ctx context.Context, id string) error {
 	if err := c.checkMajority(ctx, c.Members.VotersWithout(s), ""); err != nil {
 		return err
 	}
-	self := id == c.Self.ID
-	if self {
+	isSelf := id == c.Self.ID
+	if isSelf {
 		if err := c.removeClientAddr(ctx, id); err != nil {
 			return err
 		}
 	}
 	err = c.Change(ctx, func() raft.Future { return c.State.Raft().RemoveServer(s.ID, 0, proposal.Timeout) })
-	if err != nil || self {
+	if err != nil || isSelf {
 		return err
 	}
 	if err := c.removeClientAddr(ctx, id); err != nil { // the member is gone all the same, so the caller must not try again
@@ -282,7 +282,7 @@ func (c *Changer) Transfer(ctx context.Context, id string) error {
 	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return c.State.Raft().LeadershipTransferToServer(s.ID, s.Address) })
 }
 
-// Change makes a change of the membership. There is no lease meanwhile.
+// Change makes a change of the membership. The lease is paused until the change is done.
 //
 // A heartbeat timeout later, an empty entry is proposed. The library starts to count the acknowledgements of a new voter only after it has
 // sent the change, so it can miss the acknowledgement of the change itself. If that is needed for a majority, the change is committed only
@@ -321,7 +321,7 @@ func (c *Changer) transferLeadership(ctx context.Context, targets []raft.Server,
 }
 
 // awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log and has accepted
-// a message after failedAt. The whole log is not enough: the library may still be waiting for an answer that was lost.
+// a message after failedAt. Having the whole log is not enough: the library may still be waiting for an answer that was lost.
 func (c *Changer) awaitAnyCurrent(ctx context.Context, voters []raft.Server, failedAt time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, c.ElectionTimeout)
 	defer cancel()
@@ -336,8 +336,8 @@ func (c *Changer) awaitAnyCurrent(ctx context.Context, voters []raft.Server, fai
 	})
 }
 
-// pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of
-// check, unless this node has lost its leadership.
+// pollVoters compares the progress of the given voters with the end of the log, until check accepts their states or ctx ends. It returns
+// the last result of check, unless this node has lost its leadership.
 func (c *Changer) pollVoters(ctx context.Context, voters []raft.Server, check func([]quorum.Voter) error) error {
 	var ids []string
 	for _, v := range voters {
@@ -362,14 +362,14 @@ func (c *Changer) run(ctx context.Context, start func() raft.Future, finished fu
 	}
 	future := raftstate.AbandonOnShutdown(c.State, start())
 	result := make(chan error, 1)
-	waiting := c.Tasks.Spawn(func() {
+	spawned := c.Tasks.Spawn(func() {
 		err := future.Error()
 		finished(err)
 		c.Lease.Resume()
 		result <- err
 		c.inFlight.Add(-1)
 	})
-	if !waiting { // the group stops, and no longer needs a lease
+	if !spawned { // the group is stopping, and no longer needs a lease
 		c.inFlight.Add(-1)
 		return c.State.NotLeader()
 	}

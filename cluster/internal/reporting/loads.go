@@ -54,17 +54,17 @@ func (l *Loads) Writing() (stop func()) {
 	})
 }
 
-// Load calls restore with the data of a snapshot, and reports its progress. The argument about is nil if the snapshot has no metadata.
-func (l *Loads) Load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
-	if about == nil {
+// Load calls restore with the data of a snapshot, and reports its progress. meta is nil if the snapshot has no metadata.
+func (l *Loads) Load(meta *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
+	if meta == nil {
 		return restore(data)
 	}
-	m := meter.New(about.Size, meter.Bytes)
+	m := meter.New(meta.Size, meter.Bytes)
 	defer l.OnLoad(m)()
 	defer m.Log(l.Log, "loading a snapshot")()
 	if err := restore(m.Reader(data)); err != nil {
 		if !l.State.Runs() { // otherwise the error is fatal
-			l.Log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", about.ID, "error", err)
+			l.Log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", meta.ID, "error", err)
 		}
 		return err
 	}
@@ -72,7 +72,7 @@ func (l *Loads) Load(about *raft.SnapshotMeta, data io.Reader, restore func(io.R
 	if l.State.Runs() {
 		text = "this node has installed the leader's snapshot"
 	}
-	l.logSnapshot(text, about.Index, about.Size, m.At(time.Now()).Elapsed)
+	l.logSnapshot(text, meta.Index, meta.Size, m.At(time.Now()).Elapsed)
 	return nil
 }
 
@@ -150,8 +150,8 @@ func (l *Loads) Replay(from, last uint64) {
 		return
 	}
 	m := meter.New(0, meter.Bytes)
-	var counted int64 // what the applier's counter of bytes was at the last poll; each snapshot lowers it
-	poll := func() (goesOn bool) {
+	var counted int64 // the applier's byte counter at the last poll; each snapshot lowers it
+	poll := func() (inProgress bool) {
 		end := min(last, l.State.Raft().CommitIndex())
 		ctx, cancel := context.WithTimeout(l.Tasks.Context(), ReplayPoll)
 		defer cancel()

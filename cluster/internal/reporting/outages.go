@@ -88,15 +88,15 @@ func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if err != nil {
 		log = log.With("error", err)
 	}
-	runs := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote))
+	nodeIsUp := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote))
 	switch {
-	case runs && !last.noted:
+	case nodeIsUp && !last.noted:
 		last.noted = true
 		log.Info(o.Names.Of(s) + " runs, but takes no part in " + event.Subject(o.Self.Group) + " yet")
-	case runs && !last.absent && silence >= absenceAfter:
+	case nodeIsUp && !last.absent && silence >= absenceAfter:
 		last.absent = true
 		log.Warn(o.Names.Of(s) + " runs, but still takes no part in " + event.Subject(o.Self.Group) + ": see its log")
-	case !runs:
+	case !nodeIsUp:
 		last.logged = true
 		log.Warn(o.Names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}

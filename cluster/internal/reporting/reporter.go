@@ -91,24 +91,24 @@ func (r *Reporter) LeaderSeen(leader raft.Server, term uint64) {
 //
 // It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its
 // removal.
-func (r *Reporter) MembersApplied(index uint64, now []raft.Server) {
+func (r *Reporter) MembersApplied(index uint64, current []raft.Server) {
 	before := r.members
-	r.members = now
+	r.members = current
 	if _, wasMember := roster.FindServer(before, r.Self.RaftID()); !wasMember || r.IsReplayed(index) {
 		return
 	}
 	for _, s := range before {
-		r.Names.ClientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
-		if _, stays := roster.FindServer(now, s.ID); !stays && s.ID != r.Self.RaftID() {
+		r.Names.ClientAddr(string(s.ID)) // cache the address, because the next entry deletes it for a removed member
+		if _, stays := roster.FindServer(current, s.ID); !stays && s.ID != r.Self.RaftID() {
 			r.enqueue(func() {
-				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(r.Self.Group), now)
+				r.logChange(s, r.formerName(s, current), "was removed from "+event.Subject(r.Self.Group), current)
 				r.Names.Forget(string(s.ID))
 			})
 		}
 	}
-	for _, s := range now {
+	for _, s := range current {
 		if what := describeChange(r.Self.Group, before, s); what != "" {
-			r.enqueue(func() { r.logChange(s, r.Names.Await(s), what, now) })
+			r.enqueue(func() { r.logChange(s, r.Names.Await(s), what, current) })
 		}
 	}
 }
@@ -140,14 +140,15 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 		where = " in " + event.Subject(group)
 	}
 	old, known := roster.FindServer(before, s.ID)
-	switch votes := s.Suffrage == raft.Voter; {
-	case !known && votes:
+	isVoter := s.Suffrage == raft.Voter
+	switch {
+	case !known && isVoter:
 		return "has joined " + event.Subject(group) + ", and has been given a vote"
 	case !known:
 		return "has joined " + event.Subject(group)
-	case votes && old.Suffrage != raft.Voter:
+	case isVoter && old.Suffrage != raft.Voter:
 		return "has been given a vote" + where
-	case !votes && old.Suffrage == raft.Voter:
+	case !isVoter && old.Suffrage == raft.Voter:
 		return "has no vote" + where + " any more"
 	case s.Address != old.Address && !roster.IsPlaceholder(s):
 		return "has the new cluster address " + string(s.Address) + where

@@ -92,18 +92,18 @@ func (m *Members) IsOnlyVoter() bool {
 func (m *Members) Started() {
 	if _, ok := m.Find(m.Self.ID); ok {
 		m.wasMember.Store(true)
-	} else if len(m.All()) > 0 && !m.Dir.Identity().Joining && !m.isHistory() {
+	} else if len(m.All()) > 0 && !m.Dir.Identity().Joining && !m.logPredatesJoin() {
 		m.MarkRemoved()
 	}
 }
 
-// isHistory reports whether the log of a data group ends before the entry with which this node has joined. Then its newest membership may
-// be from a time when this node had left the group. Mistaking that for a removal would make the node drop the group again and again.
-func (m *Members) isHistory() bool {
+// logPredatesJoin reports whether a data group's log ends before the entry that added this node. If so, its newest membership may date from
+// a time when this node had left the group. Mistaking that for a removal would make the node drop the group again and again.
+func (m *Members) logPredatesJoin() bool {
 	return m.Self.Group != 0 && m.State.Raft().LastIndex() < m.Dir.Identity().Confirmed.Index
 }
 
-// Applied checks a membership that has come out of the log: if this node is not in it, it was removed. After a start, old memberships are
+// Applied checks a membership that was applied from the log: if this node is not in it, it was removed. After a start, old memberships are
 // applied again, and this node may not be in them yet. So it counts as removed only if it is also missing from the newest membership.
 func (m *Members) Applied(members raft.Configuration) {
 	if slices.ContainsFunc(members.Servers, func(s raft.Server) bool { return s.ID == m.Self.RaftID() }) {
@@ -111,12 +111,12 @@ func (m *Members) Applied(members raft.Configuration) {
 		m.removed.Store(false)
 		return
 	}
-	if _, member := m.Find(m.Self.ID); !member && m.wasMember.Load() && !m.isHistory() {
+	if _, member := m.Find(m.Self.ID); !member && m.wasMember.Load() && !m.logPredatesJoin() {
 		m.MarkRemoved()
 	}
 }
 
-// SetCommitted records a membership that has come out of the log or out of a snapshot.
+// SetCommitted records a membership that was applied from the log or restored from a snapshot.
 func (m *Members) SetCommitted(servers []raft.Server) {
 	m.committed.Store(&servers)
 	for _, s := range servers {
@@ -134,9 +134,10 @@ func (m *Members) IsCommitted(member raft.Server) bool {
 	return ok && s.Address == member.Address
 }
 
-// NoteVote records whether the membership at index, which is being applied, gives this node the vote for which it has joined.
+// NoteVote records whether the membership at index, which is being applied, makes this node a voter after its latest join.
 func (m *Members) NoteVote(index uint64, members raft.Configuration) {
-	if self, ok := FindServer(members.Servers, m.Self.RaftID()); ok && self.Suffrage == raft.Voter && index > m.Dir.Identity().Confirmed.Index {
+	self, ok := FindServer(members.Servers, m.Self.RaftID())
+	if ok && self.Suffrage == raft.Voter && index > m.Dir.Identity().Confirmed.Index {
 		m.hadVote.Store(true)
 	}
 }

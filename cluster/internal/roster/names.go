@@ -97,7 +97,8 @@ func (n *Names) Await(s raft.Server) string {
 	ctx, cancel := context.WithTimeout(n.Tasks.Context(), nameTimeout)
 	defer cancel()
 	for n.ClientAddr(id) == "" && id != n.Self.ID && ctx.Err() == nil {
-		if answer, err := n.Call(ctx, n.Members.Locate(s), protocol.CallStatus, nil); err == nil {
+		answer, err := n.Call(ctx, n.Members.Locate(s), protocol.CallStatus, nil)
+		if err == nil {
 			status, _ := protocol.DecodeStatus(answer) // after an error the address is empty
 			n.remember(id, status.ClientAddr)
 			break

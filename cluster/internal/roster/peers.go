@@ -28,7 +28,7 @@ type Peers struct {
 
 	mu       sync.Mutex
 	statuses map[string]PeerStatus
-	pending  map[string]bool  // RequestAll has a request on its way
+	pending  map[string]bool  // RequestAll has a request in flight
 	failed   map[string]error // why the last request got no answer
 }
 
@@ -100,7 +100,7 @@ func (p *Peers) Request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 }
 
 // RequestAll requests the status of the other members and exchanges positions with them, if this node leads or knows no
-// leader. It does not wait for the answers. At most one request to each member is on its way.
+// leader. It does not wait for the answers. At most one request to each member is in flight.
 func (p *Peers) RequestAll() {
 	leads := p.State.Leadership() != nil
 	if _, id := p.State.Leader(); !leads && id != "" {
@@ -138,7 +138,7 @@ func (p *Peers) Ask(ctx context.Context) {
 		if peer.ID == p.Self.RaftID() || isRecent {
 			continue
 		}
-		requests.Go(panics.Guard(p.Tasks.OnPanic, func() { _, _ = p.Request(ctx, peer) })) // without an answer, the last one stays
+		requests.Go(panics.Guard(p.Tasks.OnPanic, func() { _, _ = p.Request(ctx, peer) })) // without an answer, the previous status is kept
 	}
 	requests.Wait()
 }

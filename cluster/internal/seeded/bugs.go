@@ -4,7 +4,7 @@ package seeded
 
 // The values of Bug.
 const (
-	// Lease: a leader answers reads with a lease that is over.
+	// Lease: a leader answers reads with an expired lease.
 	Lease = "lease"
 	// VerifyLeader: Raft's VerifyLeader is taken as a proof that no newer leader exists. It counts answers to heartbeats that
 	// were sent before it was called.
@@ -28,7 +28,8 @@ const (
 	CrashInstalling = "crash-installing"
 	// CopiedMember: a copy of a directory gets the address of its member while the original runs, and both count.
 	CopiedMember = "copied-member"
-	// OwnClock: the only voter of a group begins at its own wall clock, and the timestamps of every leader lean towards its own.
+	// OwnClock: the only voter of a group begins at its own wall clock, and the timestamps of every leader drift towards that leader's own
+	// clock.
 	OwnClock = "own-clock"
 	// DirectorySync: the directory of the snapshots is not synced when a snapshot has got its name.
 	DirectorySync = "directory-sync"

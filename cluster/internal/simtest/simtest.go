@@ -45,7 +45,7 @@ type Network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Run runs a test in simulated time, beside other tests. It panics if the test leaves a goroutine behind.
+// Run runs a test in simulated time, in parallel with other tests. It panics if the test leaves a goroutine behind.
 func Run(t *testing.T, test func(*T)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

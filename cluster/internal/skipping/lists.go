@@ -32,8 +32,8 @@ func (l skipLists) hasMajority() bool { return len(l.Answers) > l.Voters/2 }
 // missing returns how many voters have not answered.
 func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
 
-// fullestLists collects the lists. If no majority answers, or the last comparison has left an entry undecided, it also asks the leader, who
-// may reach more voters. The caller holds mu.
+// fullestLists collects as many of the lists as it can. If no majority answers, or the last comparison has left an entry undecided, it also
+// asks the leader, which may reach more voters. The caller holds mu.
 func (s *Skipper) fullestLists() skipLists {
 	own := s.collectLists(s.Members.Voters())
 	if !own.hasMajority() {
@@ -61,14 +61,14 @@ func (s *Skipper) collectLists(voters []raft.Server) skipLists {
 			answers <- &voterSkipList{Names: s.List(), Applied: applied}
 			continue
 		}
-		asking := s.Tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
+		spawned := s.Tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
 			status, err := s.Peers.Request(ctx, v)
 			if err != nil {
 				return nil
 			}
 			return &voterSkipList{Names: status.Skipped, Applied: status.Applied}
 		}))
-		if !asking { // the group stops
+		if !spawned { // the group is stopping
 			answers <- nil
 		}
 	}

@@ -52,10 +52,10 @@ type Skipper struct {
 	// Standalone says that this node's list decides alone, because there are no other nodes; see cluster/salvage.go.
 	Standalone bool
 
-	comparedTerm atomic.Uint64 // the term of the last comparison, or 0 to make another one
+	comparedTerm atomic.Uint64 // the term of the last comparison, or 0 to force a new comparison
 	awaitsVoters atomic.Bool   // a decision depends on voters that have not answered
 	anyListed    atomic.Bool   // skipped or undecided is not empty
-	warned       sync.Once     // about an entry that this node waits for
+	warned       sync.Once     // limits the warning about an undecided entry to one line
 
 	mu waitlock.Mutex // held during a comparison; guards its result:
 	// The names of entries that have not been reached: those that are to be skipped, and those that are not decided yet.
@@ -66,8 +66,8 @@ type Skipper struct {
 const Advice = "if this entry stops every node, and again after a start, the cluster can go on without it: start all nodes with " +
 	"--skip-entry and the name of the entry, as it stands here"
 
-// EntriesOf returns the names in Options.SkipEntries that belong to a group, without its number. It returns an error if a name of any
-// group is malformed.
+// EntriesOf returns the names in Options.SkipEntries that belong to a group, without the group's prefix. It returns an error if a name of
+// any group is malformed.
 func EntriesOf(number int, all []string) (names []string, err error) {
 	for _, name := range all {
 		group := 0
@@ -186,7 +186,7 @@ func (s *Skipper) decide(lists skipLists) error {
 	}
 	s.skipped, s.undecided = nil, nil
 	s.awaitsVoters.Store(false)
-	here, _ := s.Machine.Applied() // before the list, as in List
+	appliedHere, _ := s.Machine.Applied() // read before Skipped, for the same reason as in List
 	own := s.Machine.Skipped()
 	majority := lists.Voters/2 + 1
 	for name := range names {
@@ -211,9 +211,9 @@ func (s *Skipper) decide(lists skipLists) error {
 		wronglyApplied := skip && !skippedHere
 		wronglySkipped := applied >= majority && skippedHere
 		switch {
-		case index <= here && (wronglyApplied || wronglySkipped):
+		case index <= appliedHere && (wronglyApplied || wronglySkipped):
 			return s.diverged(name)
-		case index <= here:
+		case index <= appliedHere: // already handled, and in the same way as the majority
 		case skip:
 			s.skipped = append(s.skipped, name)
 		case undecided:
@@ -233,7 +233,7 @@ func (s *Skipper) diverged(name string) error {
 
 // Recheck starts a new comparison if the result may have changed. Housekeeping calls it every second.
 func (s *Skipper) Recheck() {
-	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
+	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // TryLock only checks that no comparison is under way
 		s.mu.Unlock()
 		s.comparedTerm.Store(0)
 		s.Tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has stopped the node

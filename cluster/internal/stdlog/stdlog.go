@@ -7,7 +7,7 @@
 //  2. capnslog replaces them.
 //  3. This package restores them, unless the program has chosen another output in the meantime.
 //
-// Both packages can go when raft-wal no longer depends on capnslog.
+// Both packages can be removed when raft-wal no longer depends on capnslog.
 package stdlog
 
 import (

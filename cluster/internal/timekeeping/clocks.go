@@ -31,7 +31,7 @@ const (
 	skipPeriod = time.Minute
 )
 
-// Clocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
+// Clocks determines the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
 // take their timestamps from it, so a group with one voter is as safe as the cluster. Package clocks has the rules.
 type Clocks struct {
 	Config
@@ -41,8 +41,8 @@ type Clocks struct {
 	agreed    atomic.Pointer[clocks.Range]
 	skipUntil atomic.Int64 // on the monotonic clock; see SkipTo
 
-	mu       sync.Mutex // guards changes of agreed, and the following
-	members  int        // their number at the last round
+	mu       sync.Mutex // guards changes of agreed, and the fields below
+	members  int        // the number of members at the last round
 	founders int        // the number of nodes that created the cluster with this one, until they are all members
 	steps    clocks.StepDetector
 }
@@ -62,7 +62,7 @@ type Config struct {
 	DialAgain func(to string)
 }
 
-// A Group is what this package uses of one Raft group.
+// A Group holds the parts of one Raft group that this package uses.
 type Group struct {
 	Self            protocol.Self
 	Tasks           *tasks.Set
@@ -86,7 +86,7 @@ type Round struct {
 	members    []raft.Server  // those that have answered; this node is the first
 	Readings   []clocks.Range // their wall clocks
 	remembered []clocks.Range // the agreed times of the other members that know one
-	logTime    time.Duration  // the latest time that they know of in any log, as an offset; 0 for none
+	logTime    time.Duration  // the latest time that those members know of in any log, as an offset; 0 for none
 }
 
 // clockAnswer is a member's answer in a Round.
@@ -146,9 +146,9 @@ func (c *Clocks) Nearest(t time.Duration) time.Duration {
 	return now + c.agreed.Load().Nearest(t-now)
 }
 
-// SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the log
-// may skip when members have joined, and when a new leader finds that it lags. It must not skip at other times, since all clocks may be
-// ahead for a moment. It never skips in a sharded cluster, where keys in other groups may have a TTL.
+// SkipTo implements proposal.Clocks. The node that created the cluster knew only its own clock, which may have been behind. So the log's
+// time may skip forward when members have joined, and when a new leader finds that it lags. It must not skip at other times, since all
+// clocks may be ahead for a moment. It never skips in a sharded cluster, where keys in other groups may have a TTL.
 func (c *Clocks) SkipTo() time.Duration {
 	now := c.Elapsed()
 	if now >= time.Duration(c.skipUntil.Load()) || c.IsSpread() {
@@ -165,17 +165,18 @@ func (c *Clocks) allowSkip() { c.skipUntil.Store(int64(c.Elapsed() + skipPeriod)
 // then waits until most voters of group 0 have reported their clocks, or the leadership ends. That costs no availability: without those
 // voters, this node serves no client anyway.
 func (c *Clocks) Start(g *Group, l *proposal.Leadership, newest int64) int64 {
-	root := c.Groups()
-	if len(root) == 0 {
+	groups := c.Groups()
+	if len(groups) == 0 {
 		return newest // the node is stopping
 	}
+	root := groups[0]
 	if seeded.Bug == seeded.OwnClock && g.Members.IsOnlyVoter() {
 		return max(newest, c.WallClock().UnixMilli())
 	}
 	for {
-		r := c.Ask(g, root[0], len(g.Members.Voters())/2+1, l.Ended())
-		if c.agreed.Load().Known() || r.hasMostOf(root[0].Members.Voters()) {
-			return max(newest, c.firstTimestamp(g, root[0], newest, r))
+		r := c.Ask(g, root, len(g.Members.Voters())/2+1, l.Ended())
+		if c.agreed.Load().Known() || r.hasMostOf(root.Members.Voters()) {
+			return max(newest, c.firstTimestamp(g, root, newest, r))
 		}
 		select {
 		case <-time.After(clockRetryPause):
@@ -230,15 +231,15 @@ func (c *Clocks) LatestLogTime() (latest int64) {
 
 // storeAheadUntil updates clocks.AheadUntil in node.json after a round, if this node knows the time.
 func (c *Clocks) storeAheadUntil(r Round) {
-	log := c.LatestLogTime()
+	logTime := c.LatestLogTime()
 	clock := c.AgreedTime()
 	if r.logTime != 0 {
-		log = max(log, (c.Elapsed() + r.logTime).Milliseconds())
+		logTime = max(logTime, (c.Elapsed() + r.logTime).Milliseconds())
 	}
-	if log == 0 || clock == 0 {
+	if logTime == 0 || clock == 0 {
 		return
 	}
-	until := clocks.NewAheadUntil(log, clock)
+	until := clocks.NewAheadUntil(logTime, clock)
 	stored := clocks.AheadUntil(c.Dir.Identity().AheadUntil)
 	c.mu.Lock()
 	if c.steps.SteppedBack() {
@@ -260,44 +261,45 @@ func (c *Clocks) ReadBeforePromotion(g *Group) {
 
 // Ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests are cancelled when g stops.
 //
-// It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
-// returns after clockGracePeriod.
+// Ask returns when all members have answered, the election timeout is over, or stop is closed. It returns earlier, after clockGracePeriod,
+// if it knows the time and the number of readings has reached enough.
 func (c *Clocks) Ask(g, root *Group, enough int, stop <-chan struct{}) Round {
 	ctx, cancel := context.WithTimeout(g.Tasks.Context(), g.ElectionTimeout)
 	defer cancel()
 	members := root.Members.All()
-	open := 0
+	pending := 0
 	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
 		if m.ID != c.NodeID {
-			open++
+			pending++
 			g.Tasks.Spawn(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
 	r := Round{members: []raft.Server{{ID: c.NodeID}}, Readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
-	current := open < len(members) && (open > 0 || root.State.Leadership() != nil)
+	isMember := pending < len(members)
+	membershipIsCurrent := isMember && (pending > 0 || root.State.Leadership() != nil)
 	grace := time.After(clockGracePeriod)
 	graceOver := false
-	for open > 0 {
+	for pending > 0 {
 		if graceOver && len(r.Readings) >= enough && c.knows(r, len(members)) {
 			break
 		}
 		select {
 		case a := <-answers:
-			open--
+			pending--
 			if a.err == nil {
 				r.add(a)
 			}
 		case <-grace:
 			graceOver = true
 		case <-stop:
-			open = 0
+			pending = 0
 		case <-ctx.Done():
-			open = 0
+			pending = 0
 		}
 	}
-	if current {
+	if membershipIsCurrent {
 		c.agree(r, len(members))
 	}
 	return r
@@ -320,7 +322,7 @@ func (c *Clocks) read(ctx context.Context, root *Group, member raft.Server) cloc
 	addr := root.Members.Locate(member)
 	b, err := root.Call(ctx, addr, protocol.CallStatus, nil)
 	if err != nil {
-		c.DialAgain(addr) // a more urgent call must not fail because this one has
+		c.DialAgain(addr) // this failure must not put a more urgent call into backoff
 		return clockAnswer{err: err}
 	}
 	s, err := protocol.DecodeStatus(b)

@@ -37,9 +37,9 @@ type Monitor struct {
 	result atomic.Pointer[Comparison]
 
 	// Only housekeeping uses these.
-	members int           // their number at the last comparison
-	last    time.Time     // when that began
-	pause   time.Duration // until the next one
+	members int           // the number of members at the last comparison
+	last    time.Time     // when the last comparison began
+	pause   time.Duration // the time until the next comparison
 
 	// Only the comparison uses these.
 	wrongClocks map[raft.ServerID]string // with the names of the members
@@ -104,16 +104,16 @@ func (m *Monitor) Compare() {
 func (m *Monitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
 	name := m.names.Of(member)
-	_, was := m.wrongClocks[member.ID]
-	is := isFarOff(ahead, was)
+	_, wasWrong := m.wrongClocks[member.ID]
+	isWrong := isFarOff(ahead, wasWrong)
 	switch {
-	case is && !was:
+	case isWrong && !wasWrong:
 		g.Log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
 			m.names.Subject(member, name), describeOffset(ahead)))
 		fallthrough
-	case is:
+	case isWrong:
 		m.wrongClocks[member.ID] = name
-	case was:
+	case wasWrong:
 		g.Log.Info("the clock of " + m.names.Subject(member, name) + " agrees with the other nodes' clocks again")
 		delete(m.wrongClocks, member.ID)
 	}
@@ -148,8 +148,8 @@ func (m *Monitor) checkGroups() (largest time.Duration) {
 
 // isFarOff reports whether an offset is too large. If it was too large before, the limit is lower, so that an offset near the limit does
 // not fill the log.
-func isFarOff(offset time.Duration, was bool) bool {
-	return offset.Abs() > clocks.Tolerance || was && offset.Abs() > clocks.Tolerance/2
+func isFarOff(offset time.Duration, wasFarOff bool) bool {
+	return offset.Abs() > clocks.Tolerance || (wasFarOff && offset.Abs() > clocks.Tolerance/2)
 }
 
 // describeOffset returns a text such as "1h0m0s ahead of".

@@ -28,7 +28,7 @@ type Applied struct {
 	Group   int      `json:"group"`
 	First   uint64   `json:"first"`
 	Last    uint64   `json:"last"`
-	Skipped []string `json:"skipped,omitempty"` // names of entries
+	Skipped []string `json:"skipped,omitempty"` // the names of the skipped entries
 }
 
 // Flush says where in a log a flush is.
@@ -43,7 +43,7 @@ type Flush struct {
 type History struct {
 	Dir string
 	Applied
-	Flushes []Flush   // of a set, the oldest first
+	Flushes []Flush   // oldest first; only a set has them
 	Damage  error     // why Flushes is incomplete; the rest can still be used
 	Current time.Time // when these stores last had all that the leader had applied; zero for a set
 }
@@ -67,14 +67,14 @@ func ReadHistory(dir string) (History, error) {
 		h.parseFlushes(raw)
 		return h, nil
 	}
-	about, err := os.Stat(path)
+	info, err := os.Stat(path)
 	if err == nil {
-		h.Current = about.ModTime()
+		h.Current = info.ModTime()
 	}
 	return h, err
 }
 
-// parseFlushes reads the lines up to the flush at h.Last. Those after it are unfinished.
+// parseFlushes reads the lines up to the flush at h.Last. Any later lines come from an unfinished write.
 func (h *History) parseFlushes(lines []byte) {
 	damage := fmt.Errorf("%s is damaged, so flushes up to entry %d may not be listed", filepath.Join(h.Dir, flushesFile), h.Last)
 	for line := range bytes.Lines(lines) {
@@ -107,7 +107,7 @@ type Publisher struct {
 // History.Current, so that a reader can distinguish an idle group from a node that lags or is stopped. A zero time leaves History.Current
 // unchanged.
 //
-// Publish does not sync, and ignores errors. An older file is still true, and the next call replaces one that a crash has damaged.
+// Publish does not sync, and ignores errors. An older file is still accurate, and the next call replaces one that a crash has damaged.
 func (p *Publisher) Publish(a Applied, current time.Time) {
 	if p.written == nil {
 		p.written = &History{Current: time.Unix(0, 0)}

@@ -13,10 +13,10 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// pause is the shortest time between two writes of Run. A test suite may flush a thousand times a second.
-const pause = 250 * time.Millisecond
+// syncInterval is the shortest time between two writes by Run. A test suite may flush a thousand times a second.
+const syncInterval = 250 * time.Millisecond
 
-// Group is what a Recorder needs of a group on this node.
+// Group is what a Recorder needs to know about a group on this node.
 type Group struct {
 	Cluster  string
 	Number   int
@@ -33,11 +33,11 @@ type Recorder struct {
 	open  *set // the last set that this Recorder has written to; guarded by store.mu
 
 	mu      sync.Mutex
-	pending []Flush // that are not in a set yet
+	pending []Flush // flushes that are not in a set yet
 }
 
-// NewRecorder returns a Recorder for a group whose stores are being opened. It continues no existing set, because the stores may be new,
-// and use the names of segments again.
+// NewRecorder returns a Recorder for a group whose stores are being opened. It never extends an existing set, because the stores may be
+// new, and may reuse the names of segments.
 func (s *Store) NewRecorder(g Group) *Recorder {
 	return &Recorder{store: s, group: g, wake: make(chan struct{}, 1)}
 }
@@ -63,7 +63,7 @@ func (r *Recorder) Run(ctx context.Context) {
 			return
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(syncInterval):
 		case <-ctx.Done():
 		}
 	}
@@ -113,7 +113,7 @@ func (r *Recorder) keep(flushes []Flush) error {
 	if err != nil {
 		return err
 	}
-	var base snapshots.StateFile // without one, the log begins with the first entry
+	var base snapshots.StateFile // if there is no snapshot, the log begins with the first entry
 	if i := slices.IndexFunc(files, func(f snapshots.StateFile) bool { return f.Index < flushes[0].Index }); i >= 0 {
 		base = files[i]
 	}
@@ -121,29 +121,29 @@ func (r *Recorder) keep(flushes []Flush) error {
 		return r.extend(r.open, flushes)
 	}
 	g, s := r.group, r.store
-	one := &set{
+	created := &set{
 		disk:    s.options.Disk,
 		dir:     filepath.Join(s.dir, fmt.Sprintf(setFormat, g.Number, flushes[0].Index, g.Cluster)),
 		applied: Applied{Cluster: g.Cluster, Group: g.Number, First: base.Index + 1, Last: base.Index},
 	}
 	if base.Path != "" {
-		err = one.linkSnapshot(g.Stores, base.Path)
+		err = created.linkSnapshot(g.Stores, base.Path)
 	}
 	if err == nil {
-		err = r.extend(one, flushes)
+		err = r.extend(created, flushes)
 	}
 	if err != nil {
-		return errors.Join(err, one.remove())
+		return errors.Join(err, created.remove())
 	}
-	r.open = one
-	s.sets = append(s.sets, one)
-	return errors.Join(one.disk.Sync(s.dir), one.disk.Sync(s.options.DataDir))
+	r.open = created
+	s.sets = append(s.sets, created)
+	return errors.Join(created.disk.Sync(s.dir), created.disk.Sync(s.options.DataDir))
 }
 
 // extend adds flushes to a set, with the entries up to the last of them.
-func (r *Recorder) extend(one *set, flushes []Flush) error {
-	if err := r.group.Preserve(one.dir, one.applied.Last+1, flushes[len(flushes)-1].Index); err != nil {
+func (r *Recorder) extend(dst *set, flushes []Flush) error {
+	if err := r.group.Preserve(dst.dir, dst.applied.Last+1, flushes[len(flushes)-1].Index); err != nil {
 		return err
 	}
-	return one.record(flushes, r.group.Skipped())
+	return dst.record(flushes, r.group.Skipped())
 }

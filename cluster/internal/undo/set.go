@@ -19,7 +19,7 @@ type set struct {
 	applied Applied
 	flushes int
 	newest  int64 // the timestamp of the last flush
-	bytes   int64 // of the disk; see measure
+	bytes   int64 // the disk space that it takes; see measure
 }
 
 // linkSnapshot links a file at a path below the directory of a group's stores.
@@ -59,7 +59,7 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 		return err
 	}
 	s.applied = applied
-	s.flushes = s.flushes + len(flushes)
+	s.flushes += len(flushes)
 	s.newest = last.Time
 	return nil
 }
@@ -72,7 +72,7 @@ func (s *set) remove() error {
 }
 
 // measure finds out how much space each set takes. The sets must be ordered from old to new. A file that the node itself still uses does
-// not count. A file of several sets counts for the newest, which is removed last.
+// not count. A file that several sets share counts towards the newest, which is removed last.
 func measure(sets []*set) {
 	type file struct {
 		owner        *set

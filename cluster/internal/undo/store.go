@@ -31,14 +31,14 @@ const (
 
 // Limits say how much a node keeps. If one of them is 0, it keeps nothing.
 type Limits struct {
-	Age     time.Duration // of a flush
-	Percent int64         // of the size of the disk
+	Age     time.Duration // how long a flush is kept
+	Percent int64         // the maximum share of the disk
 }
 
 // Status says what a node keeps.
 type Status struct {
-	Flushes int   // each group counts its own
-	Bytes   int64 // that would be free without them
+	Flushes int   // a flush counts once for each group
+	Bytes   int64 // the space that removing them would free
 }
 
 // Options configure a Store. All are required, except for Disk.
@@ -66,39 +66,40 @@ func Open(o Options) *Store {
 	s := &Store{options: o, dir: filepath.Join(o.DataDir, dirName)}
 	files, _ := os.ReadDir(s.dir) // it is created with the first set
 	for _, f := range files {
-		if n, _ := fmt.Sscanf(f.Name(), setFormat, new(int), new(uint64), new(string)); n < 3 || !f.IsDir() {
-			continue // somebody else's
+		matched, _ := fmt.Sscanf(f.Name(), setFormat, new(int), new(uint64), new(string))
+		if matched < 3 || !f.IsDir() {
+			continue // not a set
 		}
-		one := &set{disk: o.Disk, dir: filepath.Join(s.dir, f.Name())}
-		h, err := ReadHistory(one.dir)
+		stored := &set{disk: o.Disk, dir: filepath.Join(s.dir, f.Name())}
+		h, err := ReadHistory(stored.dir)
 		if err != nil || len(h.Flushes) == 0 {
-			o.Log.Warn("unfinished or damaged files for undo are removed", "dir", one.dir, "error", errors.Join(err, one.remove()))
+			o.Log.Warn("unfinished or damaged files for undo are removed", "dir", stored.dir, "error", errors.Join(err, stored.remove()))
 			continue
 		}
-		one.applied = h.Applied
-		one.flushes = len(h.Flushes)
-		one.newest = h.Flushes[len(h.Flushes)-1].Time
-		s.sets = append(s.sets, one)
+		stored.applied = h.Applied
+		stored.flushes = len(h.Flushes)
+		stored.newest = h.Flushes[len(h.Flushes)-1].Time
+		s.sets = append(s.sets, stored)
 	}
 	s.update()
 	return s
 }
 
-// Status returns at once.
+// Status reports what the node keeps. It does not wait.
 func (s *Store) Status() Status { return *s.status.Load() }
 
 // update orders the sets, and publishes their status. The caller holds mu.
 func (s *Store) update() {
 	slices.SortStableFunc(s.sets, func(a, b *set) int { return cmp.Compare(a.newest, b.newest) })
 	status := new(Status)
-	for _, one := range s.sets {
-		status.Flushes += one.flushes
-		status.Bytes += one.bytes
+	for _, stored := range s.sets {
+		status.Flushes += stored.flushes
+		status.Bytes += stored.bytes
 	}
 	s.status.Store(status)
 }
 
-// keeps reports whether the limits allow a flush with a timestamp.
+// keeps reports whether the limits allow keeping a flush with the given timestamp.
 func (s *Store) keeps(timestamp int64) bool {
 	l := s.options.Limits()
 	return l.Age > 0 && l.Percent > 0 && s.options.Now().Sub(time.UnixMilli(timestamp)) < l.Age
@@ -106,17 +107,17 @@ func (s *Store) keeps(timestamp int64) bool {
 
 // keptUpTo returns the index of the last flush of a group that is in a set, or 0. The caller holds mu.
 func (s *Store) keptUpTo(cluster string, group int) (index uint64) {
-	for _, one := range s.sets {
-		if one.applied.Cluster == cluster && one.applied.Group == group {
-			index = max(index, one.applied.Last)
+	for _, stored := range s.sets {
+		if stored.applied.Cluster == cluster && stored.applied.Group == group {
+			index = max(index, stored.applied.Last)
 		}
 	}
 	return index
 }
 
-// Trim removes the oldest sets until the rest is within the limits. disk is the size of the disk in bytes, or 0 if that is unknown. Trim
+// Trim removes the oldest sets until the rest is within the limits. diskSize is the size of the disk in bytes, or 0 if that is unknown. Trim
 // does nothing while a set is being written.
-func (s *Store) Trim(disk int64) {
+func (s *Store) Trim(diskSize int64) {
 	if s.Status().Flushes == 0 || !s.mu.TryLock() {
 		return
 	}
@@ -125,8 +126,8 @@ func (s *Store) Trim(disk int64) {
 	s.update()
 	s.removeWhile("undo-keep has passed, or undo is off", func() bool { return !s.keeps(s.sets[0].newest) })
 	s.removeWhile("there are too many newer ones", func() bool { return len(s.sets) > maxSets })
-	share := disk / 100 * s.options.Limits().Percent
-	s.removeWhile("the files took more than undo-disk-percent", func() bool { return disk > 0 && s.Status().Bytes > share })
+	share := diskSize / 100 * s.options.Limits().Percent
+	s.removeWhile("the files took more than undo-disk-percent", func() bool { return diskSize > 0 && s.Status().Bytes > share })
 }
 
 // Release removes the oldest sets for as long as isShort reports that the node needs their space.
@@ -141,9 +142,9 @@ func (s *Store) Release(isShort func() bool) {
 	s.removeWhile("the disk is short of space", func() bool { return s.Status().Bytes > negligibleBytes && isShort() })
 }
 
-// removeWhile removes the oldest set for as long as there is a set and the function more returns true. The caller holds mu.
-func (s *Store) removeWhile(reason string, more func() bool) {
-	for len(s.sets) > 0 && more() {
+// removeWhile removes the oldest set for as long as there is a set and shouldRemove returns true. The caller holds mu.
+func (s *Store) removeWhile(reason string, shouldRemove func() bool) {
+	for len(s.sets) > 0 && shouldRemove() {
 		oldest := s.sets[0]
 		s.sets = s.sets[1:]
 		s.update()
