@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft's main loop blocks when 128 batches of entries wait for the state machine, for example behind a command that takes seconds. Then
-// it answers no vote request. So further entries wait here instead, before that queue is full.
+// raft's main loop blocks when 128 batches of entries are waiting for the state machine, for example during a command that takes seconds.
+// It then cannot answer vote requests. So further entries wait here instead, before that queue is full.
 const (
 	maxBacklog   = 64 // batches
 	backlogEvery = 16 // messages between two checks of the queue, which are expensive. A message usually adds at most two batches
@@ -34,7 +34,7 @@ func (b *backlog) admits(r *raft.Raft) bool {
 	return batches < maxBacklog
 }
 
-// receiveLater receives a message when the state machine has caught up. Its stream has no further message until this one is answered.
+// receiveLater delays a message until the state machine has caught up. No other message arrives on its stream until it is answered.
 func (rc *receiver) receiveLater(rpc raft.RPC) {
 	rc.spawn(func() {
 		for began := time.Now(); !rc.backlog.admits(rc.raft()); {

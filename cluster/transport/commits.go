@@ -49,11 +49,11 @@ func DecodeCommit(b []byte) (c Commit, ok bool) {
 // term of the entry is compared, by raft or here. Two logs that agree on one entry agree on all before it, so this is safe however
 // late a Commit arrives, and whatever else the log holds.
 type commits struct {
-	news chan struct{} // there is a newer Commit; it has room for one
+	news chan struct{} // signals a newer Commit; capacity 1
 
 	mu     sync.Mutex
 	newest Commit
-	leader raft.RPCHeader // of the node that has sent newest
+	leader raft.RPCHeader // identifies the node that sent newest
 	// What raft was last given: the term of a message, and the index of its last entry.
 	givenTerm, givenLast uint64
 }
@@ -64,37 +64,37 @@ func (rc *receiver) learn(id, addr string, c Commit) {
 	if r == nil || c.Term != r.CurrentTerm() || c.Index <= r.CommitIndex() || r.State() != raft.Follower {
 		return
 	}
-	l := &rc.commits
-	l.mu.Lock()
-	isNews := c.Term > l.newest.Term || c.Term == l.newest.Term && c.Index > l.newest.Index
-	if isNews {
-		l.newest = c
-		l.leader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)}
+	cm := &rc.commits
+	cm.mu.Lock()
+	isNewer := c.Term > cm.newest.Term || c.Term == cm.newest.Term && c.Index > cm.newest.Index
+	if isNewer {
+		cm.newest = c
+		cm.leader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)}
 	}
-	l.mu.Unlock()
-	if !isNews {
+	cm.mu.Unlock()
+	if !isNewer {
 		return
 	}
 	select {
-	case l.news <- struct{}{}:
+	case cm.news <- struct{}{}:
 	default: // run will look at the newest one anyway
 	}
 }
 
 // message returns a message that tells raft the newest Commit, or nil if raft knows that already, or does not have the entry.
 // lastIndex is the last index of raft's log.
-func (l *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntriesRequest {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.newest
-	if l.givenTerm == c.Term {
-		lastIndex = max(lastIndex, l.givenLast) // raft may still be storing it, and gets this message afterwards
+func (cm *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntriesRequest {
+	cm.mu.Lock()
+	defer cm.mu.Unlock()
+	c := cm.newest
+	if cm.givenTerm == c.Term {
+		lastIndex = max(lastIndex, cm.givenLast) // raft may still be storing it, and gets this message afterwards
 	}
 	if c.Term != term || c.Index <= commitIndex || c.Index > lastIndex {
 		return nil
 	}
 	return &raft.AppendEntriesRequest{
-		RPCHeader:         l.leader,
+		RPCHeader:         cm.leader,
 		Term:              c.Term,
 		PrevLogEntry:      c.Index,
 		PrevLogTerm:       c.EntryTerm,
@@ -104,11 +104,11 @@ func (l *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntri
 
 // announce adds the newest Commit to a message that brings its entry. It must be called for each message before raft gets it, on
 // the goroutine that calls message.
-func (l *commits) announce(a *raft.AppendEntriesRequest) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.givenTerm, l.givenLast = a.Term, lastOf(a)
-	c := l.newest
+func (cm *commits) announce(a *raft.AppendEntriesRequest) {
+	cm.mu.Lock()
+	defer cm.mu.Unlock()
+	cm.givenTerm, cm.givenLast = a.Term, lastOf(a)
+	c := cm.newest
 	if n := len(a.Entries); n == 0 || c.Index < a.Entries[0].Index || c.Index > a.Entries[n-1].Index {
 		return
 	}

@@ -28,7 +28,7 @@ type endpoint struct {
 // spawn runs f on a goroutine that Transport.Close waits for.
 func (e *endpoint) spawn(f func()) { e.goroutines.Go(panics.Guard(e.options.Fatal, f)) }
 
-// deliver gives a message to raft's main loop without looking at it. It returns false if the Transport is closed.
+// deliver passes a message to raft's main loop without checking it. It returns false if the Transport is closed.
 func (e *endpoint) deliver(rpc raft.RPC) bool {
 	select {
 	case e.consumer <- rpc:

@@ -17,8 +17,8 @@ import (
 const (
 	// idleAfter is how long after the last call of noteBusy a leader is idle.
 	idleAfter = time.Second
-	// idleInterval is the time between two messages of an idle leader to a follower. They tell both nodes that the other is there,
-	// and a follower that has restarted learns the commit index although nobody writes.
+	// idleInterval is the time between an idle leader's messages to a follower. These messages tell each node that the other is alive, and
+	// give a restarted follower the commit index even if nobody writes.
 	idleInterval = 100 * time.Millisecond
 	// maxHeartbeatChecks limits how long a heartbeat is delayed. Heartbeats have a connection of their own, and a firewall may drop
 	// a connection that is not used.
@@ -73,7 +73,7 @@ func (s *sender) entriesAppended() {
 	}
 }
 
-// wake ends sleepWhileIdle, or its next call. It does not block.
+// wake interrupts sleepWhileIdle, or makes its next call return at once. It does not block.
 func (p *pipeline) wake() { signal(p.wakeUp) }
 
 // delayHeartbeat waits until a follower needs a heartbeat. A follower answers heartbeats even while a write to its disk blocks its other

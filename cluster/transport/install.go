@@ -48,42 +48,42 @@ func (in *installer) install(rpc raft.RPC) {
 		in.discard(rpc, request)
 		return
 	}
-	from, ended := in.options.Observer.Receiving(request, rpc.Reader)
-	data := in.readSnapshot(from, func(silence time.Duration) bool {
+	source, ended := in.options.Observer.Receiving(request, rpc.Reader)
+	data := in.readSnapshot(source, func(silence time.Duration) bool {
 		return min(silence, in.leaderSilence()) > maxSilence*in.heartbeat
 	})
-	a, diverged := in.installByRaft(raft.RPC{Command: request, Reader: data})
+	result, diverged := in.installByRaft(raft.RPC{Command: request, Reader: data})
 	_ = data.Close() // raft may not have read everything
-	ended(a.Error)
-	<-data.ended // after the answer to this message, others are read from the stream
-	rpc.Respond(a.Response, a.Error)
-	if a.Error == nil && diverged { // without an answer, raft may still be installing
+	ended(result.Error)
+	<-data.ended // the stream carries other messages once this one is answered, so stop reading it first
+	rpc.Respond(result.Response, result.Error)
+	if result.Error == nil && diverged { // without an answer, raft may still be installing
 		in.options.Restart(fmt.Errorf("%w from index %d on", errDiverged, request.LastLogIndex))
 	}
 }
 
-// installByRaft has raft install a snapshot and returns its answer. That is success if the node has the state already.
-func (in *installer) installByRaft(rpc raft.RPC) (a raft.RPCResponse, diverged bool) {
-	defer panics.Catch(in.options.Fatal, &a.Error)
+// installByRaft has raft install a snapshot, and returns raft's response. If the node already has the state, the response is a success.
+func (in *installer) installByRaft(rpc raft.RPC) (result raft.RPCResponse, diverged bool) {
+	defer panics.Catch(in.options.Fatal, &result.Error)
 	answer := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answer
-	had, diverged := in.storage.Install(func() bool {
+	alreadyHad, diverged := in.storage.Install(func() bool {
 		if !in.deliver(rpc) {
-			a.Error = errClosed
+			result.Error = errClosed
 			return false
 		}
 		select {
-		case a = <-answer:
+		case result = <-answer:
 			return true
 		case <-in.stop:
-			a.Error = errClosed
+			result.Error = errClosed
 			return false
 		}
 	})
-	if resp, ok := a.Response.(*raft.InstallSnapshotResponse); ok && had {
-		resp.Success, a.Error = true, nil
+	if resp, ok := result.Response.(*raft.InstallSnapshotResponse); ok && alreadyHad {
+		resp.Success, result.Error = true, nil
 	}
-	return a, diverged
+	return result, diverged
 }
 
 // isUseless reports whether a snapshot can be discarded without passing it to raft. If in doubt, it returns false.
@@ -105,7 +105,7 @@ func (in *installer) discard(rpc raft.RPC, request *raft.InstallSnapshotRequest)
 	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: in.header(), Term: term, Success: term == request.Term}, nil)
 }
 
-// isRoutine reports whether a heartbeat has no news: it is from the leader that this follower knows, in the current term.
+// isRoutine reports whether a heartbeat would change nothing: it is from this follower's known leader, in the current term.
 func (in *installer) isRoutine(heartbeat *raft.AppendEntriesRequest) bool {
 	r := in.raft()
 	if r == nil || r.CurrentTerm() != heartbeat.Term || r.State() != raft.Follower {

@@ -23,9 +23,9 @@ const (
 	distantWindow = 16
 )
 
-// pipelines are the open pipelines. In the library, the goroutine that receives the answers of a pipeline ends at the first bad
-// one. The goroutine that sends may then wait forever for a place behind answers that nobody receives: the follower would get nothing more,
-// and raft could not be shut down. Closing the pipeline ends the wait.
+// pipelines is the set of open pipelines. In the library, the goroutine that receives a pipeline's answers exits at the first bad answer.
+// The sending goroutine may then wait forever for room in the pipeline: the follower would get nothing more, and raft could not shut down.
+// Closing the pipeline ends the wait.
 type pipelines struct {
 	mu    sync.Mutex
 	open  map[*pipeline]struct{}
@@ -85,21 +85,21 @@ type pipeline struct {
 
 	answers    chan raft.AppendFuture // for the library
 	unanswered atomic.Int32           // messages whose answers the library has not taken yet
-	room       chan struct{}          // unanswered has fallen; it has room for one
+	room       chan struct{}          // signals that unanswered has decreased; capacity 1
 	closed     chan struct{}
 	closeOnce  sync.Once
 
 	pause      sparePause
-	wakeUp     chan struct{} // ends sleepWhileIdle; it has room for one
+	wakeUp     chan struct{} // interrupts sleepWhileIdle; capacity 1
 	unaccepted atomic.Int32  // messages without entries that the follower has not accepted yet
 
-	telling atomic.Bool               // tellCommit runs
+	telling atomic.Bool               // tellCommit is running
 	told    atomic.Uint64             // the commit index in the last message
 	sending waitlock.Mutex            // held while a message is sent
-	next    raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
+	next    raft.AppendEntriesRequest // template for the next empty message; zero before the first message; guarded by sending
 
 	mu      sync.Mutex
-	waiting time.Time // since when a message has been waiting; zero if there is none
+	waiting time.Time // when the message being sent began to wait; zero if there is none
 }
 
 // newPipeline wraps a pipeline of the library. The caller must call Close.
@@ -125,7 +125,7 @@ func (s *sender) appendEntriesPipeline(id raft.ServerID, target raft.ServerAddre
 	s.noteBusy()
 	s.pipelines.add(p)
 	select {
-	case <-s.stop: // Close may have missed it
+	case <-s.stop: // Transport.Close may have missed this pipeline
 		_ = p.Close()
 		return nil, errClosed
 	default:
@@ -141,7 +141,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	future, err := p.send(args, resp)
 	p.sending.Unlock()
 	switch {
-	case err != nil:
+	case err != nil: // nothing was sent, so don't pause
 	case len(args.Entries) == 0:
 		p.sleepWhileIdle(args.PrevLogEntry)
 	case len(args.Entries) == offered && offered < maxSpareEntries: // otherwise the follower has to catch up
@@ -156,8 +156,8 @@ func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
 	s := p.sender
 	a := p.next
 	a.LeaderCommitIndex = s.raft().CommitIndex()
-	// If this node still leads in that term, the commit index is one that it knew as the leader. A later leader may have committed
-	// other entries, which the follower does not have.
+	// If this node still leads in that term, it read the commit index as the leader. Otherwise the index may come from a later leader, and
+	// cover different entries than the follower has.
 	if a.Term == 0 || !s.leadsIn(a.Term) {
 		return nil
 	}
@@ -186,8 +186,8 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	return future, p.awaitRoom()
 }
 
-// awaitRoom waits until the window has room for another message. The wait follows a message, so that the library puts all entries that
-// come meanwhile into the next one.
+// awaitRoom waits until the window has room for another message. It is called after a send, not before, so that the library puts all
+// entries that arrive during the wait into the next message.
 func (p *pipeline) awaitRoom() error {
 	for p.unanswered.Load() >= p.sender.pipelines.window() {
 		select {

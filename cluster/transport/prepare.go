@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// prepare turns a message of raft into the one to send. After an error nothing may be sent.
+// prepare fills in and trims a message from raft before it is sent. If it returns an error, the message must not be sent.
 func (s *sender) prepare(args *raft.AppendEntriesRequest) (err error) {
 	for i, bytes := 0, 0; s.options.Fill != nil && i < len(args.Entries); i++ {
-		if bytes > maxAppendBytes*3/4 { // an entry of 1 MiB would be read in vain
+		if bytes > maxAppendBytes*3/4 { // a further entry of 1 MiB would be read, and then dropped by limit
 			args.Entries = slices.Delete(args.Entries, i, len(args.Entries))
 			break
 		}

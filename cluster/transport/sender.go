@@ -50,7 +50,8 @@ func (s *sender) appendEntries(id raft.ServerID, target raft.ServerAddress, args
 			err = send()
 		}
 	case s.options.IsStarting(err):
-		// A heartbeat waits only while that start lasts. If the node is emptied next, heartbeats tell it that it has a leader.
+		// A heartbeat waits only while the follower is starting. If the follower's data is then wiped, heartbeats tell it that it has a
+		// leader.
 		s.pollPeer(id, target, args.Term, func() bool {
 			err = s.options.Reach(s.options.Locate(id, target))
 			if !s.options.IsStarting(err) {
@@ -124,7 +125,7 @@ func (s *sender) installSnapshot(id raft.ServerID, target raft.ServerAddress, ar
 	return err
 }
 
-// sendSnapshot is the transfer itself. It returns a panic as an error, so that the observer learns of the end.
+// sendSnapshot performs the transfer. It converts a panic to an error, so that the observer is always told that the transfer ended.
 func (s *sender) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) (err error) {
 	defer panics.Catch(s.options.Fatal, &err)

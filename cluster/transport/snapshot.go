@@ -22,12 +22,12 @@ type snapshotReader struct {
 	ended chan struct{} // closed when nobody reads from the stream any more
 }
 
-// readSnapshot starts to read a snapshot from a stream. When no data has arrived for some time, it calls abandon with that time,
-// which reports whether to give up.
+// readSnapshot starts to read a snapshot from a stream. While it waits for data, it periodically calls abandon with the length of the wait,
+// and gives up if abandon returns true.
 func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
 	r, w := io.Pipe()
 	s := &snapshotReader{PipeReader: r, ended: make(chan struct{})}
-	var waiting atomic.Int64 // when the wait for data began, in ns after began; 0 while raft has not taken what has arrived
+	var waiting atomic.Int64 // when the current Read began, in ns since began; 0 while waiting for raft to take the data
 	in.spawn(func() {
 		defer close(s.ended)
 		buffer := make([]byte, 64<<10)
@@ -36,7 +36,7 @@ func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Dura
 			n, err := from.Read(buffer)
 			waiting.Store(0)
 			if n > 0 {
-				if _, closed := w.Write(buffer[:n]); closed != nil {
+				if _, writeErr := w.Write(buffer[:n]); writeErr != nil {
 					return
 				}
 			}

@@ -14,13 +14,13 @@ import (
 //  2. After a message with entries, the sender to a spare follower pauses.
 //  3. The pause ends early when the follower is no longer spare, or its clients wait for entries (Expedite).
 //
-// The followers that have made the newest commit are not spare, so a majority always gets new entries at once. If one of them stalls, a
-// spare follower answers first after one pause, and takes its place. To raft, a pause is a delay of the network.
+// The followers whose answers committed the newest entry are not spare, so a majority always gets new entries at once. If one of them
+// stalls, a spare follower answers first after one pause, and takes its place. To raft, a pause looks like network delay.
 //
 // docs/internals/decisions/spare-followers.md describes the benefit and the cost.
 
 const (
-	// maxSparePause is the pause, unless that is more than half of Options.CommitDelay.
+	// maxSparePause is the length of the pause, which is also capped at half of Options.CommitDelay.
 	maxSparePause = 2 * time.Millisecond
 	// maxSpareEntries is the number of entries at which a message is no longer followed by a pause. It is below the library's limit for a
 	// message.
@@ -33,7 +33,7 @@ const (
 type sparePause struct {
 	spare    atomic.Bool
 	notUntil atomic.Int64  // there is no pause until then, in ns since endpoint.began
-	changed  chan struct{} // the pause may be over; it has room for one
+	changed  chan struct{} // signals that the pause may be over; capacity 1
 }
 
 // expedite implements Transport.Expedite.
@@ -80,7 +80,7 @@ func (p *pipeline) mayPause() bool {
 	return p.pause.spare.Load() && !s.pipelines.distant.Load() && int64(time.Since(s.began)) >= p.pause.notUntil.Load()
 }
 
-// signal puts a value into a channel, unless the last one is still there.
+// signal sends on c without blocking. It does nothing if the previous signal is still pending.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -10,9 +10,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// The library tells followers the commit index with the next entries, or with a message without entries after CommitTimeout. If that time
-// were short, a leader would send hundreds of messages a second between writes that tell nothing new. So it is long here, and a
-// commitTeller sends a message soon after a commit, unless the next entries have told it by then.
+// The library sends followers the commit index with the next entries, or in an empty message after CommitTimeout. With a short timeout, a
+// leader would send hundreds of useless messages per second between writes. So the timeout is long here, and a commitTeller sends a message
+// soon after a commit, unless later entries have carried the commit index by then.
 
 // commitTeller tells followers of commits.
 type commitTeller struct {
@@ -47,14 +47,14 @@ func (s *sender) tellCommitsNow() {
 	due := s.teller.due
 	s.teller.mu.Unlock()
 	s.teller.armed.Store(false) // first, so that a later commit sets the timer again
-	if s.tellBehind(due) {
+	if s.tellLagging(due) {
 		s.tellCommits()
 	}
 }
 
-// tellBehind sends the commit index to each follower whose commit index is below due. It reports whether another follower still lacks
+// tellLagging sends the commit index to each follower whose commit index is below due. It reports whether another follower still lacks
 // the newest commit index, and has to be told later.
-func (s *sender) tellBehind(due uint64) (later bool) {
+func (s *sender) tellLagging(due uint64) (later bool) {
 	s.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
 	defer s.pipelines.mu.Unlock()
 	select {

@@ -6,7 +6,7 @@
 //
 // Outgoing messages:
 //
-//   - AppendEntries has a limit in bytes, since every message has the same deadline.
+//   - AppendEntries has a limit in bytes, since every message has the same timeout.
 //   - AppendEntries does not announce a commit beyond its own entries. The receiver in the library takes min(commit index, last
 //     entry of its log), and would commit whatever else its log ends with. Nor does it announce the commit of entries that are
 //     not on this node's disk.
@@ -14,8 +14,8 @@
 //   - A follower that the majority does not need gets several entries in one message (pauseIfSpare).
 //   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).
 //   - A node that could not be reached gets entries again as soon as it can be reached (waitForPeer).
-//   - When a follower's log differs, the leader finds the point where it does in few messages (backtrack).
-//   - TimeoutNow has no term in the library, so a late one could depose a leader that has nothing to do with it. It is sent as a
+//   - When a follower's log differs, the leader finds the point of divergence in a few messages (backtrack).
+//   - TimeoutNow has no term in the library, so a late one could depose a leader of a later term. It is sent as a
 //     call with its term (HandleTimeoutNow).
 //   - A vote is requested only when this node's lease grant to another leader has ended. A pre-vote that was refused is requested
 //     again.
@@ -34,7 +34,7 @@
 //     candidate is a voter (ignoreMembership).
 //   - A commit index that came with the answer to a call is passed on to raft (Learn).
 //   - Entries of a leader whose log has branched off from this node's are refused (branchGuard).
-//   - What this node has, and knows to be committed, is neither compared nor replaced (Storage.SkipCommitted).
+//   - Entries that this node has, and knows to be committed, are neither compared nor replaced (Storage.SkipCommitted).
 //   - A snapshot is installed only if the node does not have its state (install).
 package transport
 
@@ -88,10 +88,10 @@ type Options struct {
 	Voter   *lease.Voter
 	// ConfirmedTerm and ConfirmedIndex identify a committed entry that this node may lack, or 0. A candidate without it gets no vote.
 	ConfirmedTerm, ConfirmedIndex uint64
-	// Confirmed, if not nil, returns these two instead. It is for a node that may learn of a later entry while it runs.
+	// Confirmed, if not nil, overrides ConfirmedTerm and ConfirmedIndex. It is for a node that may learn of a later entry while it runs.
 	Confirmed func() (term, index uint64)
 
-	// Fill returns an entry with its bytes, which raft's log may have left out. nil: it leaves nothing out.
+	// Fill returns an entry with its data, which raft's log may have left out. It is nil if the log never leaves data out.
 	Fill func(*raft.Log) (*raft.Log, error)
 	// Locate returns where to find a member whose address in the membership is target. It may have moved.
 	Locate func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress
@@ -104,7 +104,7 @@ type Options struct {
 	// ExchangePositions reports whether this node and another may request or grant each other's votes. They must first have exchanged the
 	// members' positions; see package rollback. It makes that exchange if necessary, and may wait for the other node.
 	ExchangePositions func(raft.ServerID, raft.ServerAddress) bool
-	// PositionsExchanged reports whether that was done, so that ExchangePositions does not wait.
+	// PositionsExchanged reports whether the exchange with a node has happened, in which case ExchangePositions does not wait.
 	PositionsExchanged func(id string) bool
 	// Restart is called when this node has to restart, with the reason.
 	Restart func(error)
@@ -312,9 +312,9 @@ func (t *Transport) CloseStuckPipelines() { t.sender.pipelines.closeStuck(pipeli
 // was none.
 func (t *Transport) LastAnswer(id raft.ServerID) time.Time { return loadTime(&t.sender.answered, id) }
 
-// LastAccepted returns when a node last confirmed an AppendEntries message other than a heartbeat. So it stands still while replication to
-// that node is stuck. It is zero if there was no such answer.
+// LastAccepted returns when a node last accepted an AppendEntries message other than a heartbeat, or zero if it never has. The time does
+// not advance while replication to that node is stuck.
 func (t *Transport) LastAccepted(id raft.ServerID) time.Time { return loadTime(&t.sender.accepted, id) }
 
-// Deliver gives a message to raft's main loop without looking at it. It returns false if the Transport is closed.
+// Deliver passes a message to raft's main loop without checking it. It returns false if the Transport is closed.
 func (t *Transport) Deliver(rpc raft.RPC) bool { return t.endpoint.deliver(rpc) }

@@ -29,9 +29,8 @@ type elector struct {
 	candidateSeen atomic.Int64 // when another node that has, or will get, this node's vote last stood for election
 }
 
-// receiveVote handles a vote request or pre-vote request of the node from. While this node is bound by a lease grant to another
-// leader it refuses, whatever flags the request has. Otherwise it passes the request on to raft. refusal returns the answer for a
-// refusal.
+// receiveVote handles a vote or pre-vote request from the node with the ID from. While this node is bound by a lease grant to another
+// leader, it refuses, regardless of the request's flags. Otherwise it passes the request on to raft. refusal builds the negative response.
 func (e *elector) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPCHeader, uint64) any) {
 	if !e.options.PositionsExchanged(string(from)) {
 		e.spawn(func() { e.exchangeFirst(rpc, from, refusal) })
@@ -49,12 +48,12 @@ func (e *elector) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPCHe
 		return
 	}
 	if _, pre := rpc.Command.(*raft.RequestPreVoteRequest); pre {
-		e.noteCandidate() // it asks again, and the grant may end a moment before this node would stand for election
+		e.noteCandidate() // the candidate will retry, and the grant may end just before this node would stand for election itself
 	}
 	rpc.Respond(refusal(e.header(), e.currentTerm()), nil)
 }
 
-// lacksConfirmed reports whether the log of a candidate ends before the entry of Options.ConfirmedIndex.
+// lacksConfirmed reports whether a candidate's log ends before the entry at Options.ConfirmedIndex.
 func (e *elector) lacksConfirmed(request any) bool {
 	var term, index uint64
 	switch request := request.(type) {
@@ -81,7 +80,7 @@ func (e *elector) exchangeFirst(rpc raft.RPC, from []byte, refusal func(raft.RPC
 	rpc.Respond(refusal(e.header(), e.currentTerm()), nil)
 }
 
-// exchangePositions is Options.ExchangePositions, and false while this node is starting: candidates ask again.
+// exchangePositions calls Options.ExchangePositions. While this node is starting, it returns false instead; the candidate will retry.
 func (e *elector) exchangePositions(id raft.ServerID, addr raft.ServerAddress) bool {
 	return e.raft() != nil && e.options.ExchangePositions(id, addr)
 }
@@ -108,10 +107,10 @@ func (e *elector) ignoreSilentLeader(request any) {
 }
 
 // ignoreMembership changes a vote request so that raft does not refuse it because the candidate is not a voter in the membership that this
-// node knows. The candidate may have got its vote with an entry that this node lacks. If the leader has crashed since, it may be the only
-// candidate that can win, because this node lacks either entries or a majority.
+// node knows. The candidate may have been promoted by an entry that this node lacks. If the leader has crashed since, that candidate may be
+// the only one that can win, because this node lacks either entries or a majority.
 //
-// A candidate that has lost its vote, and does not know it, is refused all the same: it lacks the entry that says so.
+// A candidate that was demoted without knowing it is still refused, because its log lacks the entry that demoted it.
 //
 // raft uses the candidate's id only to look it up among the members, so the request gets the id of a voter.
 func (e *elector) ignoreMembership(request any) {
@@ -137,8 +136,8 @@ func (e *elector) ignoreMembership(request any) {
 // vote again to the same candidate in the same term, and compares nothing but the address. If nodes exchange addresses, two nodes
 // would get this node's vote in one term, the second without a comparison of the logs.
 //
-// raft also compares the address with that of the leader it knows, and refuses any other node. So a leader that stands again gets
-// the flag with which raft does not refuse it.
+// raft also compares the address with its known leader's, and refuses any other node. So if that leader stands for election again, its
+// request gets the LeadershipTransfer flag, which skips this check.
 func (e *elector) nameCandidate(request any, from []byte) {
 	vote, ok := request.(*raft.RequestVoteRequest)
 	r := e.raft()
@@ -214,8 +213,8 @@ func (e *elector) requestPreVote(id raft.ServerID, target raft.ServerAddress, ar
 		}
 		err := e.network.RequestPreVote(id, e.options.Locate(id, target), args, resp)
 		r := e.raft()
-		if err != nil || resp.Granted || resp.Term > args.Term || time.Now().After(end) ||
-			r == nil || r.State() != raft.Candidate || r.CurrentTerm()+1 != args.Term {
+		final := err != nil || resp.Granted || resp.Term > args.Term || time.Now().After(end)
+		if final || r == nil || r.State() != raft.Candidate || r.CurrentTerm()+1 != args.Term {
 			return err
 		}
 		select {
@@ -238,7 +237,7 @@ func (e *elector) grantLease(request lease.Request) bool {
 // noteLeader records that this node has heard from its leader.
 func (e *elector) noteLeader() { e.leaderHeard.Store(int64(time.Since(e.began))) }
 
-// noteCandidate notes that another node stands for election, so that this one need not.
+// noteCandidate records that another node is standing for election, so that this node need not.
 func (e *elector) noteCandidate() { e.candidateSeen.Store(int64(time.Since(e.began))) }
 
 // leaderSilence returns the time since this node last heard from its leader. Voting and starting both reset that time, because in both
@@ -284,7 +283,7 @@ func (e *elector) handleTimeoutNow(term uint64) error {
 	answer := make(chan raft.RPCResponse, 1)
 	request := raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: e.header()}, RespChan: answer}
 	for sent := false; !sent; {
-		// raft's main loop may be busy for long, and obeys in whatever term it then is.
+		// raft's main loop may be busy for a long time, and would then obey the request in any term. So keep checking the term.
 		if r.CurrentTerm() != term {
 			return ErrTermOver
 		}

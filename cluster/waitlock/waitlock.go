@@ -1,4 +1,4 @@
-// Package waitlock has a mutex whose holder may wait for time or for the network.
+// Package waitlock provides a mutex whose holder may sleep or wait for the network.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timeout,
 // both wait forever. A wait for a sync.Cond does not stop the clock.
@@ -11,12 +11,12 @@ import (
 
 // Mutex is a mutual exclusion lock. Without contention it costs as much as a sync.Mutex. The zero value is unlocked.
 type Mutex struct {
-	users atomic.Int32 // the holder, and those who wait
+	users atomic.Int32 // counts the holder and the waiters
 
 	mu     sync.Mutex
 	waits  uint64    // how many goroutines have had to wait. They get the lock in that order
 	passes uint64    // how often Unlock has passed the lock to one of them
-	wake   sync.Cond // passes has grown
+	wake   sync.Cond // signalled when passes increases
 }
 
 // Lock waits until the mutex is free, and locks it.

@@ -1,8 +1,8 @@
 // Package boltfile opens and checks bolt databases, which bbolt and raft-boltdb write.
 //
-// Bolt has no checksums for its content, and it maps the file into memory: a damaged file may end the process with a signal
-// or a panic. So [Read] goes through a file with ordinary reads before a library opens it, and reports damage as an error.
-// [OpenOn] makes a new file under a temporary name, so that a file with the final name is complete.
+// Bolt has no checksums for its content, and it maps the file into memory, so a damaged file may crash the process with a signal or a
+// panic. [Read] therefore checks a file with ordinary reads before a library opens it, and reports damage as an error. [OpenOn] creates a
+// new file under a temporary name, so that a file with the final name is always complete.
 package boltfile
 
 import (
@@ -24,23 +24,23 @@ func Options() *bbolt.Options {
 // OpenOn opens the database at path with the function open. If there is no file, it first calls open with a temporary name, and
 // renames the file once it is closed and on disk. So a file at path that cannot be read is damaged, not unfinished.
 func OpenOn[S io.Closer](disk fileutil.Disk, path string, open func(path string) (S, error)) (store S, err error) {
-	there, err := fileutil.Exists(path)
+	exists, err := fileutil.Exists(path)
 	if err != nil {
 		return store, err
 	}
-	if there {
-		if err := disk.Sync(filepath.Dir(path)); err != nil { // the last process may have ended before it did that
+	if exists {
+		if err := disk.Sync(filepath.Dir(path)); err != nil { // the previous process may have crashed before it synced
 			return store, err
 		}
 		return openWithin(disk, path, open)
 	}
 	unfinished := path + ".tmp"
-	if err := disk.RemoveAll(unfinished); err != nil { // of a crash
+	if err := disk.RemoveAll(unfinished); err != nil { // left by a crash
 		return store, err
 	}
-	made, err := openWithin(disk, unfinished, open)
+	created, err := openWithin(disk, unfinished, open)
 	if err == nil {
-		err = made.Close()
+		err = created.Close()
 	}
 	if err == nil {
 		err = disk.Rename(unfinished, path)
@@ -54,7 +54,7 @@ func OpenOn[S io.Closer](disk fileutil.Disk, path string, open func(path string)
 	return openWithin(disk, path, open)
 }
 
-// openWithin calls open as a transaction of the disk, because a library writes to the file that it opens.
+// openWithin calls open inside disk.Transact, because the library writes to the file that it opens.
 func openWithin[S io.Closer](disk fileutil.Disk, path string, open func(path string) (S, error)) (store S, err error) {
 	opened := false
 	err = disk.Transact(path, func() (err error) {

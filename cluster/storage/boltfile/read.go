@@ -12,8 +12,7 @@ import (
 
 // The format of bolt files, as far as reading needs it. A page begins with a header of 16 bytes: its number, its kind, the
 // number of its elements, and how many further pages belong to it. Elements of 16 bytes follow, and then the keys and values.
-// Pages 0 and 1 contain metadata, including the root of the tree of buckets. The one with the higher transaction number
-// counts.
+// Pages 0 and 1 contain metadata, including the root of the tree of buckets. The page with the higher transaction number is current.
 const (
 	pageHeader  = 16
 	elementSize = 16
@@ -24,7 +23,7 @@ const (
 	leafPage     = 0x02
 	freelistPage = 0x10
 
-	bucketFlag  = 1 // of an element whose value is a bucket
+	bucketFlag  = 1 // marks an element whose value is a bucket
 	minPageSize = 512
 	maxPageSize = 1 << 16
 	maxDepth    = 64 // of the tree
@@ -73,10 +72,10 @@ func Read(path string, visit func(bucket string, key, value []byte) error, requi
 	return r.tx, r.checkFree(free)
 }
 
-// readMeta returns the pages with the root of the tree and with the list of free pages.
+// readMeta returns the page numbers of the tree's root and of the freelist.
 //
-// Both pages with metadata must be whole, although the library needs only one. Each lies in one sector, so a crash leaves the
-// old or the new content. Without the newer page the last transaction would be lost.
+// Both meta pages must be intact, although the library needs only one: without the newer page, the last transaction would be lost. Each
+// lies within one sector, so a crash leaves either the old or the new content.
 func (r *reader) readMeta() (root, free uint64, err error) {
 	for i := range 2 {
 		page := make([]byte, pageHeader+metaSize)
@@ -104,7 +103,7 @@ func (r *reader) readMeta() (root, free uint64, err error) {
 	return root, free, nil
 }
 
-// page reads a page with the further pages that belong to it, and notes that they are in use.
+// page reads a page and its overflow pages, and marks them as in use.
 func (r *reader) page(number uint64) ([]byte, error) {
 	if number < 2 || number >= r.pages {
 		return nil, damage.Errorf("there is a reference to page %d, and the file has %d pages", number, r.pages)
@@ -114,17 +113,17 @@ func (r *reader) page(number uint64) ([]byte, error) {
 	if _, err := r.file.ReadAt(head, at); err != nil {
 		return nil, damage.FromRead(err)
 	}
-	more := uint64(binary.LittleEndian.Uint32(head[12:]))
-	if got := binary.LittleEndian.Uint64(head); got != number || more >= r.pages-number {
-		return nil, damage.Errorf("page %d says that it is page %d, and %d more", number, got, more)
+	overflow := uint64(binary.LittleEndian.Uint32(head[12:]))
+	if got := binary.LittleEndian.Uint64(head); got != number || overflow >= r.pages-number {
+		return nil, damage.Errorf("page %d says that it is page %d, and %d more", number, got, overflow)
 	}
-	for i := number; i <= number+more; i++ {
+	for i := number; i <= number+overflow; i++ {
 		if r.seen[i] {
 			return nil, damage.Errorf("page %d is used twice", i)
 		}
 		r.seen[i] = true
 	}
-	page := make([]byte, (more+1)*uint64(r.pageSize))
+	page := make([]byte, (overflow+1)*uint64(r.pageSize))
 	if _, err := r.file.ReadAt(page, at); err != nil {
 		return nil, damage.FromRead(err)
 	}
@@ -147,8 +146,7 @@ func (r *reader) walk(bucket string, number uint64, depth int) error {
 	return nil
 }
 
-// elements visits the keys in the content of a page. The page of a small bucket is not one of the file's: it is in the
-// bucket's value.
+// elements visits the keys in the content of a page. The page may be inline: a small bucket stores its page in its own value.
 func (r *reader) elements(bucket string, page []byte, depth int) error {
 	kind := binary.LittleEndian.Uint16(page[8:])
 	count := int(binary.LittleEndian.Uint16(page[10:]))
@@ -190,7 +188,7 @@ func (r *reader) elements(bucket string, page []byte, depth int) error {
 	return nil
 }
 
-// leaf visits a key, or the bucket with that name.
+// leaf visits one element of a leaf page: a key, or a bucket and all its keys.
 func (r *reader) leaf(bucket string, flags uint32, key, value []byte, depth int) error {
 	switch {
 	case flags == 0 && bucket != "":
@@ -210,7 +208,7 @@ func (r *reader) leaf(bucket string, flags uint32, key, value []byte, depth int)
 
 // checkFree checks the list of free pages, if the file has one. A page in use that is listed there would be overwritten.
 func (r *reader) checkFree(number uint64) error {
-	if number == ^uint64(0) {
+	if number == ^uint64(0) { // the file has no freelist
 		return nil
 	}
 	page, err := r.page(number)
@@ -219,7 +217,7 @@ func (r *reader) checkFree(number uint64) error {
 	}
 	count := uint64(binary.LittleEndian.Uint16(page[10:]))
 	list := page[pageHeader:]
-	if count == 0xFFFF { // the number did not fit
+	if count == 0xFFFF { // the count did not fit in the header, and is the first element instead
 		count = binary.LittleEndian.Uint64(list)
 		list = list[8:]
 	}

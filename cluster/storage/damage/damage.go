@@ -1,8 +1,8 @@
-// Package damage tells damaged files from other failures.
+// Package damage distinguishes damaged files from other failures.
 //
-// A file is damaged if its bytes cannot be those that were written, or if the disk no longer reads them. A missing
-// permission, for example, says nothing about the content, and is not damage. The difference matters at the start of a node:
-// with a damaged file the node fetches its data from the others, and with any other error it does not start.
+// A file is damaged if its bytes cannot be the ones that were written, or if the disk can no longer read them. A missing permission, for
+// example, says nothing about the content, and is not damage. The difference matters when a node starts: with a damaged file it fetches its
+// data from the other nodes, and with any other error it does not start.
 package damage
 
 import (
@@ -34,8 +34,8 @@ func New(file, format string, args ...any) *Error {
 // Errorf returns an *Error without a file, for code that reads bytes and does not know which file they are from.
 func Errorf(format string, args ...any) error { return &Error{Why: fmt.Sprintf(format, args...)} }
 
-// FromRead returns an *Error for an error of reading that means damage: a sector that the disk cannot read, or an end that comes
-// too early. It returns every other error as it is.
+// FromRead converts a read error to an *Error if it indicates damage: an unreadable sector, or an early end of file. It returns other
+// errors unchanged.
 func FromRead(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return Errorf("%v", err)
@@ -43,10 +43,10 @@ func FromRead(err error) error {
 	return err
 }
 
-// In returns an error of reading a file with the file's path in it, if the error means damage; see [FromRead]. It returns every
-// other error as it is.
+// In adds the file's path to a read error that indicates damage; see [FromRead]. It returns other errors unchanged.
 func In(file string, err error) error {
-	if bad := (*Error)(nil); errors.As(FromRead(err), &bad) && bad.File == "" {
+	var bad *Error
+	if errors.As(FromRead(err), &bad) && bad.File == "" {
 		return &Error{File: file, Why: bad.Why}
 	}
 	return err

@@ -51,18 +51,17 @@ func list(dir string) ([]listed, error) {
 	return all, nil
 }
 
-// FindUsable returns index and term of the newest undamaged snapshot of the group in dir, zeros if there is none. The log has the
-// entries first to last, or none if both are 0. The error is a *damage.Error if the snapshot and the log together lack something
-// that the node has had: if entries are missing between the two, or if the log does not reach as far as a newer, damaged
-// snapshot.
+// FindUsable returns the index and term of the newest undamaged snapshot of the group in dir, or zeros if there is none. first and last are
+// the log's first and last indexes, both 0 if it is empty. The error is a *damage.Error if the node has lost data: entries are missing
+// between the snapshot and the log, or the log ends before the index of a newer, damaged snapshot.
 //
-// log gets lines about the progress. It may be nil.
+// Progress is logged to log, which may be nil.
 func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term uint64, err error) {
 	all, err := list(dir)
 	if err != nil {
 		return 0, 0, err
 	}
-	var damaged error // of the newest damaged snapshot
+	var damaged error // the error for the newest damaged snapshot
 	needed := uint64(0)
 	for _, s := range all {
 		err := verify(dir, s, log)
@@ -70,7 +69,8 @@ func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term u
 			index, term = s.index, s.term
 			break
 		}
-		if bad := (*damage.Error)(nil); !errors.As(err, &bad) {
+		var bad *damage.Error
+		if !errors.As(err, &bad) {
 			return 0, 0, err
 		}
 		if damaged == nil {
@@ -89,8 +89,8 @@ func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term u
 	}
 }
 
-// LinkNewestOn links the newest undamaged snapshot in the source directory into the target directory, where it is the only snapshot. It
-// returns the snapshot's index and term, or zeros if there is none. Its files never change, so both directories link to the same ones.
+// LinkNewestOn hard-links the newest undamaged snapshot in the source directory into the target directory, where it is the only snapshot.
+// It returns the snapshot's index and term, or zeros if there is none. Snapshot files never change, so the directories can share them.
 func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err error) {
 	all, err := list(from)
 	if err != nil {
@@ -115,7 +115,7 @@ func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err 
 	return 0, 0, nil
 }
 
-// StateFile is the file of a snapshot that has the state of the machine after an entry. It never changes.
+// StateFile is the snapshot file that holds the machine's state after the entry at Index. It never changes.
 type StateFile struct {
 	Path  string // within the directory of the group
 	Index uint64
@@ -132,7 +132,7 @@ func StateFiles(dir string) (files []StateFile, err error) {
 
 // Members returns the membership in the newest snapshot of the group in dir whose meta.json can be read, nil if there is none.
 func Members(dir string) []raft.Server {
-	all, _ := list(dir) // what cannot be read says nothing
+	all, _ := list(dir) // after an error, the list is empty
 	for _, s := range all {
 		if about, err := readMeta(filepath.Join(dir, Dir, s.name)); err == nil {
 			return about.Configuration.Servers
@@ -163,7 +163,7 @@ func readMeta(path string) (about meta, err error) {
 	return about, nil
 }
 
-// verify reads a whole snapshot. The error is a *damage.Error if it is damaged. log gets lines about the progress, unless it is nil.
+// verify reads a whole snapshot. The error is a *damage.Error if the snapshot is damaged. Progress is logged to log, which may be nil.
 func verify(dir string, s listed, log *slog.Logger) error {
 	path := filepath.Join(dir, Dir, s.name)
 	about, err := readMeta(path)

@@ -50,7 +50,7 @@ func (r *reader) Meta() *raft.SnapshotMeta { return r.about }
 
 func (r *reader) Close() error { return r.file.Close() }
 
-// Open opens a snapshot for reading. One that turns out to be damaged, now or while it is read, is not listed any more, and
+// Open opens a snapshot for reading. If the snapshot turns out to be damaged, now or while it is read, List stops returning it, and
 // Options.Replace is called.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	path := filepath.Join(s.dir, id)
@@ -78,7 +78,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 
 // wasReplaced reports whether a snapshot is gone, and another has taken its place.
 func (s *Store) wasReplaced(id string) bool {
-	if there, err := fileutil.Exists(filepath.Join(s.dir, id)); there || err != nil {
+	if exists, err := fileutil.Exists(filepath.Join(s.dir, id)); exists || err != nil {
 		return false
 	}
 	newest := s.Newest().Index
@@ -89,7 +89,7 @@ func (s *Store) wasReplaced(id string) bool {
 	return len(usable) > 0 && usable[0].Index >= newest
 }
 
-// openState opens the state of the snapshot at path. It fails unless that has size bytes.
+// openState opens the state file of the snapshot at path. It fails unless the file is size bytes long.
 func openState(path string, size int64) (*os.File, error) {
 	path = filepath.Join(path, stateFile)
 	if about, err := os.Stat(path); err == nil && about.Size() != size {
@@ -109,9 +109,11 @@ func (s *Store) OpenNewest(index uint64) (io.ReadCloser, int64, error) {
 			return nil, 0, fmt.Errorf("no undamaged snapshot reaches up to entry %d: try again", index)
 		}
 		// After an error the snapshot is no longer listed. It may just have been replaced by a newer one.
-		if about, r, err := s.Open(usable[0].ID); err == nil {
+		about, r, err := s.Open(usable[0].ID)
+		if err == nil {
 			return r, about.Size, nil
-		} else if s.options.BugUseDamaged {
+		}
+		if s.options.BugUseDamaged {
 			return nil, 0, err
 		}
 	}
@@ -130,7 +132,7 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return s.damaged[m.ID] }), nil
 }
 
-// discard notes that a snapshot is damaged. The machine has the state, so a new snapshot can be made.
+// discard marks a snapshot as damaged, and asks for a new one. That is possible because the machine still has the state.
 func (s *Store) discard(id string, why error) {
 	s.options.Log.Error("a snapshot is damaged, and a new one is made", "id", id, "error", why)
 	s.completing.Lock()
@@ -158,7 +160,7 @@ func (s *Store) findNewest() error {
 	return nil
 }
 
-// infoOf describes a complete snapshot. It returns the same after a start of the node.
+// infoOf describes a complete snapshot. It uses only what is on disk, so the result is the same after a restart.
 func (s *Store) infoOf(about *raft.SnapshotMeta) Info {
 	info := Info{Index: about.Index, Term: about.Term, ConfigIndex: about.ConfigurationIndex, Size: about.Size}
 	if file, err := os.Stat(filepath.Join(s.dir, about.ID, stateFile)); err == nil {

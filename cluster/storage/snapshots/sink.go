@@ -20,7 +20,7 @@ import (
 // CheckBytes is how many bytes of a snapshot are written between two calls of Options.HasSpace.
 const CheckBytes = 256 << 10
 
-// ErrNoSpace ends a snapshot for which Options.HasSpace reported false.
+// ErrNoSpace aborts a snapshot when Options.HasSpace reports false.
 var ErrNoSpace = errors.New("the disk has no room for a snapshot beside the log: free some space")
 
 // Sink is a snapshot that is being written. Its files lie in a directory with the suffix .tmp, which gets its final name when
@@ -36,11 +36,11 @@ type Sink struct {
 	buffered  *bufio.Writer
 	sum       hash.Hash64
 	done      bool
-	verify    func(io.Reader) error // nil: it was made here
+	verify    func(io.Reader) error // nil if this node created the snapshot
 	completed func()
 }
 
-// newSink makes the files of a snapshot.
+// newSink creates the directory and the state file of a new snapshot.
 func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 	about.ID = fmt.Sprintf(nameFormat, about.Term, about.Index, time.Now().UnixMilli())
 	sink := &Sink{store: s, disk: s.options.Disk, about: meta{SnapshotMeta: about}, sum: newChecksum(), completed: func() {}}
@@ -101,7 +101,7 @@ func (s *Sink) Close() error {
 	return nil
 }
 
-// complete makes everything durable, the final name last.
+// complete syncs the snapshot's files, then renames its directory to the final name and syncs the rename.
 func (s *Sink) complete() error {
 	if err := s.buffered.Flush(); err != nil {
 		return err

@@ -2,16 +2,16 @@
 //
 // A snapshot is a directory below snapshots/, named TERM-INDEX-MILLISECONDS, with two files: state.bin has the state of the
 // machine, and meta.json its size and CRC-64, and the membership. The format is that of the library's own FileSnapshotStore,
-// which still lists the snapshots. While a snapshot is written, its directory has the suffix .tmp. The
-// suffix goes when everything is on disk, so a snapshot without it is complete.
+// which is still used to list the snapshots. While a snapshot is written, its directory has the suffix .tmp. The suffix is removed when
+// everything is on disk, so a snapshot without it is complete.
 //
-// What the library's store lacks:
+// This package adds the following to the library's store:
 //
 //   - A snapshot that fails leaves no files behind ([Store.Create]).
 //   - A snapshot older than the newest is not completed. Otherwise one that was begun before a snapshot came from the leader
 //     would make the library forget the newer one.
 //   - The checksum is verified while a snapshot is read, not in a pass of its own. A damaged snapshot is replaced.
-//   - A snapshot that a leader has sent is verified before it is complete, since the log from before it is emptied then.
+//   - A snapshot that a leader has sent is verified before it is complete, because completing it discards the older log.
 package snapshots
 
 import (
@@ -41,25 +41,25 @@ const (
 	stateFile = "state.bin"
 	// tmpSuffix ends the name of a snapshot that is being written.
 	tmpSuffix = ".tmp"
-	// nameFormat is made of a snapshot's term and index, and of the time in ms.
+	// nameFormat formats a snapshot's name from its term, its index and the time in ms.
 	nameFormat = "%d-%d-%d"
 )
 
 // Options is what a Store needs from its node. All functions may be nil.
 type Options struct {
-	// Disk changes the files. The zero value is the system's.
+	// Disk performs all changes to files. The zero value uses the real file system.
 	Disk fileutil.Disk
 	Log  *slog.Logger
 	// Verify reads all of a snapshot that a leader has sent, and reports what is wrong with it. nil: nothing is verified.
 	Verify func(io.Reader) error
-	// OnNewest is called with the path of the state of the newest snapshot: by Open, and when a snapshot is complete, before Newest
-	// returns it.
+	// OnNewest is called with the path of the newest snapshot's state file. Open calls it, and so does each snapshot that completes, before
+	// Newest starts to return that snapshot.
 	OnNewest func(path string)
 	// Replace is called when a snapshot turns out to be damaged: a new one has to be made.
 	Replace func()
-	// HasSpace reports whether more of a snapshot may be written. It is asked after every CheckBytes. nil: always.
+	// HasSpace reports whether more of a snapshot may be written. It is called after every CheckBytes. If it is nil, there is always space.
 	HasSpace func() bool
-	// SpaceShort reports whether only the newest snapshot is to stay on disk. nil: never.
+	// SpaceShort reports whether the disk is low on space, so that only the newest snapshot is kept. If it is nil, space is never low.
 	SpaceShort func() bool
 
 	// Seeded bugs, for builds with the tag seededbug; see cluster/internal/seeded.
@@ -127,7 +127,7 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{options: o, files: files, dir: filepath.Join(dir, Dir), damaged: map[string]bool{}}
-	if err := s.options.Disk.Sync(s.dir); err != nil { // the last process may have ended before it did that
+	if err := s.options.Disk.Sync(s.dir); err != nil { // the previous process may have crashed before it synced
 		return nil, err
 	}
 	if usable, err := s.List(); err == nil && len(usable) > 0 { // findNewest reports the error
@@ -156,9 +156,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, members
 	return sink, nil
 }
 
-// SetInstallCheck tells the store that the next snapshots come from a leader, until it is called with nil. Nobody may make one on
-// this node meanwhile. Create calls check first, and fails if that returns an error. The library calls Create before it
-// changes anything, on its main loop, so no entry comes into the log between check and the installation.
+// SetInstallCheck tells the store that new snapshots come from a leader, until it is called with nil. This node must not take a snapshot of
+// its own meanwhile. Create calls check first, and fails if check does. The library calls Create on its main loop before it changes
+// anything, so no entry is appended between check and the installation.
 func (s *Store) SetInstallCheck(check func(index, term uint64) error) {
 	if check == nil {
 		s.installCheck.Store(nil)
@@ -178,9 +178,9 @@ func (s *Store) Newest() Info {
 // Written returns how many bytes of the snapshot that is being written have been written, 0 if there is none.
 func (s *Store) Written() int64 { return s.written.Load() }
 
-// removeOthers removes the snapshots that are not kept, once the one at index is complete: where space is short, all but that
-// one. Damaged ones are removed first. Otherwise they would count as kept, and the new one might go in their place, since
-// they may be newer. The caller holds completing.
+// removeOthers removes unneeded snapshots after the snapshot at index has completed. If space is low, only that snapshot is kept. Damaged
+// snapshots are removed first: they may have higher indexes, and would then be retained instead of the new snapshot. The caller holds
+// completing.
 func (s *Store) removeOthers(index uint64) {
 	for id := range s.damaged {
 		if err := s.remove(id); err != nil {
@@ -197,8 +197,8 @@ func (s *Store) removeOthers(index uint64) {
 	}
 }
 
-// removeSurplus removes the snapshots that are older than the retained ones. A newer one stays even if it cannot be listed, because that
-// error may pass. The caller holds completing.
+// removeSurplus removes the snapshots that are older than the retained ones. A newer snapshot stays even if it cannot be listed, because
+// the error may be temporary. The caller holds completing.
 func (s *Store) removeSurplus() error {
 	kept, err := s.files.List()
 	if err != nil || len(kept) < retained {
@@ -230,7 +230,7 @@ func (s *Store) removeBefore(index uint64) error {
 	all, err := list(filepath.Dir(s.dir)) // the newest first
 	kept := slices.IndexFunc(all, func(one listed) bool { return one.index == index && !s.damaged[one.name] })
 	if kept < 0 {
-		return err // nothing takes their place
+		return err // there is no snapshot to replace them
 	}
 	for i, old := range all {
 		if i == kept || old.index > index {
@@ -241,7 +241,7 @@ func (s *Store) removeBefore(index uint64) error {
 	return err
 }
 
-// remove removes a complete snapshot, if it is there. What a crash leaves of it does not look like a snapshot.
+// remove removes a complete snapshot, if it exists. It renames the directory first, so that a crash cannot leave half a snapshot.
 func (s *Store) remove(id string) error {
 	path := filepath.Join(s.dir, id)
 	if err := s.options.Disk.Rename(path, path+tmpSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {

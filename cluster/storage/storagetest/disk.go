@@ -24,13 +24,13 @@ type Disk struct {
 	held    atomic.Bool
 }
 
-// Hang lets writes wait until GoOn is called.
+// Hang blocks writes until GoOn is called.
 func (d *Disk) Hang() {
 	d.hold.Lock()
 	d.held.Store(true)
 }
 
-// GoOn lets writes go on. It does nothing if they do not wait.
+// GoOn unblocks writes. It does nothing if they are not blocked.
 func (d *Disk) GoOn() {
 	if d.held.CompareAndSwap(true, false) {
 		d.hold.Unlock()

@@ -14,17 +14,17 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// FileTimeStep is more than the step of the clock from which files get their times. That clock is behind time.Now by up to a step.
+// FileTimeStep exceeds the resolution of the clock for file timestamps. That clock lags behind time.Now by up to one tick.
 const FileTimeStep = 50 * time.Millisecond
 
-// Change replaces the bytes of the file at path by what how returns. If that is nil, Change removes the file.
-func Change(t testing.TB, path string, how func([]byte) []byte) {
+// Change replaces the content of the file at path with the result of edit. If the result is nil, Change removes the file.
+func Change(t testing.TB, path string, edit func([]byte) []byte) {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b = how(b)
+	b = edit(b)
 	if b == nil {
 		err = os.Remove(path)
 	} else {
@@ -43,7 +43,7 @@ func Zero(from, to int) func([]byte) []byte {
 	return func(b []byte) []byte { clear(b[from:to]); return b }
 }
 
-// Flip returns a change of one bit of the byte at an offset.
+// Flip returns a change that flips one bit of the byte at an offset.
 func Flip(at int) func([]byte) []byte {
 	return func(b []byte) []byte { b[at] ^= 4; return b }
 }
@@ -53,7 +53,7 @@ func Truncate(size int) func([]byte) []byte {
 	return func(b []byte) []byte { return b[:size] }
 }
 
-// Damage does to b what happens to files, depending on how: a sector is set to zero, the end is missing, or a bit flips.
+// Damage corrupts b at an offset. how selects the kind of damage: a zeroed sector, a truncation, or a flipped bit.
 func Damage(b []byte, at int, how uint8) []byte {
 	const sector = 512
 	switch how % 10 {

@@ -19,7 +19,7 @@ import (
 // Extent describes the entries of a log. The zero value stands for an empty log.
 type Extent struct {
 	First, Last uint64 // indexes
-	Term        uint64 // the highest
+	Term        uint64 // the highest term of any entry
 }
 
 // Check reads the whole log in dir, and changes nothing. If the log has lost something that a crash alone cannot explain, the error is a
@@ -83,13 +83,13 @@ func findNewerSegment(dir string, list segmentList) (newer string, err error) {
 // checkSegment reads a segment, and returns the last index and the highest term in it.
 func (o *Options) checkSegment(dir string, list *segmentList, info types.SegmentInfo) (extent Extent, err error) {
 	name := segment.FileName(info)
-	closed := !info.SealTime.IsZero()
+	sealed := !info.SealTime.IsZero()
 	f, err := o.files.OpenReader(dir, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		if closed || name == list.created {
+		if sealed || name == list.created {
 			return extent, damage.Errorf("missing")
 		}
-		return extent, nil // a crash came before the file was made
+		return extent, nil // the node crashed before it created the file
 	}
 	if err != nil {
 		return extent, err
@@ -104,7 +104,7 @@ func (o *Options) checkSegment(dir string, list *segmentList, info types.Segment
 	if err != nil {
 		return extent, err
 	}
-	if closed {
+	if sealed {
 		if end.table != int64(info.IndexStart) || info.BaseIndex+end.entries <= info.MaxIndex {
 			return extent, damage.Errorf("byte %d: what follows cannot be read, or has a wrong checksum", end.offset)
 		}
@@ -117,13 +117,13 @@ func (o *Options) checkSegment(dir string, list *segmentList, info types.Segment
 	if err := checkHeader(f, info); err != nil {
 		return extent, err
 	}
-	if closed {
+	if sealed {
 		extent.Last = info.MaxIndex
 	}
 	return extent, nil
 }
 
-// checkLastSegment checks what follows the end of the last segment, and that its file still has the size with which it was made.
+// checkLastSegment checks what follows the last segment's intact batches, and that its file is not shorter than when it was created.
 func checkLastSegment(dir string, f io.ReaderAt, list *segmentList, info types.SegmentInfo, end segmentEnd) error {
 	name := segment.FileName(info)
 	tail, err := readTail(f, newCommitMarks(list.marksKey, name), end)
@@ -156,8 +156,8 @@ func checkHeader(f io.ReaderAt, info types.SegmentInfo) error {
 	return nil
 }
 
-// checkEntry checks the content of an entry's frame: index, term, type and length as uvarints, then the entry's bytes, and
-// more that does not matter here. Entries before first are not part of the log any more, so their checksums are not verified.
+// checkEntry checks the content of an entry's frame: index, term, type and length as uvarints, then the entry's data, and further fields
+// that are ignored here. Entries before first are no longer part of the log, so their checksums are not verified.
 func (o *Options) checkEntry(content []byte, index, first uint64) (term uint64, err error) {
 	var numbers [4]uint64
 	for i := range numbers {
@@ -167,12 +167,13 @@ func (o *Options) checkEntry(content []byte, index, first uint64) (term uint64, 
 		}
 		numbers[i], content = n, content[size:]
 	}
-	if numbers[0] != index || numbers[3] > uint64(len(content)) {
+	storedIndex, storedTerm, logType, dataLen := numbers[0], numbers[1], numbers[2], numbers[3]
+	if storedIndex != index || dataLen > uint64(len(content)) {
 		return 0, damage.Errorf("entry %d: %v", index, entry.ErrIndex)
 	}
-	l := raft.Log{Type: raft.LogType(numbers[2]), Data: content[:numbers[3]]}
+	l := raft.Log{Type: raft.LogType(logType), Data: content[:dataLen]}
 	if err := entry.Check(&l); err != nil && index >= first && !o.IgnoreDamage {
 		return 0, damage.Errorf("entry %d: %v", index, err)
 	}
-	return numbers[1], nil
+	return storedTerm, nil
 }

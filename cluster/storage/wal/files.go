@@ -59,15 +59,15 @@ func (d diskFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
 // createdFile is a new file, whose first Sync also syncs its directory.
 type createdFile struct {
 	fileutil.File
-	disk  fileutil.Disk
-	named bool // the directory was synced
+	disk      fileutil.Disk
+	dirSynced bool // the directory was synced
 }
 
 // Sync implements types.WritableFile.
 func (f *createdFile) Sync() error {
-	if err := f.File.Sync(); err != nil || f.named {
+	if err := f.File.Sync(); err != nil || f.dirSynced {
 		return err
 	}
-	f.named = true
+	f.dirSynced = true
 	return f.disk.Sync(filepath.Dir(f.Name()))
 }

@@ -6,10 +6,11 @@ import (
 	"hash/fnv"
 )
 
-// The format of a segment: a header, and frames. A frame has a header of eight bytes: its type, three further bytes, and the
-// length of its content, or in a commit the CRC-32C of everything since the commit before. The content is padded to eight bytes.
+// A segment consists of a header and frames. A frame has an eight-byte header: its type, three spare bytes, and the length of its content.
+// A commit frame has, instead of a length, the CRC-32C of everything since the previous commit. Content is padded to a multiple of eight
+// bytes.
 //
-// The three further bytes are a mark in commits, see commitMarks, and zeros otherwise. raft-wal does not look at them.
+// In a commit frame, the spare bytes hold a mark (see commitMarks). In other frames they are zero. raft-wal ignores them.
 const (
 	segmentMagic  = 0x58eb6b0d // begins the header of a segment
 	segmentHeader = 32
@@ -26,7 +27,7 @@ const (
 type frame struct {
 	kind   byte // 0: eight zeros, where nothing was written
 	length int64
-	padded int64  // length with the padding
+	padded int64  // set only in a commit frame
 	sum    uint32 // of a commit
 	mark   [3]byte
 }
@@ -48,14 +49,14 @@ func parseFrame(header []byte) (frame, bool) {
 	}
 }
 
-func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) } // always the same one
+func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) } // crc32 caches the table
 
-// commitMarks computes the marks in the commits of a segment. They tell a commit from bytes in an entry that look like one, which
-// a client may have put there. 0: the segment has no marks, as those of older versions of redraft.
+// commitMarks computes the marks in a segment's commit frames. A mark distinguishes a real commit from client data that imitates one. The
+// value 0 means that the segment has no marks, because an older version of redraft wrote it.
 type commitMarks uint64
 
-// newCommitMarks returns the marks of a segment. key is a random number that is drawn when the log is first opened, and kept in
-// the list of segments. Nobody else knows it. 0: the log has none yet.
+// newCommitMarks returns the marks of a segment. key is a secret random number that is generated when the log is first opened, and stored
+// in the list of segments. It is 0 if the log has no key yet.
 func newCommitMarks(key uint64, segment string) commitMarks {
 	if key == 0 {
 		return 0
@@ -71,6 +72,7 @@ func (m commitMarks) at(offset int64) [3]byte {
 	if m == 0 {
 		return [3]byte{}
 	}
+	// Two rounds of multiplication mix the bits, so that each offset has an unrelated mark.
 	x := (uint64(m) ^ uint64(offset)) * 0x9E3779B97F4A7C15
 	x = (x ^ x>>32) * 0xD6E8FEB86659FD93
 	return [3]byte{byte(x >> 40), byte(x >> 48), byte(x >> 56)}

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// LinkOn creates hard links in the target directory to the segments that hold the committed entries first to last. Links that are there
-// already stay. A Reader can read the entries there, whatever happens to the log: a segment only grows, until it is removed as a whole.
+// LinkOn creates hard links in the target directory to the segments that hold the committed entries first to last. Existing links are kept.
+// A Reader can read the entries there whatever happens to the log, because a segment only grows until it is removed as a whole.
 func LinkOn(disk fileutil.Disk, from, to string, first, last uint64) error {
 	files, err := os.ReadDir(from)
 	if err != nil {

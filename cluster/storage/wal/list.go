@@ -29,7 +29,7 @@ const (
 type segmentList struct {
 	types.PersistentState
 	marksKey uint64 // see newCommitMarks; 0: none
-	created  string // the name of the newest file that is known to have been made
+	created  string // the name of the newest segment file that is known to have been created
 }
 
 // readList reads the list in dir without opening it as a database. If there is none, the error is fs.ErrNotExist.
@@ -79,7 +79,7 @@ func (s *listStore) Load(dir string) (types.PersistentState, error) {
 	}
 	list, changed, err := s.options.repair(dir, s.marksKey, list)
 	if err == nil && s.marksKey == 0 {
-		err = s.drawMarksKey()
+		err = s.generateMarksKey()
 	}
 	if err != nil {
 		return list, err
@@ -87,10 +87,10 @@ func (s *listStore) Load(dir string) (types.PersistentState, error) {
 	if changed {
 		return list, s.CommitState(list)
 	}
-	return list, s.writeMarksKey() // which makes durable what the last process may have written without a sync
+	return list, s.writeMarksKey() // this write also syncs anything that the previous process left unsynced
 }
 
-// open opens the list, or creates an empty one. It syncs the directory, since the last process may have crashed before it did that.
+// open opens the list, or creates an empty one. It syncs the directory, since the previous process may have crashed before doing so.
 func (s *listStore) open(dir string) (list types.PersistentState, err error) {
 	s.path = filepath.Join(dir, ListFile)
 	err = s.options.Disk.Transact(s.path, func() (err error) {
@@ -108,8 +108,8 @@ func (s *listStore) SetStable(key, value []byte) error {
 	return s.options.Disk.Transact(s.path, func() error { return s.MetaStore.SetStable(key, value) })
 }
 
-// drawMarksKey draws the random key of a log that has none.
-func (s *listStore) drawMarksKey() error {
+// generateMarksKey generates and stores the random key for a log that does not have one yet.
+func (s *listStore) generateMarksKey() error {
 	key := make([]byte, 8)
 	_, _ = rand.Read(key) // never fails
 	s.marksKey = binary.LittleEndian.Uint64(key)

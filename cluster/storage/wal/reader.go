@@ -18,11 +18,11 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 )
 
-// Reader reads the entries of a log that may be damaged. An entry can be read if its batch is whole. That includes batches after a
-// damaged one, which matters when a snapshot covers the damaged entries.
+// Reader reads the entries of a log that may be damaged. An entry can be read if its batch is intact, even if an earlier batch is damaged.
+// That matters when a snapshot covers the damaged entries.
 //
-// A segment's name has the index of its first entry, and an id that grows. Entries that were removed from the end of the log may
-// still be in an older segment. The segment after it begins where they began, so the newer segment counts.
+// A segment's name holds the index of its first entry, and an increasing id. Entries that were truncated from the end of the log may remain
+// in an older segment. The next segment then starts at the first truncated index, so where segments overlap, the newer one wins.
 //
 // Batches after a damaged one are recognised by their marks, whose key is in the list of segments. If that is lost too, or a segment
 // has no marks, the segment is read only up to its first damaged batch.
@@ -31,13 +31,13 @@ type Reader struct {
 	segments []*readerSegment // the newest first
 }
 
-// readerSegment is a segment with the places of its entries.
+// readerSegment is a segment and the offsets of its entries.
 type readerSegment struct {
 	name    string
 	file    *os.File // nil: it is missing
 	base    uint64   // index of the first entry
 	id      uint64
-	offsets []int64 // of the frame of each entry from base on; 0: the entry is not in a whole batch
+	offsets []int64 // frame offset of each entry, starting at base; 0 if the entry is not in an intact batch
 }
 
 // OpenReader opens the log in dir. An empty or missing directory has no entries.
@@ -78,8 +78,8 @@ func (r *Reader) lastIndex() uint64 {
 	return 0
 }
 
-// addMissingSegments adds a segment without entries for each one in the list that has no file. Otherwise the removed entries of an
-// older segment would take the place of its entries. A file matches by id or by base, since either may be damaged in the list.
+// addMissingSegments adds an empty segment for each listed segment that has no file. Otherwise truncated entries in an older segment would
+// be read in place of the missing ones. A file matches by id or by base, since either may be damaged in the list.
 func (r *Reader) addMissingSegments(list segmentList) {
 	for _, info := range list.Segments {
 		if !slices.ContainsFunc(r.segments, func(s *readerSegment) bool { return s.id == info.ID || s.base == info.BaseIndex }) {
@@ -132,13 +132,13 @@ func (s *readerSegment) findEntries(f io.ReaderAt, marks commitMarks) error {
 	if err != nil {
 		return err
 	}
-	// Up to the first damage, entries are counted. After it, their indexes have to tell how many are missing.
+	// Up to the first damage, entries are consecutive. After it, only their stored indexes show how many are missing.
 	count := func(_ uint64, offset int64) { s.offsets = append(s.offsets, offset) }
 	if err := visitEntries(f, segmentHeader, end.offset, count); err != nil {
 		return err
 	}
 	if marks == 0 {
-		return nil // a batch after damage could be a value that a client has made to look like one
+		return nil // without marks, an apparent batch after the damage could be a client's value
 	}
 	rest, err := readTail(f, marks, end)
 	if err != nil {
@@ -193,7 +193,7 @@ func (s *readerSegment) content(i uint64) ([]byte, error) {
 	return content, err
 }
 
-// badSectorsAsZeros is a file in which sectors that the disk cannot read hold zeros. They are then damage like any other.
+// badSectorsAsZeros is a file whose unreadable sectors read as zeros, so that they are handled like any other damage.
 type badSectorsAsZeros struct{ file io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.

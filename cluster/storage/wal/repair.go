@@ -14,24 +14,23 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/damage"
 )
 
-// repair puts the last segment in order before raft-wal opens it, and returns the list of segments as it is then; changed
-// says that it must be written. If the segment is damaged, repair changes nothing and returns an error.
+// repair fixes up the last segment before raft-wal opens it, and returns the updated list of segments. changed reports whether the list
+// must be written. If the segment is damaged, repair changes nothing and returns an error.
 //
-// raft-wal closes a segment by writing a table of its entries in the same batch as the last of them. Then it enters the end
-// of the segment, and the next segment, in the list. Two crashes leave it with a last segment that never takes an entry
-// again:
+// raft-wal closes a segment by writing a table of its entries in the same batch as the last entries. Then it records the end of the
+// segment, and the next segment, in the list. Two kinds of crash leave it with a last segment that never accepts another entry:
 //
 //   - The table of the closing batch is in the file, but not all of the batch. raft-wal gives up the batch but still considers the segment
 //     closed. A full disk does this readily, since the closing batch is the one that may need more space than was reserved.
 //   - The batch is there, and the list does not say so. raft-wal goes on to another segment only when an append closes one.
 //
-// So repair overwrites what follows the last whole batch with zeros, and enters a closed segment in the list.
+// So repair overwrites what follows the last whole batch with zeros, and records in the list that the segment is closed, if it is.
 //
-// raft-wal also assumes that the last batch is durable. But the last process may have stopped before it had synced that batch, or because
-// the sync failed. So repair writes the batch again, and syncs it.
+// raft-wal also assumes that the last batch is durable. But the previous process may have stopped before it synced that batch, or may have
+// stopped because the sync failed. So repair writes the batch again, and syncs it.
 //
-// And raft-wal uses a segment whose creation a crash or a full disk has cut short. Once it had entries, Check would consider it truncated.
-// So repair deletes it while it has no entries.
+// Finally, raft-wal would use a segment whose creation was cut short by a crash or a full disk. Once that segment had entries, Check would
+// consider it truncated. So repair deletes it while it is still empty.
 func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState) (repaired types.PersistentState, changed bool,
 	err error) {
 	if len(list.Segments) == 0 || !list.Segments[len(list.Segments)-1].SealTime.IsZero() {
@@ -46,7 +45,7 @@ func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState
 	if err != nil {
 		return list, false, err
 	}
-	defer func() { _ = f.Close() }() // what is written is synced before
+	defer func() { _ = f.Close() }() // all writes are synced explicitly
 	end, err := o.findEnd(f, newCommitMarks(marksKey, name))
 	if err != nil {
 		return list, false, fmt.Errorf("reading %s: %w", name, err)
@@ -87,7 +86,7 @@ func isShort(path string, size uint32) bool {
 	return err == nil && file.Size() < int64(size)
 }
 
-// findEnd finds the end of the last segment. It returns an error if a crash cannot have left what follows.
+// findEnd finds the end of the last segment. It returns an error if a crash alone cannot explain the bytes after that end.
 func (o *Options) findEnd(f io.ReaderAt, marks commitMarks) (segmentEnd, error) {
 	end, err := readEnd(f)
 	if err != nil || o.IgnoreDamage {

@@ -12,21 +12,22 @@ const readSize = 128 << 10
 
 // segmentEnd says how far a segment can be read. Offsets are in bytes.
 type segmentEnd struct {
-	offset    int64  // behind the last commit; 0: there is none
-	lastBatch int64  // of the batch that this commit ends
+	offset    int64  // just after the last commit; 0 if there is none
+	lastBatch int64  // offset of the batch that this commit ends
 	entries   uint64 // number of entries up to there
-	table     int64  // of the table of entries if the segment is closed, otherwise 0
+	table     int64  // offset of the table of entries if the segment is closed, otherwise 0
 }
 
 // readEnd reads a segment up to the first batch that is not whole, or the end of what was written.
 func readEnd(f io.ReaderAt) (segmentEnd, error) { return scan(f, func([]byte) error { return nil }) }
 
-// scan is readEnd that also calls visit with the content of each entry. If visit returns an error, scan ends with it.
+// scan is like readEnd, but also calls visit with the content of each entry. If visit returns an error, scan stops and returns it.
 func scan(f io.ReaderAt, visit func(content []byte) error) (end segmentEnd, err error) {
 	w := window{file: f, bytes: make([]byte, 0, readSize)}
 	next := end                  // the end if a commit came now
-	for at := segmentHeader; ; { // in the window, which begins with the batch
-		if ok, err := w.fill(at + frameHeader); !ok {
+	for at := segmentHeader; ; { // at is an offset in the window, which starts at the current batch
+		filled, err := w.fill(at + frameHeader)
+		if !filled {
 			return end, err
 		}
 		frame, ok := parseFrame(w.bytes[at:])
@@ -37,7 +38,7 @@ func scan(f io.ReaderAt, visit func(content []byte) error) (end segmentEnd, err 
 			next.entries++
 		case frame.kind == tableFrame:
 			next.table = w.offset + int64(at) + frameHeader
-		case frame.sum != crc32.Checksum(w.bytes[:at], castagnoli()):
+		case frame.sum != crc32.Checksum(w.bytes[:at], castagnoli()): // from here on, the frame is a commit
 			return end, nil
 		default:
 			if err := visitBatch(w.bytes[:at], end.offset == 0, visit); err != nil {
@@ -78,7 +79,7 @@ type window struct {
 	start  []byte // the memory that bytes was cut from, if its front was dropped
 }
 
-// fill reads until the window has a size. It reports false at the end of the file.
+// fill reads until the window holds at least size bytes. It reports false at the end of the file.
 func (w *window) fill(size int) (bool, error) {
 	for len(w.bytes) < size {
 		if w.start != nil {
@@ -105,5 +106,5 @@ func (w *window) drop(n int) {
 		w.start = w.bytes
 	}
 	w.bytes = w.bytes[n:]
-	w.offset = w.offset + int64(n)
+	w.offset += int64(n)
 }

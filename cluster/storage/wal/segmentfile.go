@@ -16,15 +16,15 @@ type fileSystem struct {
 	list *listStore
 }
 
-// Create makes the file of a new segment. raft-wal has entered the segment in the list before, so after a crash the list may
-// have a segment without a file. Once the file is durable, Create notes its name in the list as well. From then on a missing
-// file is damage.
+// Create creates the file of a new segment. raft-wal has already added the segment to the list, so after a crash the list may have a
+// segment without a file. Once the file is durable, Create records its name in the list as well. From then on, a missing file is damage.
 func (s *fileSystem) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	f, err := s.VFS.Create(dir, name, size)
 	if err != nil {
 		return nil, s.fail(fmt.Errorf("creating %s for the log: %w", name, err))
 	}
-	if err = f.Sync(); err == nil { // the directory, too
+	err = f.Sync() // also syncs the directory
+	if err == nil {
 		err = s.list.SetStable([]byte(keyCreated), []byte(name))
 	}
 	if err != nil {
@@ -59,18 +59,18 @@ const zeroStep = 256 << 10
 
 // segmentFile is a segment that raft-wal appends to.
 //
-// raft-wal reserves the space of a segment. But the file system has a note for each block that was never written, which says
-// that it reads as zeros, and syncing a change to that note costs as much as syncing the data. So a write beyond what has been
-// written goes on with zeros up to the next step. The writes after it change nothing but data (BenchmarkSegmentFile).
+// raft-wal preallocates a segment. But the file system flags each block that was never written, and syncing a change to that flag costs as
+// much as syncing the data. So a write past the end of the written area is padded with zeros up to the next multiple of zeroStep. The
+// following writes then change only data, and no metadata (BenchmarkSegmentFile).
 type segmentFile struct {
 	types.WritableFile
 	fail      func(error) error
 	marks     commitMarks
-	size      int64        // what is reserved
+	size      int64        // the preallocated size
 	written   int64        // end of what was written, zeros included
-	buffer    []byte       // what is written, with the mark and zeros behind
-	synced    bool         // for the first time, which also makes the file's name durable
-	syncAgain func() error // makes the syncs after the first
+	buffer    []byte       // copy of the batch being written, with its mark and the padding
+	synced    bool         // the first sync, which also makes the file's name durable, is done
+	syncAgain func() error // used for every sync after the first
 }
 
 func newSegmentFile(f types.WritableFile, size int64, marks commitMarks, fail func(error) error) *segmentFile {

@@ -38,8 +38,8 @@ func Segments(dir string) ([]Segment, error) {
 	return list, nil
 }
 
-// parseName parses the name of a segment: the index of its first entry, and its id, which is higher than that of every older
-// segment. It reports false for the name of another file.
+// parseName parses the name of a segment: the index of its first entry, and its id. A newer segment has a higher id. ok is false if name is
+// not a segment's name.
 func parseName(name string) (first, id uint64, ok bool) {
 	n, _ := fmt.Sscanf(name, "%020d-%016x.wal", &first, &id)
 	return first, id, n == 2 && strings.HasSuffix(name, ".wal")
@@ -52,7 +52,7 @@ func parseName(name string) (first, id uint64, ok bool) {
 // start raft-wal compares the file with it. raft-wal makes all these calls one after the other.
 type segmentSizes struct {
 	next func() int64      // the size of a new segment
-	byID map[uint64]uint32 // of the segments in the list
+	byID map[uint64]uint32 // the size of each segment in the list
 }
 
 // load notes the sizes in a list that was read.

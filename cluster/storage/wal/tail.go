@@ -8,12 +8,12 @@ import (
 	"io"
 )
 
-const sectorSize = 512 // what a disk writes as a whole
+const sectorSize = 512 // the unit that a disk writes atomically
 
 // tail is what follows the whole batches at the start of a segment, up to the last byte that is not zero.
 //
-// Each batch is written into zeros, and synced before the next is written. So a crash leaves at most one batch that is not
-// whole, in the last segment: some of its sectors are there, and the others are still zeros. Everything else is damage.
+// Each batch overwrites zeros, and is synced before the next is written. So a crash leaves at most one torn batch, in the last segment:
+// some of its sectors were written, and the others are still zeros. Everything else is damage.
 type tail struct {
 	marks  commitMarks
 	offset int64 // of the first byte in the segment
@@ -39,7 +39,7 @@ func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
 		}
 		at += int64(n)
 	}
-	// Up to the end of a frame's header, and there is always one more.
+	// Round up to a whole frame header, and add one header of zeros, so that parsing never runs off the end.
 	size := (last-end.offset+frameHeader-1)/frameHeader*frameHeader + frameHeader
 	t := &tail{marks: marks, offset: end.offset, bytes: make([]byte, size)}
 	if _, err := f.ReadAt(t.bytes[:last-end.offset], end.offset); err != nil && !errors.Is(err, io.EOF) {
@@ -48,24 +48,24 @@ func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
 	return t, nil
 }
 
-// damage says what proves that the tail is not just what a crash leaves. It returns an empty string if nothing does. These
-// are proofs:
+// damage describes the evidence that the tail is damaged, and not just torn by a crash. It returns "" if there is none. The evidence is one
+// of these:
 //
 //  1. A frame's header that is neither valid nor zeros.
-//  2. A batch with a wrong checksum and something behind it.
+//  2. A batch with a wrong checksum and more data after it.
 //  3. A batch with a wrong checksum of which no sector is missing.
-//  4. A whole batch behind a place where the frames end.
+//  4. A whole batch after the point where the frames end.
 //
 // The first three are found by following the headers of frames, which no client can forge. For the fourth, the rest of the
 // tail is searched, contents of entries included. That is what the marks in commits are for.
 func (t *tail) damage() string {
 	at := int64(0)
-	before := int64(0)
+	prevFrame := int64(0)
 	if t.offset == 0 {
 		at = segmentHeader
 	}
 	for at < t.size() {
-		before = at
+		prevFrame = at
 		frame, ok := parseFrame(t.bytes[at:])
 		switch {
 		case !ok:
@@ -76,25 +76,25 @@ func (t *tail) damage() string {
 			at += frameHeader + frame.padded
 		case at+frameHeader < t.size():
 			return fmt.Sprintf("bytes %d to %d have a wrong checksum, and more follow", t.offset, t.offset+at)
-		case t.bytes[at+frameHeader-1] != 0 && !t.lacks(at):
+		case t.bytes[at+frameHeader-1] != 0 && !t.mayLackSector(at):
 			return fmt.Sprintf("bytes %d to %d have a wrong checksum, although all of them were written", t.offset, t.offset+at)
 		default:
 			return ""
 		}
 	}
-	return t.search(before) // the last length may be wrong
+	return t.search(prevFrame) // the last length may be wrong
 }
 
-// size returns the offset after the last header that a frame may have.
+// size returns the length of the tail without the extra header of zeros that readTail adds.
 func (t *tail) size() int64 { return int64(len(t.bytes)) - frameHeader }
 
-// lacks reports whether a sector before an offset may never have been written. It treats 64 zeros as a missing sector, since there are
-// devices that write less than 512 bytes as a whole.
-func (t *tail) lacks(until int64) bool {
-	const least = 64
-	zeros := string(make([]byte, least))
-	for at := (t.offset+least-1)/least*least - t.offset; at+least <= until; at += least {
-		if string(t.bytes[at:at+least]) == zeros {
+// mayLackSector reports whether a sector before the offset until may never have been written. It treats an aligned run of 64 zeros as a
+// missing sector, since some devices write less than 512 bytes atomically.
+func (t *tail) mayLackSector(until int64) bool {
+	const minSector = 64
+	zeros := string(make([]byte, minSector))
+	for at := (t.offset+minSector-1)/minSector*minSector - t.offset; at+minSector <= until; at += minSector {
+		if string(t.bytes[at:at+minSector]) == zeros {
 			return true
 		}
 	}
@@ -107,7 +107,7 @@ func (t *tail) search(gap int64) string {
 	at := gap
 	for ; at < t.size() && binary.LittleEndian.Uint64(t.bytes[at:]) == 0; at += frameHeader {
 	}
-	budget := 64 * t.size()
+	budget := 64 * t.size() // limits the bytes checked; see batchEnd
 	if (t.offset+at)%sectorSize == 0 && t.hasBatch(at, &budget) {
 		return t.missing(gap, at)
 	}
