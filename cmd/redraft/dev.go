@@ -25,8 +25,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
-// devNodesMost is the largest number of nodes that dev starts.
-const devNodesMost = 9
+// maxDevNodes is the largest number of nodes that dev starts.
+const maxDevNodes = 9
 
 // devPause is how long dev waits after it has stopped a node, so that another one can become the leader.
 const devPause = 100 * time.Millisecond
@@ -71,8 +71,8 @@ func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
 		if len(args) > 0 && flags.ArgsLenAtDash() != 0 {
 			return fmt.Errorf("unexpected argument %q; flags for every node come after --", args[0])
 		}
-		if d.nodes < 1 || d.nodes > devNodesMost {
-			return fmt.Errorf("--nodes is %d; it must be from 1 to %d", d.nodes, devNodesMost)
+		if d.nodes < 1 || d.nodes > maxDevNodes {
+			return fmt.Errorf("--nodes is %d; it must be from 1 to %d", d.nodes, maxDevNodes)
 		}
 		if flags.Changed("port") && !flags.Changed("http-port") {
 			d.httpPort = 0 // 8001 belongs to the cluster at 7001
@@ -134,17 +134,17 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 
 // startNodes returns the nodes that it has started, ordered by their numbers, even after an error.
 //
-// If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others are still
-// loading.
+// If only the first node was emptied, it starts last. It has no --join, so it would otherwise create a new cluster while the others are
+// still loading.
 func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
 	host := d.host(nodeArgs)
-	from := 0
+	first := 0
 	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
-		from = 1
+		first = 1
 	}
 	for step := range d.nodes {
-		i := (from + step) % d.nodes
-		if i < from && !awaitChild(ctx, children[0], out) {
+		i := (first + step) % d.nodes
+		if i < first && !awaitChild(ctx, children[0], out) {
 			break
 		}
 		words := devFlags(host, i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(host, i, d.httpPort, out), nodeArgs...))
@@ -170,9 +170,9 @@ func isEmptyDir(dir string) bool {
 }
 
 // devFlags returns the flags of node i, counting from 0. Later nodes join the first node at host.
-func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
-	own := devDir(dir, i)
-	words := []string{"--port", strconv.Itoa(port + i), "--dir", own}
+func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, extraFlags []string) []string {
+	nodeDir := devDir(dir, i)
+	words := []string{"--port", strconv.Itoa(port + i), "--dir", nodeDir}
 	if tlsPort != 0 {
 		words = append(words, "--tls-port", strconv.Itoa(tlsPort+i))
 	}
@@ -181,10 +181,10 @@ func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, more 
 	}
 	if i > 0 {
 		words = append(words, "--join", net.JoinHostPort(host, strconv.Itoa(port)))
-	} else if isEmptyDir(own) { // an existing cluster keeps its version, and the node would warn
+	} else if isEmptyDir(nodeDir) { // an existing cluster keeps its version, and the node would warn
 		words = append(words, "--redis-version", "8.6")
 	}
-	return append(words, more...)
+	return append(words, extraFlags...)
 }
 
 // devHTTP returns the flags for the HTTP port of node number i, and prints its URL. first is the port of node 0. If the port is taken,

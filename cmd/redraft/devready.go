@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	devQuiet     = 500 * time.Millisecond // how long the output must be quiet before dev prints "ready"
-	devQuietMost = 10 * time.Second       // the longest wait for quiet output, and for the nodes to become voters
+	devQuiet   = 500 * time.Millisecond // how long the output must be quiet before dev prints "ready"
+	maxDevWait = 10 * time.Second       // the longest wait for quiet output, and for the nodes to become voters
 )
 
 // devClient is the client with which redraft dev talks to its nodes.
@@ -41,13 +41,13 @@ func (d *devCluster) announce(ctx context.Context, children []*child, out *prefi
 	for i, node := range children {
 		devAwait(ctx, func() bool { return c.isReady(ctx, d.port+i, node.cmd.Process.Pid) })
 	}
-	patience, cancel := context.WithTimeout(ctx, devQuietMost)
+	waitCtx, cancel := context.WithTimeout(ctx, maxDevWait)
 	defer cancel()
-	devAwait(patience, func() bool { return !c.lacksVotes(patience, d.port, d.nodes) })
+	devAwait(waitCtx, func() bool { return !c.lacksVotes(waitCtx, d.port, d.nodes) })
 	if d.spread && ctx.Err() == nil {
 		out.line("dev", c.spread(ctx, d.port))
 	}
-	devAwait(patience, func() bool { return out.quietFor() >= devQuiet })
+	devAwait(waitCtx, func() bool { return out.quietFor() >= devQuiet })
 	if ctx.Err() != nil {
 		return
 	}
@@ -61,15 +61,15 @@ func awaitChild(ctx context.Context, other *child, out *prefixed) bool {
 		return true // the node prints this error, which makes dev exit
 	}
 	out.line("dev", "node1 is empty, so it starts when "+other.name+" is ready")
-	patience, cancel := context.WithTimeout(ctx, time.Minute)
+	waitCtx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	c := newDevClient(line.Node.Config)
-	devAwait(patience, func() bool {
+	devAwait(waitCtx, func() bool {
 		select {
 		case <-other.gone:
 			return true
 		default:
-			return c.isReady(patience, int(c.config.Int("port")), other.cmd.Process.Pid)
+			return c.isReady(waitCtx, int(c.config.Int("port")), other.cmd.Process.Pid)
 		}
 	})
 	return ctx.Err() == nil

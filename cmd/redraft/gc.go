@@ -10,13 +10,13 @@ import (
 // Limits on the garbage that accumulates between two collections. All the data is live heap, so with the default GOGC of 100, a node could
 // use twice as much memory as its data, even though a collection takes only milliseconds.
 const (
-	garbageLeast   = 32 << 20 // bytes
-	garbagePercent = 12       // of the live heap
-	percentMost    = 1600     // for a nearly empty heap
+	minGarbageLimit = 32 << 20 // bytes
+	garbagePercent  = 12       // of the live heap
+	maxGCPercent    = 1600     // for a nearly empty heap
 )
 
-// tuneCollector limits the garbage to garbageLeast, or to garbagePercent of the live heap if that is more, until ctx ends.
-// After each collection it sets the percentage for the next one.
+// tuneCollector limits garbage to 12% of the live heap or 32 MiB, whichever is larger, until ctx ends. After each collection, it sets the
+// GC percentage for the next one.
 func tuneCollector(ctx context.Context) {
 	collected := make(chan struct{}, 1)
 	percent := 0
@@ -48,11 +48,11 @@ func watchCollection(collected chan struct{}) {
 // collectorPercent returns the GC percentage for a live heap of the given size in bytes. It moves in coarse steps, because each change
 // briefly stops the world.
 func collectorPercent(live uint64) int {
-	garbage := max(garbageLeast, live/100*garbagePercent)
+	garbage := max(minGarbageLimit, live/100*garbagePercent)
 	p := int(garbage * 100 / max(live, 1<<20))
 	switch {
-	case p > percentMost:
-		return percentMost
+	case p > maxGCPercent:
+		return maxGCPercent
 	case p > 50:
 		return p / 10 * 10
 	}

@@ -17,7 +17,7 @@ func TestCollectorPercent(t *testing.T) {
 		{10 << 30, 10 << 30 * 12 / 100},
 	} {
 		p := collectorPercent(c.live)
-		if garbage := c.live * uint64(p) / 100; garbage > c.most || p < garbagePercent || p > percentMost {
+		if garbage := c.live * uint64(p) / 100; garbage > c.most || p < garbagePercent || p > maxGCPercent {
 			t.Errorf("%d live bytes: the percentage is %d, which allows %d bytes of garbage", c.live, p, garbage)
 		}
 	}

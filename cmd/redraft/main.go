@@ -75,7 +75,8 @@ func run(o node.Options) error {
 	n, err := node.Start(ctx, o)
 	if errors.Is(err, node.ErrStopped) { // stopped by a signal
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	defer time.AfterFunc(startTimeout, notifier.Started).Stop()

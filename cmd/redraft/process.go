@@ -64,7 +64,8 @@ func untilSignal() context.Context {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	go func() {
-		end(errors.New("received " + unix.SignalName((<-signals).(syscall.Signal))))
+		first := (<-signals).(syscall.Signal)
+		end(errors.New("received " + unix.SignalName(first)))
 		<-signals
 		fmt.Fprintln(os.Stderr, "redraft: a second signal: ended at once")
 		os.Exit(1)

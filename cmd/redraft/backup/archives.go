@@ -40,7 +40,7 @@ func parseLogName(name string) (cluster string, group int) {
 	return cluster, group
 }
 
-// groupArchive keeps the archive of one group: its entries, its base backups, and its reach. It implements cluster.GroupArchive.
+// groupArchive keeps the archive of one group: its entries, its base backups, and its reach file. It implements cluster.GroupArchive.
 type groupArchive struct {
 	service *Service
 	group   int
@@ -84,7 +84,7 @@ func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchi
 	s.archives[group] = a
 	s.running.Go(panics.Guard(s.options.Fatal, func() {
 		defer close(a.done)
-		if previous != nil { // the previous archive's disk is hanging
+		if previous != nil { // the group's previous archive is still stopping; its disk may hang
 			<-previous.done
 		}
 		a.run()
@@ -157,7 +157,8 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 		hasNewEntries := entries.First != 0 && last > r.newest.Index
 		return hasNewEntries && (unconnected || old)
 	}
-	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that has only ever failed may need the space
+	neverWritten := entries == (archive.Status{}) // not if the Writer has failed: it may need the space that pruning frees
+	if neverWritten || !needsBase() && now.Before(r.pruneAt) {
 		return
 	}
 	r.attempt(now, func() error {

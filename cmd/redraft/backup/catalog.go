@@ -45,8 +45,8 @@ type finder struct {
 	damaged  []error             // see Catalog
 }
 
-// of returns the files of the group whose logName is name.
-func (f *finder) of(name string) *groupFiles {
+// filesOf returns the files of the group whose logName is name.
+func (f *finder) filesOf(name string) *groupFiles {
 	id, group := parseLogName(name)
 	if f.catalogs[id] == nil {
 		f.catalogs[id] = &Catalog{Cluster: id, groups: map[int]*groupFiles{0: {name: id}}}
@@ -98,7 +98,8 @@ func (f *finder) find(paths []string, id string) (*Catalog, error) {
 	if id == "" && len(ids) == 1 {
 		id = ids[0]
 	}
-	switch c := f.catalogs[id]; {
+	c := f.catalogs[id]
+	switch {
 	case c != nil:
 		c.damaged = f.damaged
 		return c, nil
@@ -129,7 +130,7 @@ func (f *finder) addEntries(file archive.File) error {
 		return err
 	}
 	if err == nil {
-		if c, dir := f.of(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
+		if c, dir := f.filesOf(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
 			c.dirs = append(c.dirs, dir)
 		}
 	} else if file.Last != 0 { // a partial file may be empty or renamed; the archive's Reader reports its damage
@@ -138,7 +139,7 @@ func (f *finder) addEntries(file archive.File) error {
 	return nil
 }
 
-// addHistory records the stores of a group, or what a node keeps to undo flushes.
+// addHistory records a group's live stores, or the files that a node keeps to undo flushes.
 func (f *finder) addHistory(dir string) error {
 	h, err := cluster.ReadHistory(dir)
 	switch {
@@ -147,7 +148,7 @@ func (f *finder) addHistory(dir string) error {
 	case err != nil:
 		f.noteDamage(err)
 	default:
-		g := f.of(logName(h.Cluster, h.Group))
+		g := f.filesOf(logName(h.Cluster, h.Group))
 		g.histories = append(g.histories, h)
 		if h.Damage != nil {
 			f.noteDamage(h.Damage)
@@ -175,7 +176,7 @@ func (f *finder) add(path string, named bool) error {
 		return f.addHistory(filepath.Dir(path))
 	case strings.HasSuffix(path, reachSuffix):
 		if r, ok := readReach(path); ok {
-			g := f.of(r.Log)
+			g := f.filesOf(r.Log)
 			g.reaches = append(g.reaches, r)
 		}
 	}
@@ -190,7 +191,7 @@ func (f *finder) addBackup(path string, named bool) error {
 			return fmt.Errorf("%s is an export, which no archive continues: use `redraft import`, or `redraft --restore FILE`", path)
 		}
 	} else if err == nil {
-		c := f.of(info.Cluster)
+		c := f.filesOf(info.Cluster)
 		c.bases = append(c.bases, info)
 	} else if named && errors.Is(err, errNoBackup) {
 		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
@@ -202,7 +203,7 @@ func (f *finder) addBackup(path string, named bool) error {
 	return nil
 }
 
-// Damaged returns the errors of the files that were left out. A Rebuild warns of them by itself.
+// Damaged returns the errors of the files that were left out. A Rebuild reports them itself, through Warn.
 func (c *Catalog) Damaged() []error { return c.damaged }
 
 // describe returns the id, with details that help to distinguish the cluster from others.
@@ -219,5 +220,5 @@ func (c *Catalog) describe() string {
 		slices.MinFunc(bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(bases, byTime).Time.Format(TimeLayout))
 }
 
-// hasLogsOfGroups reports whether there are files that can take the place of the backup of a sharded cluster.
+// hasLogsOfGroups reports whether there are per-group archives or node files, which supersede the backup of a sharded cluster.
 func (c *Catalog) hasLogsOfGroups() bool { return len(c.groups) > 1 || len(c.groups[0].histories) > 0 }

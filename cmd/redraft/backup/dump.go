@@ -38,7 +38,7 @@ var errForeignDump = errors.New("this node has not written the file")
 //  2. It links the snapshot under a temporary name, and renames the link.
 //  3. It records only the new fingerprint. If the user puts a copy of the previous file back, the copy counts as foreign.
 type Dump struct {
-	// Disk changes the files. It must not be changed once the Dump is in use.
+	// Disk performs all changes to files. It must not be replaced once the Dump is in use.
 	Disk fileutil.Disk
 
 	path  string // empty if the file is disabled
@@ -63,7 +63,7 @@ func NewDump(dir, name string, log *slog.Logger) *Dump {
 // change has failed.
 func (d *Dump) State() string { return *d.state.Load() }
 
-// IsOwn reports whether the file is there, and a node with this directory has written it.
+// IsOwn reports whether the file exists, and was written by a node with this data directory.
 func (d *Dump) IsOwn() bool {
 	present, _ := d.ownFingerprint() // it is empty after an error
 	return present != ""
@@ -94,7 +94,7 @@ func (d *Dump) Withdraw() {
 	})
 }
 
-// change calls do. If do succeeds, it sets the given state, and otherwise the state for the error.
+// change calls do, and sets the given state if do succeeds. Otherwise it sets the state that matches the error.
 func (d *Dump) change(state string, do func() error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -135,16 +135,16 @@ func (d *Dump) update(snapshot string) error {
 // ownFingerprint returns the fingerprint of the current file, or "" if there is none. It returns errForeignDump if the fingerprint is not
 // recorded.
 func (d *Dump) ownFingerprint() (string, error) {
-	about, err := os.Lstat(d.path)
+	info, err := os.Lstat(d.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", nil
 	case err != nil:
 		return "", err
-	case !about.Mode().IsRegular() || about.Size() < checksumBytes:
+	case !info.Mode().IsRegular() || info.Size() < checksumBytes:
 		return "", errForeignDump
 	}
-	present, err := fingerprint(d.path)
+	current, err := fingerprint(d.path)
 	if err != nil {
 		return "", err
 	}
@@ -152,15 +152,15 @@ func (d *Dump) ownFingerprint() (string, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	if !slices.Contains(strings.Fields(string(record)), present) {
+	if !slices.Contains(strings.Fields(string(record)), current) {
 		return "", errForeignDump
 	}
-	return present, nil
+	return current, nil
 }
 
 func (d *Dump) recordPath() string { return filepath.Join(filepath.Dir(d.path), dumpRecord) }
 
-// replace takes the steps that Dump describes.
+// replace replaces the file with a link to snapshot, in the three steps that Dump describes. present is the current file's fingerprint.
 func (d *Dump) replace(present, snapshot string) error {
 	next, err := fingerprint(snapshot)
 	if err != nil {
@@ -195,13 +195,13 @@ func fingerprint(path string) (string, error) {
 		return "", err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	about, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return "", err
 	}
 	var sum [checksumBytes]byte
-	if _, err := f.ReadAt(sum[:], about.Size()-checksumBytes); err != nil {
+	if _, err := f.ReadAt(sum[:], info.Size()-checksumBytes); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%d:%x", about.Size(), sum), nil
+	return fmt.Sprintf("%d:%x", info.Size(), sum), nil
 }

@@ -52,7 +52,8 @@ func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
 	return e, h.err == nil
 }
 
-// newGroupReader looks at the histories again, because their nodes may have moved on. The caller has to call close.
+// newGroupReader returns a reader for a group's files. It rereads the histories, because their nodes may have moved on. The caller must
+// call close.
 func newGroupReader(files *groupFiles, warn func(error)) *groupReader {
 	r := &groupReader{files: files, warn: warn, bases: slices.Clone(files.bases)}
 	for _, found := range files.histories {
@@ -136,17 +137,18 @@ func (r *groupReader) skipped(first uint64) ([]string, error) {
 		return nil, err
 	}
 	names := r.archive.Skipped()
-	if len(r.histories) > 0 { // the one that reaches furthest agrees with the majority
+	if len(r.histories) > 0 { // the history that reaches furthest agrees with the majority
 		names = append(names, slices.MaxFunc(r.histories, func(a, b *openHistory) int { return cmp.Compare(a.Last, b.Last) }).Skipped...)
 	}
 	return names, nil
 }
 
-// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if no such time is known.
+// reach returns a time, in ms since the epoch, up to which the group had no entries after index last. It returns 0 if no such time is
+// known.
 func (r *groupReader) reach(last uint64) (timestamp int64) {
-	for _, one := range r.files.reaches {
-		if one.Index <= last {
-			timestamp = max(timestamp, one.Time)
+	for _, known := range r.files.reaches {
+		if known.Index <= last {
+			timestamp = max(timestamp, known.Time)
 		}
 	}
 	for _, h := range r.histories {

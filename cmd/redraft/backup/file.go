@@ -78,9 +78,10 @@ func readInfo(path, cluster string) (Info, error) {
 	defer func() { _ = f.Close() }() // it was only read
 	r := snapshot.NewReader(io.LimitReader(f, infoBytes), snapshot.Limits{String: infoBytes})
 	fields := map[string]string{auxCluster: cluster}
-	for fields[auxClock] == "" { // it comes after the others
+	for fields[auxClock] == "" { // auxClock comes after the other fields
 		e, err := r.Next()
-		if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
+		var unreadable *fs.PathError
+		if errors.As(err, &unreadable) {
 			return Info{}, err
 		}
 		if err != nil || e.Op != snapshot.OpAux {
@@ -88,9 +89,9 @@ func readInfo(path, cluster string) (Info, error) {
 		}
 		fields[string(e.Key)] = string(e.Value)
 	}
-	index, badIndex := strconv.ParseUint(fields[auxIndex], 10, 64)
-	clock, badClock := strconv.ParseInt(fields[auxClock], 10, 64)
-	if fields[auxCluster] == "" || badIndex != nil || badClock != nil {
+	index, indexErr := strconv.ParseUint(fields[auxIndex], 10, 64)
+	clock, clockErr := strconv.ParseInt(fields[auxClock], 10, 64)
+	if fields[auxCluster] == "" || indexErr != nil || clockErr != nil {
 		return Info{}, fmt.Errorf("%s: %w", path, errNoBackup)
 	}
 	groups, _ := strconv.Atoi(fields[auxGroups]) // 0 if it is missing
@@ -142,7 +143,7 @@ func (l *labeled) Close() error { return l.snap.Close() }
 
 // CheckTarget returns an error unless a backup may be written to path, which means that path is unused or holds another backup.
 func CheckTarget(path string) error {
-	about, err := os.Lstat(path)
+	info, err := os.Lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
@@ -151,7 +152,7 @@ func CheckTarget(path string) error {
 		return nil
 	case err != nil:
 		return err
-	case about.Mode().IsRegular():
+	case info.Mode().IsRegular():
 		if _, err := ReadInfo(path); !errors.Is(err, errNoBackup) {
 			return err
 		}
@@ -187,7 +188,8 @@ func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name 
 	if err == nil {
 		err = temporary.Sync()
 	}
-	if err = errors.Join(err, temporary.Close()); err != nil {
+	err = errors.Join(err, temporary.Close())
+	if err != nil {
 		return Info{}, err
 	}
 	if err := verify(temporary.Name()); err != nil {

@@ -73,8 +73,8 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 	return steps
 }
 
-// continues reports whether s belongs to an earlier flush. The logs do not say so. But a flush empties each slot exactly once, so a step
-// that empties a slot again belongs to another flush.
+// continues reports whether s is another step of the earlier flush f. The logs do not record that. But a flush empties each slot exactly
+// once, so a step that empties a slot again belongs to another flush.
 func (s *flushStep) continues(f *Flush) bool {
 	last := f.steps[len(f.steps)-1]
 	if !s.Part || !last.Part || s.Time-last.Time > maxStepGap.Milliseconds() || !s.Slots.Intersect(f.slots).IsEmpty() {
@@ -98,7 +98,7 @@ func (f *Flush) String() string {
 	return fmt.Sprintf("%s (keys: %d) at %s", f.Command, f.Keys, f.Time.Format(TimeLayout))
 }
 
-// Caveats says why the state before f may lack keys that the user wants back. all is the result of Catalog.Flushes.
+// Caveats returns the reasons why the state before f may lack keys that the user wants back. all is the result of Catalog.Flushes.
 func (f *Flush) Caveats(all []*Flush) (caveats []string) {
 	if f.Command == fsm.CommandFlushAll && !slices.ContainsFunc(f.steps, (*flushStep).isInRoot) {
 		caveats = append(caveats, "the file has only database 0, because these files have no such flush in group 0. "+
@@ -114,7 +114,7 @@ func (f *Flush) Caveats(all []*Flush) (caveats []string) {
 	return caveats
 }
 
-// mayBeMistakenFor reports whether another flush came first and hit more keys, or was so close that their steps may be mixed up.
+// mayBeMistakenFor reports whether other came before f and affected more keys, or was so close in time that their steps may be mixed up.
 func (f *Flush) mayBeMistakenFor(other *Flush) bool {
 	isClose := f.steps[0].Part && other.steps[0].Part && f.Time.Sub(other.Time).Abs() <= maxStepGap
 	isEarlierAndLarger := other.Keys > f.Keys && !other.Time.After(f.Time)

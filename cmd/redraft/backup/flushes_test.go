@@ -30,7 +30,7 @@ func TestFlushesOfSpreadCluster(t *testing.T) {
 		for i, s := range steps {
 			details := fmt.Appendf(nil, `{"command":"FLUSH%s","keys":%d,"part":true,"slots":%q}`, s.command, s.keys, s.slots)
 			h := cluster.History{Flushes: []cluster.KeptFlush{{Index: uint64(i + 1), Time: int64(s.seconds) * 1000, Details: details}}}
-			g := found.of(logName("c", s.group))
+			g := found.filesOf(logName("c", s.group))
 			g.histories = append(g.histories, h, h) // two nodes have it
 		}
 		var got []string

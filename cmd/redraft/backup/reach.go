@@ -25,8 +25,8 @@ type confirmer interface {
 	Confirm(ctx context.Context) (index uint64, timestamp int64, err error)
 }
 
-// noteReach writes the reach if the cluster is sharded and the archive has all entries. In a busy group, the next entry proves the same
-// thing. An error only means that the archive does not reach as far.
+// noteReach writes the reach file if the cluster is sharded and the archive has all entries. A busy group needs no such file, because its
+// next entry proves the same. Errors are ignored: they only mean that the archive is not proven complete up to now.
 func (a *groupArchive) noteReach() {
 	log, ok := a.applied.(confirmer)
 	if !ok || !a.service.options.Map().IsSpread() {

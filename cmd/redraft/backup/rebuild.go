@@ -29,8 +29,8 @@ import (
 //  4. A moving slot may also have two owners, if the target's clock is behind. The target's clock then jumps past the time, and the source
 //     counts as the owner.
 
-// maxBehind is how much earlier than the others the files of a group may end, if the latest state is wanted. Files that end even earlier
-// are out of date: their node has left the group, or its archive has failed.
+// maxBehind is how much earlier a group's files may end than the other groups' files, when the latest state is wanted. Files that end even
+// earlier are out of date: their node has left the group, or its archive has failed.
 const maxBehind = time.Minute
 
 // Rebuild reconstructs an earlier state of a whole cluster from the files of a Catalog.
@@ -63,7 +63,8 @@ type handover struct {
 	index uint64
 }
 
-// To rebuilds the state at a target. An index names an entry of one group, and the other groups are brought to its time.
+// To rebuilds the state at a target. If the target is an index, it names an entry of one group, and the other groups are brought to that
+// entry's time.
 func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	s := r.newState()
 	first, err := r.replay(ctx, target, nil)
@@ -90,6 +91,8 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 			return nil, err
 		}
 	}
+	// A slot is taken from the first group that has it, so put the latest states first. Groups whose clock has jumped past the target come
+	// last (step 4 above).
 	_, limit := target.limits()
 	rank := func(g *groupState) int64 {
 		if g.Time.UnixMilli() > limit {
@@ -130,7 +133,7 @@ func (r *Rebuild) newState() *State {
 	return &State{cluster: r.Catalog.Cluster, needsSlots: true, needsRoot: true}
 }
 
-// add adds the state of a group to s. After an error it returns nil. That matters only if the group had slots; see State.Check.
+// add adds the state of a group to s. After an error it returns nil. The error matters only if the group had slots; see State.Check.
 func (r *Rebuild) add(ctx context.Context, s *State, target Target, flush *cluster.KeptFlush) *groupState {
 	g, err := r.replay(ctx, target, flush)
 	if err != nil {
@@ -161,7 +164,7 @@ func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.Kept
 	return g, err
 }
 
-// skipIn returns the names in Skip that belong to a group, without its number.
+// skipIn returns the names in Skip that belong to a group, without the group's number as a prefix.
 func (r *Rebuild) skipIn(group int) (names []string) {
 	for _, name := range r.Skip {
 		if name, ok := strings.CutPrefix(name, fmt.Sprint(group, "/")); ok || group == 0 {
@@ -171,6 +174,7 @@ func (r *Rebuild) skipIn(group int) (names []string) {
 	return names
 }
 
+// noteHandover records the group's current handover, if there is one and it is new.
 func (g *groupState) noteHandover(o *fsm.Ownership, index uint64) {
 	if n := len(g.handovers); o.Stage == ownership.Given && (n == 0 || g.handovers[n-1].Number != o.Outgoing.Number) {
 		g.handovers = append(g.handovers, handover{o.Outgoing, index})

@@ -103,7 +103,7 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
 	index, timestamp := r.Target.limits()
 	if r.flush != nil {
-		index--
+		index-- // the base must precede the entry with the flush
 	}
 	for _, base := range bases {
 		afterTarget := base.Index > index || base.Time.UnixMilli() > timestamp
@@ -126,15 +126,15 @@ func (r *Replay) load(ctx context.Context, base Info) error {
 		return err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	about, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	return r.Machine.Restore(r.Reading(base, cancelable{f, ctx}, about.Size()))
+	return r.Machine.Restore(r.Reading(base, cancelable{f, ctx}, info.Size()))
 }
 
-// apply applies the entries after the one at last, and returns the index of the last one that it has applied. It returns io.EOF if
-// the archive ends before the target is known to be reached.
+// apply applies the entries after index last, and returns the index of the last entry that it applied. It returns io.EOF if the archive
+// ends before the target is known to be reached.
 func (r *Replay) apply(ctx context.Context, entries *groupReader, last uint64) (uint64, error) {
 	index, timestamp := r.Target.limits()
 	skipped, err := entries.skipped(last + 1)
@@ -151,7 +151,8 @@ func (r *Replay) apply(ctx context.Context, entries *groupReader, last uint64) (
 		if err != nil {
 			return last, err
 		}
-		if late, err := cluster.ApplyArchived(machine, e, skipped, timestamp); late || err != nil {
+		late, err := cluster.ApplyArchived(machine, e, skipped, timestamp)
+		if late || err != nil {
 			return last, err
 		}
 		last = e.Index

@@ -105,9 +105,9 @@ func (r *series) attempt(now time.Time, work func() error) {
 		"dir", r.dir, "pause", r.pause, "error", err)
 }
 
-// list returns the backups of the series, the oldest first, and updates newest. With own, it returns only those of this node. A file counts
-// only if both its name and its content match.
-func (r *series) list(own bool) ([]seriesFile, error) {
+// list returns the backups of the series, the oldest first, and updates newest. If ownOnly is set, it returns only this node's backups. A
+// file counts only if both its name and its content match.
+func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 	names, err := os.ReadDir(r.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -117,11 +117,11 @@ func (r *series) list(own bool) ([]seriesFile, error) {
 		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
 		words := strings.SplitN(rest, "-", 4)
 		inSeries := isRDB && len(words) == 4 && words[0] == r.kind && name.Type().IsRegular()
-		if !inSeries || own && words[3] != r.node {
+		if !inSeries || ownOnly && words[3] != r.node {
 			continue
 		}
-		began, badTime := time.Parse(nameTime, words[1])
-		if info, err := ReadInfo(filepath.Join(r.dir, name.Name())); err == nil && badTime == nil && info.Cluster == r.cluster {
+		began, timeErr := time.Parse(nameTime, words[1])
+		if info, err := ReadInfo(filepath.Join(r.dir, name.Name())); err == nil && timeErr == nil && info.Cluster == r.cluster {
 			all = append(all, seriesFile{info, began})
 		}
 	}

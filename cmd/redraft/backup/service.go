@@ -41,7 +41,7 @@ type Node interface {
 type Options struct {
 	// BackupDir is empty if scheduled backups are disabled, and ArchiveDir is empty if the archive is disabled.
 	BackupDir, ArchiveDir string
-	// Disk changes the files in both.
+	// Disk performs all changes to files in both directories.
 	Disk fileutil.Disk
 	// LastDue returns the last time, not after now, for which a backup was scheduled. It returns zero if there is no schedule.
 	LastDue func(now time.Time) time.Time
@@ -74,7 +74,7 @@ type Service struct {
 
 	mu       sync.Mutex            // guards archives and gaps, and orders OpenArchive and Close
 	archives map[int]*groupArchive // by the number of the group
-	gaps     uint64                // gaps in the archives that were forgotten
+	gaps     uint64                // the number of gaps in the archives that forget has removed
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -192,9 +192,9 @@ func (s *Service) open(ctx context.Context, group int, check func() error) (io.R
 		return nil, 0, errors.New("this node has not joined a cluster yet")
 	}
 	n := *started
-	soon, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	waitCtx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	if err := n.WaitLinearizable(soon, group, false); err != nil {
+	if err := n.WaitLinearizable(waitCtx, group, false); err != nil {
 		return nil, 0, fmt.Errorf("this node may lack acknowledged writes; check that it reaches a majority of the voters: %w", err)
 	}
 	if err := check(); err != nil {

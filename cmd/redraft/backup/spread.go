@@ -44,7 +44,7 @@ const (
 type groupSnapshot struct {
 	file   io.Closer
 	size   int64
-	source struct{ io.Reader } // what in reads from
+	source struct{ io.Reader } // the input of the reader in; copyTo inserts a buffer here
 	in     *snapshot.Reader
 	next   snapshot.Entry // the first entry that is not an auxiliary field
 
@@ -66,7 +66,8 @@ func readHead(r io.Reader) (p *groupSnapshot, err error) {
 		if err != nil || p.next.Op != snapshot.OpAux {
 			return p, err
 		}
-		switch name := string(p.next.Key); {
+		name := string(p.next.Key)
+		switch {
 		case name == auxOwnership:
 			o, err := ownership.Decode(p.next.Value)
 			if err != nil {
@@ -76,7 +77,7 @@ func readHead(r io.Reader) (p *groupSnapshot, err error) {
 		case name == auxClock:
 			p.clock, _ = strconv.ParseInt(string(p.next.Value), 10, 64) // the checksum covers it
 		}
-		if name := string(p.next.Key); p.group == 0 && keepsField(name) || name == auxIndexes {
+		if p.group == 0 && keepsField(name) || name == auxIndexes {
 			p.fields = append(p.fields, [2]string{name, string(p.next.Value)})
 		}
 	}
@@ -87,9 +88,9 @@ const auxIndexes = "redraft-indexes"
 
 // keepsField reports whether an auxiliary field of group 0 is copied into the backup of a sharded cluster.
 func keepsField(name string) bool {
-	own, isOwn := strings.CutPrefix(name, "redraft-")
+	suffix, isRedraft := strings.CutPrefix(name, "redraft-")
 	kept := []string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source"}
-	return !isOwn || slices.Contains(kept, own) || strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
+	return !isRedraft || slices.Contains(kept, suffix) || strings.HasPrefix(suffix, "parameter-") || strings.HasPrefix(suffix, "user-")
 }
 
 // IsOfOneGroup reports whether a file has only some slots: it is the snapshot of one group, or an incomplete export. It returns false if
@@ -205,10 +206,10 @@ func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 	}
 }
 
-// groupsToAsk returns the numbers of the groups that have one of the slots. With root, group 0 is always one of them.
-func groupsToAsk(m *clustermap.Map, wanted slots.Set, root bool) (numbers []int) {
+// groupsToAsk returns the numbers of the groups that own any of the wanted slots. If needsRoot is set, it always includes group 0.
+func groupsToAsk(m *clustermap.Map, wanted slots.Set, needsRoot bool) (numbers []int) {
 	for i := range m.Groups {
-		if g := &m.Groups[i]; g.Number == 0 && root || !g.Slots.Intersect(wanted).IsEmpty() {
+		if g := &m.Groups[i]; g.Number == 0 && needsRoot || !g.Slots.Intersect(wanted).IsEmpty() {
 			numbers = append(numbers, g.Number)
 		}
 	}
@@ -289,14 +290,14 @@ func (c *checkedWriter) Write(p []byte) (n int, err error) {
 	return n, c.err
 }
 
-// copyTo copies the keys of the slots that are used. With isRoot it also copies the functions and the databases other than 0. It stops as
-// soon as to, the writer underneath out, fails.
-func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
+// copyTo copies the keys of the slots in p.used. With isRoot, it also copies the functions and the databases other than 0. It stops as soon
+// as dest, the writer underneath out, fails.
+func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, dest *checkedWriter) (err error) {
 	p.source.Reader = bufio.NewReaderSize(p.source.Reader, copyBuffer)
 	defer func() { p.source.Reader = nil }()
 	db := 0
 	kept := false
-	for e := p.next; to.err == nil; {
+	for e := p.next; dest.err == nil; {
 		switch {
 		case e.Op == snapshot.OpEOF: // Next has compared the checksum
 			return nil
@@ -326,5 +327,5 @@ func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWri
 			return err
 		}
 	}
-	return to.err
+	return dest.err
 }

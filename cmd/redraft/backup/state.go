@@ -20,7 +20,7 @@ type State struct {
 	groups   []*groupState // each slot is taken from the first group that has it
 	failures []error       // the errors of the groups that are left out
 
-	needsSlots, needsRoot bool // a flush may concern only database 0, or only other databases
+	needsSlots, needsRoot bool // what the state must contain: a flush may affect only database 0, or only other databases
 }
 
 // group returns the first state of a group, or nil.
@@ -40,7 +40,7 @@ func (s *State) missing() slots.Set {
 	return missing
 }
 
-// used returns the states that have something to contribute, and at least one.
+// used returns the group states that contribute to the result. It returns at least one.
 func (s *State) used() (used []*groupState) {
 	missing := slots.All()
 	for _, g := range s.groups {
@@ -55,7 +55,7 @@ func (s *State) used() (used []*groupState) {
 	return used
 }
 
-// Groups says up to which entry each group that contributes was brought, in the order of their numbers.
+// Groups returns the entry that each contributing group was brought to, in the order of the groups' numbers.
 func (s *State) Groups() (results []Result) {
 	for _, g := range s.used() {
 		if g == s.group(g.Group) {

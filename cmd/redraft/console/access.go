@@ -60,7 +60,7 @@ func addresses(r *http.Request) (client, server *net.TCPAddr) {
 	return net.TCPAddrFromAddrPort(from), server
 }
 
-// admit returns a failure if the console must not answer a request, whatever its password is. The node checks the password.
+// admit returns a failure if the console must not answer a request, regardless of its password. The node checks the password.
 func (c *console) admit(r *http.Request) error {
 	mode := c.Mode()
 	_, server := addresses(r)

@@ -72,7 +72,8 @@ func editValue(r *http.Request, p *page, conn *observe.Conn) error {
 		return err
 	}
 	ch.Draft = edit.Draft{Text: r.PostForm.Get("text"), Escaped: r.PostForm.Has("escaped")}
-	switch value, err := ch.Draft.Value(); {
+	value, err := ch.Draft.Value()
+	switch {
 	case err != nil:
 		p.reject(err)
 	case r.PostForm.Get("version") != ch.Old.Version:

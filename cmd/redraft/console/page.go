@@ -128,11 +128,11 @@ type crumb struct{ Text, URL string }
 
 // Crumbs returns links to the root of the tree, and to the first levels down to the page's prefix.
 func (p *page) Crumbs() []crumb {
-	const most = 16
+	const maxCrumbs = 16
 	crumbs := []crumb{{"all keys", link("tree", &observe.Query{DB: p.Query.DB})}}
 	for prefix, from := p.Query.Prefix, 0; from < len(prefix); {
 		to := len(prefix)
-		if at := strings.IndexAny(prefix[from:], observe.Separators); at >= 0 && len(crumbs) < most {
+		if at := strings.IndexAny(prefix[from:], observe.Separators); at >= 0 && len(crumbs) < maxCrumbs {
 			to = from + at + 1
 		}
 		crumbs = append(crumbs, crumb{observe.Printable(prefix[from:to]), link("tree", &observe.Query{DB: p.Query.DB, Prefix: prefix[:to]})})

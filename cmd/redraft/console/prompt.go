@@ -73,7 +73,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 		return refuse(prompt.Name(spec) + " needs a persistent connection or cluster mode. The prompt has neither; use redis-cli.")
 	case !spec.Accepts(len(args)) || spec.Container() && len(args) > 1:
 		return refuse("The arguments are not valid for this command.\n" + help(prompt.Name(spec)))
-	case prompt.EffectOf(spec) == prompt.Looks:
+	case prompt.EffectOf(spec) == prompt.Looks: // a read-only command needs no confirmation
 	case !p.Writes:
 		return refuse(prompt.Name(spec) + " may change data or the server. " + writesAreOff)
 	case !isConfirmed(r):

@@ -19,7 +19,8 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 		return err
 	}
 	defer conn.Close()
-	if err = p.parse(w, r); err != nil {
+	err = p.parse(w, r)
+	if err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -31,7 +32,8 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 	tick := time.NewTicker(observe.Interval)
 	defer tick.Stop()
 	for err == nil && r.Method == http.MethodGet {
-		if err = fillView(p, conn); err != nil {
+		err = fillView(p, conn)
+		if err != nil {
 			break
 		}
 		if c.send(w, p) != nil {

@@ -55,7 +55,8 @@ func fillCharts(p *page) {
 
 // fillView reads the summary and the view's table. An error reply becomes a note on the page.
 func fillView(p *page, conn *observe.Conn) (err error) {
-	if err = fillSummary(p, conn); err != nil {
+	err = fillSummary(p, conn)
+	if err != nil {
 		return err
 	}
 	p.Table, err = p.View.Load(conn, p.Query)

@@ -95,7 +95,7 @@ func NewNotifier(mode string, log *slog.Logger) *Notifier {
 	return n
 }
 
-// Waiting says in one line why the node is not ready. `systemctl status` shows the line. After Ready it has no effect.
+// Waiting reports in one line why the node is not ready. `systemctl status` shows the line. After Ready it has no effect.
 func (n *Notifier) Waiting(why string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -105,7 +105,7 @@ func (n *Notifier) Waiting(why string) {
 	}
 }
 
-// Ready says that the node serves clients. It implies Started.
+// Ready reports that the node serves clients. It implies Started.
 func (n *Notifier) Ready() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -115,7 +115,7 @@ func (n *Notifier) Ready() {
 	n.start()
 }
 
-// Started says that the start has succeeded, although the node may not be ready. Only the first call has an effect.
+// Started reports that startup has succeeded, although the node may not be ready. Only the first call has an effect.
 func (n *Notifier) Started() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

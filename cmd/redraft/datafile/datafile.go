@@ -63,7 +63,7 @@ func list(path string) ([]string, error) {
 	return []string{path}, checkNotPartOfAOF(path)
 }
 
-// checkNotPartOfAOF returns an error if the file is one of several that a manifest in its directory lists. What cannot be read is ignored.
+// checkNotPartOfAOF returns an error if the file is one of several that a manifest in its directory lists. It ignores unreadable manifests.
 func checkNotPartOfAOF(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

@@ -20,17 +20,17 @@ const gzipMagic = "\x1f\x8b"
 //
 // If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that crashes leaves such
 // a file, and loads it in the same way.
-func (fs *Files) Load(ctx context.Context, into *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
+func (fs *Files) Load(ctx context.Context, loader *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
 	p := &progress{ctx: ctx, meter: m}
 	for i, f := range fs.files {
 		end := int64(0)
-		err := error(nil)
+		var err error
 		if i == 0 {
 			m.SetMemory(usedMemory(f))
-			end, err = loadRDB(into, f, p)
+			end, err = loadRDB(loader, f, p)
 		}
 		if err == nil {
-			end, err = loadCommands(into, aof.NewReader(p.reader(f, end), end))
+			end, err = loadCommands(loader, aof.NewReader(p.reader(f, end), end))
 		}
 		if errors.Is(err, aof.ErrTruncated) && i == len(fs.files)-1 {
 			log.Warn("the AOF ends in the middle of a command or transaction, which is left out", "file", f.Name(),
@@ -43,21 +43,22 @@ func (fs *Files) Load(ctx context.Context, into *fsm.Loader, m *meter.Meter, log
 	return nil
 }
 
-// loadRDB loads the RDB with which a file begins, and returns the offset of what follows. That is 0 if the file has only commands.
-func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
+// loadRDB loads the RDB at the start of a file, and returns the offset after it. The offset is 0 if the file has only commands.
+func loadRDB(loader *fsm.Loader, f file, p *progress) (end int64, err error) {
 	var buf [len(gzipMagic)]byte
 	n, err := f.ReadAt(buf[:], 0)
-	switch head := string(buf[:n]); {
+	head := string(buf[:n])
+	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return 0, err
 	case head == "" && !strings.HasSuffix(f.Name(), ".aof"): // only an AOF can be empty
 		return 0, errors.New("the file ends at byte 0")
-	case head == "", head[0] == '*', head[0] == '#':
+	case head == "", head[0] == '*', head[0] == '#': // an AOF starts with a command or an annotation
 		return 0, nil
 	case head == gzipMagic:
 		return 0, errors.New("it is compressed with gzip: unpack it first")
 	}
-	end, err = into.ReadRDB(p.reader(f, 0))
+	end, err = loader.ReadRDB(p.reader(f, 0))
 	if end < 0 || err == nil && isEndMark(f, end) {
 		end = f.size
 	}
@@ -76,7 +77,7 @@ func isEndMark(f file, offset int64) bool {
 }
 
 // loadCommands runs the commands of a file. It returns the offset up to which they were complete.
-func loadCommands(into *fsm.Loader, r *aof.Reader) (end int64, err error) {
+func loadCommands(loader *fsm.Loader, r *aof.Reader) (end int64, err error) {
 	var stream fsm.ForeignStream // each file begins in database 0
 	for {
 		commands, err := r.Next()
@@ -87,7 +88,7 @@ func loadCommands(into *fsm.Loader, r *aof.Reader) (end int64, err error) {
 			return r.Complete(), err
 		}
 		for _, c := range commands {
-			if err := into.Run(&stream, c.Args); err != nil {
+			if err := loader.Run(&stream, c.Args); err != nil {
 				return c.Offset, fmt.Errorf("at byte %d: %w", c.Offset, err)
 			}
 		}

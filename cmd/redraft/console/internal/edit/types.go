@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// A command is the words of a command.
+// A command is a command's name and arguments.
 type command []string
 
 // An access says how to read and change one kind of target. The zero value can do nothing.
@@ -64,9 +64,9 @@ func saveField(c *observe.Conn, t Target, text string) ([]command, error) {
 		return commands, nil
 	}
 	for _, at := range deadlines.Elements {
-		if at.Text == "-2" {
+		if at.Text == "-2" { // the field does not exist
 			return nil, ErrGone
-		} else if at.Text != "-1" {
+		} else if at.Text != "-1" { // -1 means no TTL
 			commands = append(commands, command{"HPEXPIREAT", t.Key, at.Text, "FIELDS", "1", *t.Element})
 		}
 	}
@@ -77,14 +77,15 @@ func saveAtIndex(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"LSET", t.Key, *t.Element, text}}, nil
 }
 
-// removeAtIndex makes an element unique, because lists can only remove by value.
+// removeAtIndex overwrites an element with a unique value and then removes that value, because lists can only remove by value.
 func removeAtIndex(t Target) []command {
 	mark := "deleted-" + rand.Text()
 	return []command{{"LSET", t.Key, *t.Element, mark}, {"LREM", t.Key, "1", mark}}
 }
 
 func readMember(c *observe.Conn, t Target) (observe.Reply, error) {
-	if is, err := c.Do(0, "SISMEMBER", t.Key, *t.Element); is.Text != "1" {
+	isMember, err := c.Do(0, "SISMEMBER", t.Key, *t.Element)
+	if isMember.Text != "1" {
 		return observe.Reply{}, err
 	}
 	return found(*t.Element), nil
@@ -102,7 +103,8 @@ func saveScore(_ *observe.Conn, t Target, text string) ([]command, error) {
 
 // readEntry only checks that an entry exists. Entries do not change.
 func readEntry(c *observe.Conn, t Target) (observe.Reply, error) {
-	if entries, err := c.Do(0, "XRANGE", t.Key, *t.Element, *t.Element, "COUNT", "1"); len(entries.Elements) == 0 {
+	entries, err := c.Do(0, "XRANGE", t.Key, *t.Element, *t.Element, "COUNT", "1")
+	if len(entries.Elements) == 0 {
 		return observe.Reply{}, err
 	}
 	return found(""), nil
