@@ -96,11 +96,13 @@ func changesDelay(o *options, name string) error {
 		places = []string{"node 1", "node 2"}
 	}
 	fmt.Printf("%-24s%-14s%10s%10s\n", "from reply to change", "consumer at", "p50 ms", "p99 ms")
-	for _, other := range []struct {
+	for _, background := range []struct {
 		label string
 		load  *load.Options
 	}{{"no other load", nil}, {"during W2", new(busy[0].loadOn(o, c))}} {
-		samples, err := inRounds(o, places, func(i int) ([]time.Duration, error) { return measureDelays(o, c.nodes[0], c.nodes[i], other.load) })
+		samples, err := inRounds(o, places, func(i int) ([]time.Duration, error) {
+			return measureDelays(o, c.nodes[0], c.nodes[i], background.load)
+		})
 		if err != nil {
 			return fmt.Errorf("a consumer at %w", err)
 		}
@@ -108,24 +110,24 @@ func changesDelay(o *options, name string) error {
 			percentile := func(p int) float64 {
 				return median(len(rounds), func(r int) float64 { return rounds[r][len(rounds[r])*p/100].Seconds() * 1000 })
 			}
-			fmt.Printf("%-24s%-14s%10.2f%10.2f\n", other.label, places[i], percentile(50), percentile(99))
+			fmt.Printf("%-24s%-14s%10.2f%10.2f\n", background.label, places[i], percentile(50), percentile(99))
 		}
 	}
 	return nil
 }
 
-// measureDelays returns the sorted times from replies to their changes. other, if not nil, runs at the same time.
-func measureDelays(o *options, writeAt, consumeAt *node.Node, other *load.Options) ([]time.Duration, error) {
+// measureDelays returns the sorted delays between replies and their changes. The background load, if not nil, runs at the same time.
+func measureDelays(o *options, writeAt, consumeAt *node.Node, background *load.Options) ([]time.Duration, error) {
 	var replies []time.Time
 	probe := func() (err error) {
 		replies, err = writeProbes(writeAt, o.length)
 		return err
 	}
 	got, err := consumeDuring(consumeAt.Addr, func() error {
-		if other == nil {
+		if background == nil {
 			return probe()
 		}
-		l := *other
+		l := *background
 		l.While = probe
 		_, err := load.Run(l)
 		return err

@@ -66,7 +66,8 @@ func (c *consumer) catchUp() {
 	}
 }
 
-// fetch asks for the next changes, and counts them. They arrive with the end of their reply.
+// fetch asks for the next changes and counts them. A change's arrival time is the end of its reply. It reports whether the feed has no
+// more.
 func (c *consumer) fetch(options ...string) (current bool) {
 	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout)) // fails only if Write does
 	_, c.err = c.conn.Write(load.AppendRequest(nil, "RAFT", append([]string{"CHANGES", c.cursor}, options...)...))

@@ -39,10 +39,10 @@ func files(o *options, names []string) error {
 	fmt.Printf("%-*s%12s%8s%12s%8s%12s%8s\n", width, fmt.Sprint(o.keys, " keys"),
 		"loads in s", "ratio", "serves in s", "ratio", "writes in s", "ratio")
 	for i, name := range names {
-		own, first := samples[i], samples[0]
-		column := func(of func(fileSample) float64) string {
-			return fmt.Sprintf("%12.3f%8.2f", median(o.rounds, func(i int) float64 { return of(own[i]) }),
-				median(o.rounds, func(i int) float64 { return of(own[i]) / max(of(first[i]), 0.001) }))
+		own, baseline := samples[i], samples[0]
+		column := func(metric func(fileSample) float64) string {
+			return fmt.Sprintf("%12.3f%8.2f", median(o.rounds, func(i int) float64 { return metric(own[i]) }),
+				median(o.rounds, func(i int) float64 { return metric(own[i]) / max(metric(baseline[i]), 0.001) }))
 		}
 		fmt.Printf("%-*s%s%s%s\n", width, name, column(func(s fileSample) float64 { return s.load }),
 			column(func(s fileSample) float64 { return s.serves }), column(func(s fileSample) float64 { return s.write }))

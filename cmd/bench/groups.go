@@ -44,14 +44,14 @@ func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
 	for _, g := range groups[1:] {
 		fields, _ := g.([]any)
 		field := func(name string) any { return fields[slices.Index(fields, any(name))+1] }
-		own, _ := slots.Parse(fmt.Sprint(field("slots")))
+		groupSlots, _ := slots.Parse(fmt.Sprint(field("slots")))
 		voters, _ := field("voters").([]any)
 		leaving, _ := field("leaving").([]any)
-		if own.Len() < slots.Count/len(c.nodes) || len(voters) != 3 || len(leaving) > 0 || field("incoming") != "" ||
+		if groupSlots.Len() < slots.Count/len(c.nodes) || len(voters) != 3 || len(leaving) > 0 || field("incoming") != "" ||
 			field("leader") != field("home") {
 			return fmt.Errorf("a group has not settled: %v", g)
 		}
-		for slot := range own.Slots() {
+		for slot := range groupSlots.Slots() {
 			leaders[slot] = strings.Replace(fmt.Sprint(field("leader")), delayedHost, directHost, 1)
 		}
 	}
@@ -68,13 +68,13 @@ func nodeMemory(o *options, names []string) error {
 		if err != nil {
 			return fmt.Errorf("starting %s: %w", name, err)
 		}
-		var sum, most, residents float64
+		var sum, largest, residentSum float64
 		for _, n := range c.nodes {
-			all, errResident := resident(n)
+			rss, errResident := resident(n)
 			data, errData := dataBytes(n)
 			sum += data
-			most = max(most, data)
-			residents += all
+			largest = max(largest, data)
+			residentSum += rss
 			err = errors.Join(err, errResident, errData)
 		}
 		c.stop()
@@ -85,7 +85,8 @@ func nodeMemory(o *options, names []string) error {
 		if first == 0 {
 			first = sum / count
 		}
-		fmt.Printf("%-*s%8d%16.1f%8.2f%16.1f%16.1f\n", width, name, len(c.nodes), sum/count/1e6, sum/count/first, most/1e6, residents/count/1e6)
+		fmt.Printf("%-*s%8d%16.1f%8.2f%16.1f%16.1f\n", width, name, len(c.nodes),
+			sum/count/1e6, sum/count/first, largest/1e6, residentSum/count/1e6)
 	}
 	return nil
 }

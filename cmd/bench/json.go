@@ -20,7 +20,7 @@ func documentSizes() []documentSize { return []documentSize{{"1 KB", 1000}, {"1 
 // count returns the number of documents. Together they have as much text as options.keys documents of 1 KB.
 func (s documentSize) count(o *options) int { return max(1, o.keys*1000/s.bytes) }
 
-// text returns a document of this size: items between two brackets. It also returns the number of items.
+// text returns a document of this size, and the number of items in it. brackets is "{}" or "[]".
 func (s documentSize) text(brackets string, item func(i int) string) (string, int) {
 	var items []string
 	for length := 0; length < s.bytes; length += len(items[len(items)-1]) + 1 {
@@ -34,6 +34,7 @@ func record(i int) string {
 	return fmt.Sprintf(`"user%d":{"id":%d,"name":"name %011d","active":true,"score":%d.5,"tags":["new","paid"]}`, i, i*7919, i, i%100)
 }
 
+// copies returns a dataset that stores the same JSON text under count keys.
 func copies(count int, text string) dataset {
 	return dataset{commands: count, command: func(i int) []string { return []string{"JSON.SET", load.Key(i), "$", text} }}
 }
@@ -120,8 +121,9 @@ func jsonMemory(o *options, name string) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", about, err)
 			}
-			all := float64(size.count(o) * len(text))
-			fmt.Printf("%-40s%10.1f%10.1f%8.2f%14.1f%8.2f\n", about, all/1e6, f.used/1e6, f.used/all, f.resident/1e6, f.resident/all)
+			textBytes := float64(size.count(o) * len(text))
+			fmt.Printf("%-40s%10.1f%10.1f%8.2f%14.1f%8.2f\n", about, textBytes/1e6,
+				f.used/1e6, f.used/textBytes, f.resident/1e6, f.resident/textBytes)
 		}
 	}
 	return nil

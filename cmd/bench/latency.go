@@ -98,21 +98,21 @@ const pollPause = 10 * time.Millisecond
 // syncReplica starts a redis-server as a replica of the first node, and stops it when it has all keys.
 func syncReplica(o *options, c *cluster) error {
 	_, _ = c.nodes[0].Ask(time.Minute, "CONFIG", "SET", "repl-diskless-sync-delay", "0") // otherwise a server with this parameter would wait
-	stock, err := newCluster(o, "redis-none")
+	replica, err := newCluster(o, "redis-none")
 	if err != nil {
 		return err
 	}
 	defer func() {
-		stock.stop()
-		_ = os.RemoveAll(stock.dir)
+		replica.stop()
+		_ = os.RemoveAll(replica.dir)
 	}()
-	n, err := stock.prepare()
+	n, err := replica.prepare()
 	if err != nil {
 		return err
 	}
 	host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
 	n.Args = append(n.Args, "--replicaof", host+" "+port)
-	if err := stock.launch(n); err != nil {
+	if err := replica.launch(n); err != nil {
 		return err
 	}
 	return await(time.Minute, func() error {

@@ -75,9 +75,11 @@ func run(args []string) error {
 		flags.PrintDefaults()
 		fmt.Fprintf(os.Stderr, "\nsystems, which can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
-	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
+	err := flags.Parse(args)
+	if errors.Is(err, flag.ErrHelp) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	if flags.NArg() < 2 {

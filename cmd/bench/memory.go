@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// A dataset is a kind of data whose memory is measured. Command i of it has the arguments that the function returns.
+// A dataset is a kind of data whose memory is measured. It is written by the commands command(0) to command(commands-1).
 type dataset struct {
 	about    string
 	commands int
@@ -59,15 +59,15 @@ func memory(o *options, names []string) error {
 	for _, d := range datasets() {
 		var first footprint
 		for i, name := range names {
-			own, err := measureMemory(o.withoutKeys(), name, d)
+			current, err := measureMemory(o.withoutKeys(), name, d)
 			if err != nil {
 				return fmt.Errorf("%s on %s: %w", d.about, name, err)
 			}
 			if i == 0 {
-				first = own
+				first = current
 			}
 			fmt.Printf("%-50s%-*s%10.1f%8.2f%14.1f%8.2f\n", d.about, width, name,
-				own.used/1e6, own.used/first.used, own.resident/1e6, own.resident/first.resident)
+				current.used/1e6, current.used/first.used, current.resident/1e6, current.resident/first.resident)
 		}
 	}
 	return nil
@@ -129,16 +129,16 @@ func (d dataset) write(addr string) error {
 	defer func() { _ = conn.Close() }()
 	sent := make(chan error, 1)
 	go func() {
-		to := bufio.NewWriterSize(conn, 64<<10)
+		w := bufio.NewWriterSize(conn, 64<<10)
 		for i := range d.commands {
 			args := d.command(i)
-			_, _ = to.Write(load.AppendRequest(nil, args[0], args[1:]...)) // Flush returns the first error
+			_, _ = w.Write(load.AppendRequest(nil, args[0], args[1:]...)) // Flush returns the first error
 		}
-		sent <- to.Flush()
+		sent <- w.Flush()
 	}()
-	from := bufio.NewReader(conn)
+	r := bufio.NewReader(conn)
 	for range d.commands {
-		reply, err := from.ReadString('\n')
+		reply, err := r.ReadString('\n')
 		if err == nil && reply[0] == '-' {
 			err = fmt.Errorf("%s", strings.TrimSpace(reply))
 		}

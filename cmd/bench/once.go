@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/bench/load"
 )
 
-// once compares writes that have a new token each with plain writes.
+// once compares plain writes with RAFT ONCE writes, each of which has a new token.
 func once(o *options, name string, chosen []string) error {
 	return feature{
 		without: "without tokens",

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// onOneSystem starts a system and measures something on it, as often as options.rounds says.
+// onOneSystem starts a system, and calls measure on it options.rounds times.
 func onOneSystem(o *options, name string, measure func(o *options, c *cluster) error) error {
 	c, err := start(o, name)
 	if err != nil {
@@ -26,7 +26,7 @@ func onOneSystem(o *options, name string, measure func(o *options, c *cluster) e
 	return nil
 }
 
-// measureFailover kills the leader under a writer, and prints how long no write succeeded.
+// measureFailover kills the leader while a client is writing, and prints how long no write succeeded.
 func measureFailover(_ *options, c *cluster) error {
 	leader, err := c.leader()
 	if err != nil {
@@ -42,7 +42,7 @@ func measureFailover(_ *options, c *cluster) error {
 
 // measureRestart kills all nodes and starts them again. It prints how long it takes until a key can be read and written.
 func measureRestart(o *options, c *cluster) error {
-	var read time.Duration
+	var untilRead time.Duration
 	var failed error
 	gap := longestGap(c, 15*time.Second, func() {
 		for _, n := range c.nodes {
@@ -58,9 +58,10 @@ func measureRestart(o *options, c *cluster) error {
 			_, err := c.nodes[0].Ask(time.Second, "GET", load.Key(o.keys-1))
 			return err
 		})
-		read = time.Since(began)
+		untilRead = time.Since(began)
 	})
-	fmt.Printf("%s: kill -9 of all nodes with %d keys: a key is read after %.2f s, no write for %.2f s\n", c.label, o.keys, read.Seconds(), gap.Seconds())
+	fmt.Printf("%s: kill -9 of all nodes with %d keys: a key is read after %.2f s, no write for %.2f s\n",
+		c.label, o.keys, untilRead.Seconds(), gap.Seconds())
 	return failed
 }
 
@@ -85,7 +86,7 @@ func measureJoin(o *options, c *cluster) error {
 // longestGap writes for some time, one key after another, and tries all nodes in turn when a write fails. After two seconds it
 // calls disturb. It returns the longest time between two successful writes.
 func longestGap(c *cluster, length time.Duration, disturb func()) time.Duration {
-	const attempt, pause = 300 * time.Millisecond, 5 * time.Millisecond
+	const attemptTimeout, pause = 300 * time.Millisecond, 5 * time.Millisecond
 	disturbed := make(chan struct{})
 	time.AfterFunc(2*time.Second, func() {
 		defer close(disturbed)
@@ -96,7 +97,7 @@ func longestGap(c *cluster, length time.Duration, disturb func()) time.Duration 
 	longest := time.Duration(0)
 	last := time.Now()
 	for end := last.Add(length); time.Now().Before(end); {
-		if err := w.write(attempt); err != nil {
+		if err := w.write(attemptTimeout); err != nil {
 			time.Sleep(pause)
 			continue
 		}

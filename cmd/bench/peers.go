@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// withPeers repeats the first system for each server in options.peers, if it is a Redis system and names no binary. n is the number of
-// systems that then stand for the first one.
+// withPeers repeats the first system for each server in options.peers, if it is a Redis system and names no binary. The first n systems of
+// the result are the variants of that first system.
 func withPeers(o *options, names []string) (all []string, n int) {
 	isRedis := slices.ContainsFunc(systems(), func(s system) bool { return s.name == names[0] && s.redis != nil })
 	if !isRedis || o.peers == "" {

@@ -56,10 +56,10 @@ func largeCases(keys int) [][]largeStep {
 
 // fill returns a step that writes n elements. Each command has the same head, followed by 500 elements.
 func fill(n int, element func(i int) []string, head ...string) func(addr string) error {
-	const each = 500
-	return dataset{commands: (n + each - 1) / each, command: func(c int) []string {
+	const perCommand = 500
+	return dataset{commands: (n + perCommand - 1) / perCommand, command: func(c int) []string {
 		args := append([]string(nil), head...)
-		for i := c * each; i < min(n, (c+1)*each); i++ {
+		for i := c * perCommand; i < min(n, (c+1)*perCommand); i++ {
 			args = append(args, element(i)...)
 		}
 		return args
@@ -75,15 +75,15 @@ func exchange(requests []byte, replies int) func(addr string) error {
 		}
 		defer func() { _ = conn.Close() }()
 		_ = conn.SetDeadline(time.Now().Add(largeTimeout))
-		go func() { _, _ = conn.Write(requests) }() // after an error a reply is missing
+		go func() { _, _ = conn.Write(requests) }() // a write error shows up as a missing reply
 		return skipReplies(bufio.NewReaderSize(conn, 256<<10), replies)
 	}
 }
 
 // skipReplies reads replies in RESP2, and keeps nothing of them. An error reply is an error.
-func skipReplies(from *bufio.Reader, replies int) error {
+func skipReplies(r *bufio.Reader, replies int) error {
 	for ; replies > 0; replies-- {
-		line, err := from.ReadSlice('\n')
+		line, err := r.ReadSlice('\n')
 		if err != nil || len(line) < 3 {
 			return errors.Join(err, io.ErrUnexpectedEOF)
 		}
@@ -93,9 +93,9 @@ func skipReplies(from *bufio.Reader, replies int) error {
 		case line[0] == '-':
 			return errors.New(string(text))
 		case line[0] == '*':
-			replies += max(0, n)
+			replies += max(0, n) // the elements are further replies to skip
 		case line[0] == '$' && n >= 0:
-			if _, err := from.Discard(n + 2); err != nil {
+			if _, err := r.Discard(n + 2); err != nil {
 				return err
 			}
 		}
@@ -140,7 +140,7 @@ func runLarge(o *options, name string, width int, steps []largeStep) error {
 // measureLarge runs a step, and returns its columns. In a redraft cluster, the step goes through a follower, and the other clients use the
 // leader.
 func (c *cluster) measureLarge(step largeStep) (string, error) {
-	first, addr := c.nodes[0], c.nodes[0].Addr
+	leader, addr := c.nodes[0], c.nodes[0].Addr
 	if step.about == "" {
 		return "", step.run(addr)
 	}
@@ -152,8 +152,8 @@ func (c *cluster) measureLarge(step largeStep) (string, error) {
 	}
 	before := c.peakMB()
 	term := c.term()
-	stopGet := probe(first.Addr, "GET", "probe")
-	stopSet := probe(first.Addr, "SET", "probe", "1")
+	stopGet := probe(leader.Addr, "GET", "probe")
+	stopSet := probe(leader.Addr, "SET", "probe", "1")
 	began := time.Now()
 	err := step.run(addr)
 	took := time.Since(began)

@@ -62,7 +62,7 @@ type cluster struct {
 
 // newCluster returns a system, named as on the command line, with a directory and no nodes.
 func newCluster(o *options, label string) (*cluster, error) {
-	name, binary, other := strings.Cut(label, "=")
+	name, binary, namesBinary := strings.Cut(label, "=")
 	c := &cluster{label: label, binary: binary, rtt: o.rtt}
 	for _, s := range systems() {
 		if s.name == name {
@@ -72,7 +72,7 @@ func newCluster(o *options, label string) (*cluster, error) {
 	switch {
 	case c.name == "":
 		return nil, fmt.Errorf("there is no system %q; bench -help lists them", name)
-	case other:
+	case namesBinary: // keep the binary from the label
 	case c.redis != nil:
 		c.binary = "redis-server"
 	default:
@@ -242,7 +242,7 @@ func (c *cluster) leader() (*node.Node, error) {
 func (c *cluster) cpuTime() time.Duration { return cpuTimeOf(c.nodes...) }
 
 func cpuTimeOf(nodes ...*node.Node) time.Duration {
-	const ticksASecond = 100 // sysconf(_SC_CLK_TCK) on Linux
+	const ticksPerSecond = 100 // sysconf(_SC_CLK_TCK) on Linux
 	var ticks int64
 	for _, n := range nodes {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
@@ -254,5 +254,5 @@ func cpuTimeOf(nodes ...*node.Node) time.Duration {
 			}
 		}
 	}
-	return time.Duration(ticks) * time.Second / ticksASecond
+	return time.Duration(ticks) * time.Second / ticksPerSecond
 }

@@ -28,12 +28,12 @@ const (
 	allNodes   traits = 1 << iota // the connections are distributed over all nodes
 	atFollower                    // they go to a redraft follower; Redis gets them at its master, because its replicas take no writes
 	inTurn                        // the commands of the mix alternate
-	shared                        // each connection has sharedBy commands outstanding
+	shared                        // each connection has threadsPerConn commands outstanding
 	piped                         // redis-cli --pipe sends the commands
 )
 
-// sharedBy is the number of an application's threads that share a connection.
-const sharedBy = 64
+// threadsPerConn is the number of application threads that share a connection.
+const threadsPerConn = 64
 
 func workloads() []workload {
 	one := func(c load.Command) []load.Share { return []load.Share{{Command: c, Weight: 1}} }
@@ -77,7 +77,7 @@ type sample struct {
 	rate     float64 // commands per second
 	p50, p99 time.Duration
 	cpu      float64 // µs of server CPU time per command
-	cpuFirst float64 // the share of cpu at the first node, which leads group 0
+	cpuFirst float64 // the part of cpu that is spent on the first node, which leads group 0
 	errors   int
 	total    int       // successful commands, including those outside the measured time
 	ended    time.Time // when the last reply arrived
@@ -131,7 +131,7 @@ func (w workload) loadOn(o *options, c *cluster) load.Options {
 	l := load.Options{Addrs: c.addrs(), Connections: w.connections, Pipeline: w.pipeline, Mix: w.mix, Keys: o.keys,
 		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt, InTurn: w.traits&inTurn != 0}
 	if w.traits&shared != 0 {
-		l.Outstanding = sharedBy
+		l.Outstanding = threadsPerConn
 	}
 	switch {
 	case w.traits&atFollower != 0 && c.redis == nil:
@@ -191,17 +191,17 @@ func printHeading(width int) {
 		"errors", "ratio")
 }
 
-// printSamples prints medians, and the median ratio to the runs of the first system in the same rounds.
-func printSamples(workload string, width int, label string, own, first []sample) {
+// printSamples prints the medians of samples, and the median ratio of their rate to the baseline's rate in the same round.
+func printSamples(workload string, width int, label string, samples, baseline []sample) {
 	errors := 0
-	for _, s := range own {
+	for _, s := range samples {
 		errors += s.errors
 	}
 	fmt.Printf("%-4s%-*s%12.0f%10.2f%10.2f%12.1f%12.1f%8d%8.2f\n", workload, width, label,
-		median(len(own), func(i int) float64 { return own[i].rate }),
-		median(len(own), func(i int) float64 { return own[i].p50.Seconds() * 1000 }),
-		median(len(own), func(i int) float64 { return own[i].p99.Seconds() * 1000 }),
-		median(len(own), func(i int) float64 { return own[i].cpu }),
-		median(len(own), func(i int) float64 { return own[i].cpuFirst }), errors,
-		median(len(own), func(i int) float64 { return own[i].rate / max(1, first[i].rate) }))
+		median(len(samples), func(i int) float64 { return samples[i].rate }),
+		median(len(samples), func(i int) float64 { return samples[i].p50.Seconds() * 1000 }),
+		median(len(samples), func(i int) float64 { return samples[i].p99.Seconds() * 1000 }),
+		median(len(samples), func(i int) float64 { return samples[i].cpu }),
+		median(len(samples), func(i int) float64 { return samples[i].cpuFirst }), errors,
+		median(len(samples), func(i int) float64 { return samples[i].rate / max(1, baseline[i].rate) }))
 }

@@ -68,10 +68,11 @@ func hnswSchema(dim int) string {
 // answers holds the positions of the nearest vectors, query by query.
 type answers []uint32
 
-// recall returns the share of the exact answers that are in a.
+// recall returns the fraction of the exact answers that are in a.
 func (a answers) recall(exact answers) float64 {
 	hits := 0
 	for i, position := range exact {
+		// Look among the answers to the same query.
 		if slices.Contains(a[i-i%neighbors:][:neighbors], position) {
 			hits++
 		}
@@ -131,7 +132,7 @@ func (search searcher) measure(o *options, ef int) (s searchSample, err error) {
 	}
 }
 
-// vectors prints the recall and the query rate of FLAT and HNSW on a system, and those of hnswlib, which runs without a server around it.
+// vectors prints the recall and the query rate of FLAT and HNSW on a system. It compares them with hnswlib, which runs without a server.
 func vectors(o *options, name string) error {
 	c, err := start(o.withoutKeys(), name)
 	if err != nil {
@@ -204,12 +205,13 @@ func compareSearchers(o *options, flat searcher, names []string, searchers ...se
 	return nil
 }
 
+// A tradeoff is the recall and the query rate that a searcher reaches with one value of ef.
 type tradeoff struct{ recall, rate float64 }
 
 // A curve holds the results of a searcher for rising values of ef.
 type curve []tradeoff
 
-// rateAt interpolates the time of a query between the results around a recall, and returns the rate. It is NaN outside the curve.
+// rateAt returns the rate at a recall, by interpolating the time per query between the adjacent results. It is NaN outside the curve.
 func (c curve) rateAt(recall float64) float64 {
 	i := slices.IndexFunc(c, func(p tradeoff) bool { return p.recall >= recall })
 	if i < 1 {

@@ -32,7 +32,7 @@ type cluster struct {
 	network   processNetwork
 	redis     *node.Node // nil if there is none; see startRedis
 	root      string     // the directory for everything that the nodes write
-	noTCP     error      // why the nodes have proxies although real TCP was requested
+	noTCP     error      // why the nodes use proxies although real TCP was requested
 }
 
 // clusterOptions describes the cluster to start.
@@ -48,7 +48,7 @@ type clusterOptions struct {
 	rate  string // bandwidth limit of tcp, as for network.NewNamespaces
 
 	spread bool // the cluster is going to be sharded
-	// clusterMode makes every other node speak Redis Cluster to its clients.
+	// clusterMode makes every second node speak Redis Cluster to its clients.
 	clusterMode bool
 }
 
@@ -77,7 +77,7 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 	return c, c.Start()
 }
 
-// add adds a node, which has no address yet.
+// add adds a node without an address; connect assigns it later.
 func (c *cluster) add(id string, o clusterOptions, redirects bool) {
 	dir := filepath.Join(c.root, id)
 	p := &process{Node: &node.Node{ID: id, Dir: dir, Log: dir + ".log", Bin: o.bin}, newest: o.bin}
@@ -151,7 +151,8 @@ func (c *cluster) connectByProxy(rnd *rand.Rand) error {
 	return nil
 }
 
-// place assigns a node the host on which it listens, the host that it announces, a port for clients and a port for other nodes.
+// place assigns a node its addresses: the host on which it listens, and the host that it announces. ports holds the client port and the
+// Raft port.
 func (c *cluster) place(p *process, host, announced string, ports []int) {
 	client, raft := strconv.Itoa(ports[0]), strconv.Itoa(ports[1])
 	p.Addr, p.Raft = net.JoinHostPort(host, client), net.JoinHostPort(host, raft)
@@ -175,7 +176,7 @@ func (c *cluster) introduce() {
 		}
 		join := []string{"--join", strings.Join(others, ",")}
 		if i == 0 {
-			p.later = join
+			p.laterArgs = join
 		} else {
 			p.Args = append(p.Args, join...)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// holdVariable is the environment variable that names the directory through which movers are held.
+// holdVariable is the environment variable that names the directory of the files that hold up movers; see fileHolds.
 const holdVariable = "REDRAFT_HOLD_MOVES"
 
 // heldSuffix is appended to the name of a step to form the name of the file that a held mover writes.
@@ -30,7 +30,7 @@ func (f fileHolds) Held(step string) *inject.HeldMover {
 	}
 	h := new(inject.HeldMover)
 	pid := 0
-	_, _ = fmt.Sscan(string(line), &pid, &h.Group, &h.To, &h.Slots) // a mover without an attempt has no slots
+	_, _ = fmt.Sscan(string(line), &pid, &h.Group, &h.To, &h.Slots) // Slots stays empty if the mover has no attempt in progress
 	for _, p := range f.cluster.processes {
 		if p.PID() == pid {
 			h.Node = f.cluster.Node(p.ID)

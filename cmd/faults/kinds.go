@@ -9,8 +9,8 @@ type Kind struct {
 	tcp    bool   // real TCP between the nodes, where that is allowed
 	disk   string // options of a tmpfs for each node; empty for none
 	power  bool   // every node has a block device
-	large  int    // size in bytes of the values that are written all the time, so that the log grows; 0 for none
-	clocks bool   // wall clocks are set, so keys may expire at any time
+	large  int    // if not 0, values of this many bytes are written continuously, so that the log grows
+	clocks bool   // wall clocks are changed, so keys may expire at any time
 
 	rolling      bool // a run counts only if nodes were replaced one after the other
 	lateSnapshot bool // a run counts only if a snapshot was delayed beyond a commit
@@ -26,7 +26,7 @@ func (k *Kind) small() bool { return k.snapshots != nil }
 
 // Kinds returns the kinds of runs, in the order in which they take turns. mixed and rolling-replace are for mixed versions.
 func Kinds() []Kind {
-	const onRequest = "1000000" // more entries than a run has
+	const onRequest = "1000000" // more entries than a run has, so snapshots are only taken on request
 	often := []string{"100", "300"}
 	return []Kind{
 		{Name: "pause", fault: inject.PauseSome},

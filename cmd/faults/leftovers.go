@@ -22,7 +22,7 @@ func removeLeftovers() error {
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), rootPrefix+"*-*"))
 	for _, dir := range dirs {
 		pid, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(dir), rootPrefix), "-")
-		if id, notNumber := strconv.Atoi(pid); notNumber != nil || !errors.Is(syscall.Kill(id, 0), syscall.ESRCH) {
+		if id, parseErr := strconv.Atoi(pid); parseErr != nil || !errors.Is(syscall.Kill(id, 0), syscall.ESRCH) {
 			continue
 		}
 		err = errors.Join(err, unmountBelow(dir), os.RemoveAll(dir))
@@ -41,9 +41,10 @@ func unmountBelow(dir string) error {
 		if len(fields) < 2 || !strings.HasPrefix(fields[1], dir+"/") {
 			continue
 		}
-		failed := linux.Detach(fields[1])
-		if failed != nil && !errors.Is(failed, syscall.EINVAL) && !errors.Is(failed, syscall.ENOENT) { // otherwise another process got there first
-			err = errors.Join(err, fmt.Errorf("unmounting %s: %w", fields[1], failed))
+		detachErr := linux.Detach(fields[1])
+		alreadyUnmounted := errors.Is(detachErr, syscall.EINVAL) || errors.Is(detachErr, syscall.ENOENT) // by another process
+		if detachErr != nil && !alreadyUnmounted {
+			err = errors.Join(err, fmt.Errorf("unmounting %s: %w", fields[1], detachErr))
 		}
 	}
 	return err

@@ -5,14 +5,14 @@ import "github.com/redraftdb/redraft/cmd/faults/node"
 // process implements testbed.Machine with a process.
 type process struct {
 	*node.Node
-	newest string   // the program to test; the node may have an older one
-	later  []string // arguments that it gets after its first start
+	newest    string   // the program to test; the node may have an older one
+	laterArgs []string // arguments that are added after the first start
 }
 
 func (p *process) Start() error {
 	err := p.Node.Start()
-	p.Args = append(p.Args, p.later...)
-	p.later = nil
+	p.Args = append(p.Args, p.laterArgs...)
+	p.laterArgs = nil
 	return err
 }
 

@@ -12,7 +12,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// startRedis starts the redis-server that gets the change feed, if that is installed. It listens only on a Unix socket, so no fault reaches it.
+// startRedis starts a redis-server to mirror the change feed. It does nothing if redis-server is not installed, except in CI, where that is
+// an error. The server listens only on a Unix socket, so no fault reaches it.
 func (c *cluster) startRedis() error {
 	bin, err := exec.LookPath("redis-server")
 	if err != nil {

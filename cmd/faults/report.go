@@ -13,11 +13,11 @@ import (
 
 // A run that does less than this proves nothing. In a sharded run, every client soon waits if one of the groups has no leader.
 const (
-	leastRate       = 300 // answers per second to the clients of the registers
-	leastSpreadRate = 100
-	leastMoves      = 5 // moves of the slots that clients use
-	leastSearches   = 20
-	leastTokens     = 20
+	minRate       = 300 // answers per second to the clients of the registers
+	minSpreadRate = 100
+	minMoves      = 5 // moves of the slots that clients use
+	minSearches   = 20
+	minTokens     = 20
 )
 
 // hasBegun reports whether the clients were started.
@@ -44,14 +44,14 @@ func (r *Run) Inconclusive() string {
 		return fmt.Sprintf("less than %d replacements", inject.LeastReplacements)
 	case r.Kind.lateSnapshot && tally.LateSnapshots == 0:
 		return "no snapshot was late"
-	case !r.Kind.spread && r.rate() < leastRate:
-		return fmt.Sprintf("less than %d op/s", leastRate)
-	case r.Kind.spread && (r.rate() < leastSpreadRate || r.moves.Moved() < leastMoves):
-		return fmt.Sprintf("less than %d op/s or %d moves", leastSpreadRate, leastMoves)
-	case load.Has(&r.searches) && r.searches.Answered() < leastSearches:
-		return fmt.Sprintf("less than %d searches", leastSearches)
-	case load.Has(&r.tokens) && r.tokens.Writes() < leastTokens:
-		return fmt.Sprintf("less than %d tokens", leastTokens)
+	case !r.Kind.spread && r.rate() < minRate:
+		return fmt.Sprintf("less than %d op/s", minRate)
+	case r.Kind.spread && (r.rate() < minSpreadRate || r.moves.Moved() < minMoves):
+		return fmt.Sprintf("less than %d op/s or %d moves", minSpreadRate, minMoves)
+	case load.Has(&r.searches) && r.searches.Answered() < minSearches:
+		return fmt.Sprintf("less than %d searches", minSearches)
+	case load.Has(&r.tokens) && r.tokens.Writes() < minTokens:
+		return fmt.Sprintf("less than %d tokens", minTokens)
 	}
 	return ""
 }
@@ -72,8 +72,8 @@ func (r *Run) Verdict() string {
 	verdict := "ok"
 	if violations := r.Violations(); len(violations) > 0 {
 		verdict = fmt.Sprintf("%d violations, the first: %.200s", len(violations), violations[0])
-	} else if void := r.Inconclusive(); void != "" {
-		verdict = "does not count: " + void
+	} else if reason := r.Inconclusive(); reason != "" {
+		verdict = "does not count: " + reason
 	}
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
@@ -90,9 +90,9 @@ func (r *Run) Verdict() string {
 	return fmt.Sprintf("%d faults, %.0f op/s, %s; %s", r.scenario.Injector.Tally.Faults, r.rate(), r.scenario.Work(), verdict)
 }
 
-// Keep writes the evidence of a run to a directory below dir, and returns its name: the violations, the history, the faults in order, the
-// same with the log lines of all nodes and the stacks of their goroutines, the data directories, and a picture of each key whose history is
-// wrong. It stops the nodes.
+// Keep stops the nodes, writes the evidence of a run to a directory below dir, and returns that directory's path. The evidence is the
+// violations, the history, the timeline of faults (alone, and merged with the nodes' logs and goroutine stacks), the data directories, and
+// a picture of each key whose history is wrong.
 func (r *Run) Keep(dir, command string) (string, error) {
 	dir = filepath.Join(dir, fmt.Sprintf("%d-%s", r.Seed, r.Name()))
 	if err := os.MkdirAll(dir, 0o755); err != nil {

@@ -28,7 +28,7 @@ type Run struct {
 	// ballast is the number of additional keys in a run with small logs. They make a snapshot take longer.
 	ballast  int
 	noExpiry bool // see workload.Options
-	// clusterMode means that some nodes of a spread run redirect their clients.
+	// clusterMode means that some nodes of a sharded cluster redirect their clients.
 	clusterMode bool
 
 	cluster  *cluster
@@ -42,25 +42,25 @@ type Run struct {
 }
 
 // NewRun returns the run with the given number in the series of a seed. The first runs of a series go through all kinds with three nodes
-// and short logs, the next with five. Spread runs have three, five and six nodes in turn.
-func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
+// and short logs, the next with five. Sharded runs have three, five and six nodes in turn.
+func NewRun(kinds []Kind, seed uint64, number int, duration time.Duration) *Run {
 	turn := number / len(kinds)
-	r := &Run{Seed: seed, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
+	r := &Run{Seed: seed, Number: number, Kind: kinds[number%len(kinds)], Duration: duration,
 		size: 3 + 2*(turn%2), smallLog: turn/2%2 == 0, boltdb: turn%3 == 1}
-	coin := r.newRand(255)
-	r.noExpiry = coin.IntN(2) == 0
-	r.ballast = []int{0, 0, 0, 20_000}[coin.IntN(4)]
+	rnd := r.newRand(255)
+	r.noExpiry = rnd.IntN(2) == 0
+	r.ballast = []int{0, 0, 0, 20_000}[rnd.IntN(4)]
 	if r.Kind.lateSnapshot {
 		r.ballast = 0 // the timeout of a snapshot grows with its size
 	}
 	if r.Kind.spread {
 		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
-		r.clusterMode = coin.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
+		r.clusterMode = rnd.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
 	}
 	return r
 }
 
-// newRand returns the random numbers for one of 256 purposes.
+// newRand returns the run's random number generator for one purpose, which is a number below 256.
 func (r *Run) newRand(purpose uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+purpose))
 }
@@ -77,10 +77,10 @@ func (r *Run) options() clusterOptions {
 		o.args = append(o.args, "--loglevel", "debug")
 	}
 	if r.Kind.small() {
-		coin := r.newRand(254)
-		entries := r.Kind.snapshots[coin.IntN(len(r.Kind.snapshots))]
+		rnd := r.newRand(254)
+		entries := r.Kind.snapshots[rnd.IntN(len(r.Kind.snapshots))]
 		o.args = append(o.args, "--snapshot-entries", entries, "--repl-backlog-size", "16kb", "--loglevel", "debug")
-		o.rate = []string{"", "100mbit", "20mbit"}[coin.IntN(3)]
+		o.rate = []string{"", "100mbit", "20mbit"}[rnd.IntN(3)]
 	} else if r.smallLog {
 		o.args = append(o.args, "--snapshot-entries", "200")
 	}

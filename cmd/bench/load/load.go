@@ -1,4 +1,4 @@
-// Package load sends requests to Redis servers and measures the answers.
+// Package load sends requests to Redis servers and measures their throughput and latency.
 //
 // One thread drives all connections with epoll, so that most of the CPU time is left to the servers, which run on the same machine. Each
 // connection works in a closed loop: it sends a batch of commands, waits for all replies, and sends the next batch. The latency of each

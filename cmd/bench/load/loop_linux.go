@@ -47,7 +47,7 @@ type connection struct {
 type awaitedReply struct {
 	sent        time.Time
 	endsCommand bool // it is the last reply to a command
-	completes   bool // that command does not wait for the end of its batch
+	completes   bool // that command is complete without waiting for the end of its batch
 	endsBatch   bool // it is the last reply of a batch; unless it ends a command, it answers WAIT
 }
 
@@ -160,7 +160,7 @@ func (l *loop) run() error {
 	return nil
 }
 
-// handle continues with a connection that can be read or written.
+// handle serves a connection that has become readable or writable.
 func (l *loop) handle(c *connection, events uint32) error {
 	if events&unix.EPOLLOUT != 0 {
 		if err := l.send(c); err != nil {
@@ -206,7 +206,7 @@ func (l *loop) refill(c *connection, now time.Time) error {
 
 // sendBatch sends size commands, at most Options.Pipeline in one system call.
 func (l *loop) sendBatch(c *connection, size int) error {
-	l.requests.own = l.o.KeysAt[c.addr]
+	l.requests.connKeys = l.o.KeysAt[c.addr]
 	sent := time.Now()
 	waits := false
 	for i := range size {
@@ -295,30 +295,30 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 		l.errors[text]++
 		c.failed = true
 	}
-	good := 0
+	completed := 0
 	switch {
-	case c.failed && isWait:
+	case c.failed && isWait: // the commands that waited for this WAIT have failed
 		c.open -= c.answered
 		c.answered = 0
 		c.failed = false
-	case !a.endsCommand:
+	case !a.endsCommand: // wait for the command's last reply
 	case c.failed:
 		c.open--
 		c.failed = false
 	case a.completes:
-		good = 1
+		completed = 1
 	default:
 		c.answered++
 	}
 	if a.endsBatch {
-		good += c.answered
+		completed += c.answered
 		c.answered = 0
 	}
-	c.open -= good
-	l.total += good
-	if good > 0 && !now.Before(l.measureFrom) && now.Before(l.end) {
-		l.succeeded += good
-		for range good {
+	c.open -= completed
+	l.total += completed
+	if completed > 0 && !now.Before(l.measureFrom) && now.Before(l.end) {
+		l.succeeded += completed
+		for range completed {
 			l.latency.Add(int64(now.Sub(a.sent)))
 		}
 	}
@@ -341,8 +341,8 @@ func (l *loop) errorIn(reply []byte, isWait bool) string {
 	return ""
 }
 
-// replySize returns the size of the first reply in b: a simple string, an error, an integer, a bulk string or an array. It is 0 if
-// the reply is incomplete, and ok is false if it is anything else.
+// replySize returns the size of the first reply in b, or 0 if that reply is incomplete. ok is false unless the reply is a simple string, an
+// error, an integer, a bulk string or an array.
 func replySize(b []byte) (size int, ok bool) {
 	end := bytes.IndexByte(b, '\n') + 1
 	if end == 0 {

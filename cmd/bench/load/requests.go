@@ -23,7 +23,7 @@ const (
 	LPush
 	Transaction // MULTI, INCR, EXPIRE and EXEC on one key, which count as one command
 	Script      // EVALSHA of TokenBucket on one key
-	Prepared    // a random one of Options.Requests
+	Prepared    // a random request from Options.Requests
 	SetOnce     // Set in RAFT ONCE, with a new random token of 32 bytes
 )
 
@@ -49,16 +49,16 @@ const keySize = 16
 
 // requests builds requests in RESP.
 type requests struct {
-	o       *Options
-	weights int // the sum of the weights
-	random  *rand.Rand
-	next    int     // the next key, if o.Fill
-	own     []int32 // the keys of the current connection; nil for all
-	text    []byte  // values are slices of it
-	key     [keySize]byte
-	token   [32]byte
-	turn    int    // commands so far, if o.InTurn
-	sha     []byte // the SHA-1 of TokenBucket, in hexadecimal
+	o        *Options
+	weights  int // the sum of the weights
+	random   *rand.Rand
+	next     int     // the next key, if o.Fill
+	connKeys []int32 // the keys of the current connection; nil for all
+	text     []byte  // values are slices of it
+	key      [keySize]byte
+	token    [32]byte
+	turn     int    // commands so far, if o.InTurn
+	sha      []byte // the SHA-1 of TokenBucket, in hexadecimal
 }
 
 func newRequests(o *Options) *requests {
@@ -125,8 +125,8 @@ func (r *requests) nextKey(prefix string) []byte {
 	if r.o.Fill {
 		n = r.next
 		r.next++
-	} else if r.own != nil {
-		n = int(r.own[n%len(r.own)])
+	} else if r.connKeys != nil {
+		n = int(r.connKeys[n%len(r.connKeys)])
 	}
 	return formatKey(r.key[:], prefix, n)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// porcupinePatience is Porcupine's time limit for one key.
-const porcupinePatience = 2 * time.Minute
+// porcupineTimeout is Porcupine's time limit for one key.
+const porcupineTimeout = 2 * time.Minute
 
 // Check returns the violations that the clients observed, one per line. finals holds the final value of each key that only grows ("log:",
 // "list:", "count:" and "hcount:"). clocksSet means that the wall clocks of nodes were set, so that keys may have expired at any time.
@@ -25,7 +25,7 @@ func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 			values = append(values, g)
 		}
 	}
-	if len(violations) == 0 { // otherwise it would report the same violation again
+	if len(violations) == 0 { // otherwise checkAcrossKeys would report the same violation again
 		violations = checkAcrossKeys(values)
 	}
 	violations = append(violations, h.checkSearches()...)
@@ -53,7 +53,7 @@ func (h *History) checkModels(clocksSet bool, report func(string, []porcupine.Op
 		events := h.byKey(prefix)
 		for _, key := range h.Keys(prefix) {
 			ops := operations(append(events[key], readsOf(key, searches)...))
-			if result, info := porcupine.CheckOperationsVerbose(modelFor(clocksSet), ops, porcupinePatience); result != porcupine.Ok {
+			if result, info := porcupine.CheckOperationsVerbose(modelFor(clocksSet), ops, porcupineTimeout); result != porcupine.Ok {
 				report(key, ops, result, info)
 			}
 		}

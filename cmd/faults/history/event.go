@@ -2,7 +2,7 @@
 // history is possible.
 //
 // A client adds an [Event] to the [History] for each command. When the run is over and the final values are known,
-// [History.Check] looks for violations: [keyModel] checks the events of each key with Porcupine, and [growing] checks those of
+// [History.Check] looks for violations: [keyModel] checks the events of each key with Porcupine, and [monotonicValue] checks
 // values that only ever grow. For these values, [checkAcrossKeys] also checks the order of pipelines, and that transactions are atomic.
 // A search is one event, which [readsOf] turns into a read of each key.
 package history
@@ -61,8 +61,8 @@ func (e *Event) reads() bool {
 	return false
 }
 
-// linear reports whether the event has a place in the single order that all clients agree on: every write has one, and every read
-// at a linearizable level.
+// linear reports whether the event is part of the single order that all clients agree on. That is true of every write, and of every read at
+// a linearizable level.
 func (e *Event) linear() bool { return !e.reads() || strings.HasPrefix(e.Level, "linearizable") }
 
 // String returns the event in a readable form.
@@ -99,13 +99,13 @@ func (h *History) Connection() int {
 	return h.conns
 }
 
-// Count returns the number of events that satisfy the predicate which.
-func (h *History) Count(which func(*Event) bool) int {
+// Count returns the number of events for which match returns true.
+func (h *History) Count(match func(*Event) bool) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := 0
 	for _, e := range h.events {
-		if which(e) {
+		if match(e) {
 			n++
 		}
 	}
@@ -115,7 +115,7 @@ func (h *History) Count(which func(*Event) bool) int {
 // Events returns the events in the order in which they were added.
 func (h *History) Events() iter.Seq[*Event] { return slices.Values(h.events) }
 
-// Keys returns the keys of events that begin with prefix, sorted.
+// Keys returns the sorted keys of all events whose key begins with prefix.
 func (h *History) Keys(prefix string) []string {
 	seen := map[string]bool{}
 	var keys []string

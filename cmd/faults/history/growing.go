@@ -30,7 +30,7 @@ func (g *monotonicValue) fault(format string, args ...any) {
 //     not there. A write with an unknown outcome is there at most once.
 //   - Every read returns a state that existed.
 //   - The answer to a write or a linearizable read shows a state at least as new as the newest that any client
-//     knew when the command was called. For bounded:MS, what was known MS before the call counts.
+//     knew when the command was called. For bounded:MS, only what was known MS before the call.
 //   - A read at level session or above shows a state at least as new as the answers to the earlier commands of its connection.
 //   - No answer shows a write that its connection has sent later.
 func (g *monotonicValue) check() []string {
@@ -48,7 +48,7 @@ func (g *monotonicValue) check() []string {
 func (g *monotonicValue) isList() bool    { return strings.HasPrefix(g.key, "list:") }
 func (g *monotonicValue) hasTokens() bool { return g.isList() || strings.HasPrefix(g.key, "log:") }
 
-// sizeOf returns the size of some tokens as the reply to a write counts it.
+// sizeOf returns the size of tokens in the unit that the reply to a write uses: elements for a list, bytes for a string.
 func (g *monotonicValue) sizeOf(tokens string) int {
 	if g.isList() {
 		return strings.Count(tokens, ";")
@@ -92,15 +92,15 @@ func (g *monotonicValue) checkTokens() {
 
 // checkCount checks a counter.
 func (g *monotonicValue) checkCount() {
-	sure, open := 0, 0
+	acknowledged, unknown := 0, 0
 	seen := map[string]bool{}
 	for _, e := range g.events {
 		switch {
 		case e.reads():
 		case e.Outcome == Unknown:
-			open++
+			unknown++
 		case e.Outcome == Acknowledged:
-			sure++
+			acknowledged++
 			if seen[e.Answer] {
 				g.fault("two increments were answered %v", e)
 			}
@@ -108,8 +108,8 @@ func (g *monotonicValue) checkCount() {
 		}
 	}
 	final, _ := strconv.Atoi(g.final)
-	if final < sure || final > sure+open {
-		g.fault("it is %d in the end, after %d increments acknowledged and %d open", final, sure, open)
+	if final < acknowledged || final > acknowledged+unknown {
+		g.fault("it is %d in the end, after %d increments acknowledged and %d open", final, acknowledged, unknown)
 	}
 	for _, e := range g.events {
 		if size, ok := g.size(e); e.Outcome == Acknowledged && (!ok || size > final) {
@@ -148,33 +148,33 @@ func (g *monotonicValue) checkOrder() {
 		e    *Event
 		size int
 	}
-	var told, demands []minState
+	var known, required []minState
 	for _, e := range g.events {
 		size, ok := g.size(e)
 		if !ok {
 			continue
 		}
-		told = append(told, minState{e.Returned, e, size})
-		late, owes := maxStaleness(e.Level)
+		known = append(known, minState{e.Returned, e, size})
+		staleness, mustBeFresh := maxStaleness(e.Level)
 		if !e.reads() {
-			late = 0
-			owes = true
+			staleness = 0
+			mustBeFresh = true
 			size-- // the state before the write is smaller
 		}
-		if owes {
-			demands = append(demands, minState{e.Called - late, e, size})
+		if mustBeFresh {
+			required = append(required, minState{e.Called - staleness, e, size})
 		}
 	}
 	byTime := func(a, b minState) int { return cmp.Compare(a.by, b.by) }
-	slices.SortFunc(told, byTime)
-	slices.SortFunc(demands, byTime)
+	slices.SortFunc(known, byTime)
+	slices.SortFunc(required, byTime)
 	var newest minState
-	for _, d := range demands {
-		for len(told) > 0 && told[0].by < d.by {
-			if told[0].size > newest.size {
-				newest = told[0]
+	for _, d := range required {
+		for len(known) > 0 && known[0].by < d.by {
+			if known[0].size > newest.size {
+				newest = known[0]
 			}
-			told = told[1:]
+			known = known[1:]
 		}
 		if d.size < newest.size {
 			g.fault("a stale reply: c%d (%s) has sent %s at %.4f and seen the size %d, but c%d was told at %.4f that it is %d",
@@ -191,8 +191,8 @@ func (g *monotonicValue) checkSessions() {
 		if !ok {
 			continue
 		}
-		_, aged := maxStaleness(e.Level)
-		hasSession := e.Level == "session" || aged && !strings.HasPrefix(e.Level, "bounded")
+		_, limited := maxStaleness(e.Level)
+		hasSession := e.Level == "session" || limited && !strings.HasPrefix(e.Level, "bounded")
 		if e.reads() && hasSession && size < last[e.Conn] {
 			g.fault("its own connection had seen %d before %v", last[e.Conn], e)
 		}
@@ -200,7 +200,7 @@ func (g *monotonicValue) checkSessions() {
 	}
 }
 
-// checkOvertaking checks that no write takes effect before an acknowledged command that its connection has sent earlier. A write with an
+// checkOvertaking checks that no write takes effect before an acknowledged command that its connection sent earlier. A write with an
 // unknown outcome may itself be overtaken.
 func (g *monotonicValue) checkOvertaking() {
 	seen := map[int]int{} // the largest size in the answers of each connection

@@ -16,29 +16,27 @@ import (
 // is empty, the key does not exist.
 type keyState struct {
 	text string
-	// from is the earliest time at which the key may expire, counted from the start of the run. 0 means that the key has no TTL.
-	from time.Duration
+	// expiresFrom is the earliest time at which the key may expire, counted from the start of the run. 0 means that the key has no TTL.
+	expiresFrom time.Duration
 }
 
 // keyModel checks the events of one key. It makes these assumptions about the expiry of keys:
 //
-//   - A key that got a TTL d from a command called at t exists until t + soon(d) at least. soon
-//     allows for timestamps of the leader that run ahead. In a run that sets clocks, soon is 0, because
-//     timestamps may jump forward with a new leader.
-//   - From then on the key may expire at any moment, once, and for all clients: the first one may find that
-//     it is gone, and later ones must not find it again.
-//   - The key may stay as long as there is no leader whose clock advances. So only an event that was
-//     called long after the last deadline, when all faults were over, must find it gone: an event with
-//     AfterExpiry set.
+//   - A key that got a TTL d from a command called at t exists at least until t + minLifetime(d). minLifetime allows for leader
+//     timestamps that run ahead. In a run that sets clocks it is 0, because timestamps may jump forward with a new leader.
+//   - From then on the key may expire at any moment, but only once, and for all clients: after one client has found it gone, no
+//     client may find it again.
+//   - The key may outlive its TTL as long as no leader's clock advances. So it must be gone only for an event with AfterExpiry set,
+//     which was called long after the last expiry time, when all faults were over.
 type keyModel struct {
 	minLifetime func(d time.Duration) time.Duration
 }
 
-// normalClocks is keyModel.soon for clocks that are not set. Timestamps deviate by a tenth at most. A command may have to wait before
-// it gets its timestamp, but not afterwards. The remaining time is for rounding.
+// normalClocks is keyModel.minLifetime for runs that leave the clocks alone. Timestamps deviate by at most a tenth. A command may have to
+// wait before it gets its timestamp, but not afterwards. The 20 ms allow for rounding.
 func normalClocks(d time.Duration) time.Duration { return max(0, d-d/10-20*time.Millisecond) }
 
-// changedClocks is keyModel.soon for clocks that are set.
+// changedClocks is keyModel.minLifetime for runs that set the clocks.
 func changedClocks(time.Duration) time.Duration { return 0 }
 
 // model converts keyModel to a Porcupine model.
@@ -57,24 +55,24 @@ func (m keyModel) model() porcupine.Model {
 // step returns the states that a key may have after an event. It returns no states if the event's answer is impossible.
 func (m keyModel) step(s keyState, e *Event) []any {
 	var states []any
-	gone := s.from != 0 && (e.Outcome == Unknown || e.Returned >= s.from)
-	if gone {
-		states = m.answered(states, keyState{}, e)
+	mayHaveExpired := s.expiresFrom != 0 && (e.Outcome == Unknown || e.Returned >= s.expiresFrom)
+	if mayHaveExpired {
+		states = m.appendIfMatches(states, keyState{}, e)
 	}
-	if !gone || !e.AfterExpiry {
-		states = m.answered(states, s, e)
+	if !mayHaveExpired || !e.AfterExpiry {
+		states = m.appendIfMatches(states, s, e)
 	}
 	return states
 }
 
-// answered appends the state that results from applying an event to state s, if the event's answer matches.
-func (m keyModel) answered(states []any, s keyState, e *Event) []any {
+// appendIfMatches appends the state that results from applying an event to state s, if the event's answer matches.
+func (m keyModel) appendIfMatches(states []any, s keyState, e *Event) []any {
 	answer, next := m.apply(s, e)
 	if e.Outcome != Unknown && e.Answer != answer {
 		return states
 	}
 	if next.text == "" {
-		next.from = 0
+		next.expiresFrom = 0
 	}
 	return append(states, next)
 }
@@ -88,9 +86,9 @@ func (m keyModel) apply(s keyState, e *Event) (string, keyState) {
 		if s.text == "" {
 			return "0", s
 		}
-		return "1", m.deadline(s, e, e.Words[2])
+		return "1", m.withTTL(s, e, e.Words[2])
 	case "PERSIST":
-		return oneIf(s.from != 0), keyState{text: s.text}
+		return oneIf(s.expiresFrom != 0), keyState{text: s.text}
 	case "PTTL":
 		return s.ttl(), s
 	}
@@ -103,10 +101,10 @@ func (m keyModel) apply(s keyState, e *Event) (string, keyState) {
 	return m.applyText(s, e)
 }
 
-// deadline returns s with a TTL in ms, which counts from the event's call.
-func (m keyModel) deadline(s keyState, e *Event, ms string) keyState {
+// withTTL returns s with a TTL in ms, which counts from the event's call.
+func (m keyModel) withTTL(s keyState, e *Event, ms string) keyState {
 	n, _ := strconv.Atoi(ms)
-	s.from = max(1, e.Called+m.minLifetime(time.Duration(n)*time.Millisecond))
+	s.expiresFrom = max(1, e.Called+m.minLifetime(time.Duration(n)*time.Millisecond))
 	return s
 }
 
@@ -114,7 +112,7 @@ func (s keyState) ttl() string {
 	switch {
 	case s.text == "":
 		return ttlText(-2)
-	case s.from == 0:
+	case s.expiresFrom == 0:
 		return ttlText(-1)
 	}
 	return ttlText(0)
@@ -143,10 +141,10 @@ func (m keyModel) applyText(s keyState, e *Event) (string, keyState) {
 	case "SET":
 		next := keyState{text: w[2]}
 		switch {
-		case len(w) > 4:
-			next = m.deadline(next, e, w[4])
+		case len(w) > 4: // PX ms
+			next = m.withTTL(next, e, w[4])
 		case len(w) > 3: // KEEPTTL
-			next.from = s.from
+			next.expiresFrom = s.expiresFrom
 		}
 		return "OK", next
 	case "APPEND":
@@ -156,10 +154,10 @@ func (m keyModel) applyText(s keyState, e *Event) (string, keyState) {
 		next := s
 		switch {
 		case s.text == "":
-		case len(w) > 3:
-			next = m.deadline(s, e, w[3])
+		case len(w) > 3: // PX ms
+			next = m.withTTL(s, e, w[3])
 		default: // PERSIST
-			next.from = 0
+			next.expiresFrom = 0
 		}
 		return orNil(s.text), next
 	case "INCR":

@@ -15,8 +15,8 @@ type operation struct {
 	before []*operation // the operations that must precede it
 
 	onPath bool       // the search is currently among its predecessors
-	latest *Event     // the last call among it and all its predecessors; nil until the search has visited them
-	via    *operation // the predecessor that leads to latest; nil if that is its own call
+	latest *Event     // of this operation and its predecessors, the event that was called last; nil until they are visited
+	via    *operation // the predecessor that leads to latest; nil if latest is this operation's own event
 }
 
 // follow adds an edge from an earlier operation, which may be nil.
@@ -28,13 +28,13 @@ func (o *operation) follow(earlier *operation) {
 
 // checkAcrossKeys looks for a single order of the acknowledged writes and linearizable reads of all values. The order must agree with:
 //
-//  1. the sizes in the replies for each value;
+//  1. the size that each reply reports: values only grow, so a smaller size means an earlier operation;
 //  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without one;
-//  3. transactions and scripts, which have one place for all their commands;
+//  3. atomicity: all commands of a transaction or script share one position in the order;
 //  4. real time.
 //
-// The first three define the graph. The order exists if the graph has no cycle, and no path from an operation to an operation that had
-// returned before it was called. The result has at most one violation.
+// The first three define the graph. The order exists if the graph has no cycle, and never puts an operation A before an operation B that
+// returned before A was called. The result has at most one violation.
 func checkAcrossKeys(values []*monotonicValue) []string {
 	g := &orderGraph{pipelined: map[[2]int]*operation{}}
 	for _, v := range values {
@@ -88,7 +88,7 @@ func (g *orderGraph) addValue(v *monotonicValue) {
 	}
 }
 
-// rank returns the place of an event among those of its value. The write that has produced a size precedes the reads that saw it.
+// rank returns an event's position among the events of its value. The write that produced a size precedes the reads that saw it.
 func rank(e *Event, size int) int {
 	if e.reads() {
 		return 2*size + 1
@@ -112,7 +112,8 @@ func (g *orderGraph) addConnections() {
 	}
 }
 
-// visit searches an operation and its predecessors depth first, and returns the first violation or an empty string. path leads to it.
+// visit searches o and its predecessors depth first, and returns the first violation, or "" if there is none. path is the chain of
+// operations from the root of the search to o.
 func (o *operation) visit(path []*operation) string {
 	if o.onPath {
 		return "the order has a cycle: " + describe(append(path[slices.Index(path, o):], o))

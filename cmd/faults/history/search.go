@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// This file checks documents, and the searches for them. All fields of a document follow from its version, a unique number whose first
-// digit is the document's class. So the events have commands in a short form:
+// This file checks documents, and the searches for them. All fields of a document are derived from its version, a unique number whose first
+// digit is the document's class. So events record their commands in a short form:
 //
 //	HSET key version
 //	JSON.SET key version
@@ -114,8 +114,8 @@ func (h *History) checkSearches() (violations []string) {
 		}
 	}
 	for _, e := range h.searches() {
-		if wrong := checkResults(e, written); wrong != "" {
-			violations = append(violations, fmt.Sprintf("a search at %s, called at %v, %s: %v", e.Level, e.Called, wrong, e))
+		if problem := checkResults(e, written); problem != "" {
+			violations = append(violations, fmt.Sprintf("a search at %s, called at %v, %s: %v", e.Level, e.Called, problem, e))
 		}
 	}
 	return violations

@@ -14,12 +14,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
-// Namespaces is a network of real TCP between kernels: each node has its own network namespace, and a bridge in a further namespace
-// connects them. Packets are dropped on the bridge, so a kernel retransmits what a node has sent until it arrives, even if the process is
-// dead by then.
+// Namespaces is a network with real TCP: each node has its own network namespace, and a bridge in a further namespace connects them.
+// Packets are dropped on the bridge, so the kernel retransmits what a node has sent until it arrives, even if the process is dead by then.
 //
-// The clients are on the bridge, so they reach a node that is cut off. The namespaces have no names outside this process, and they end with
-// the process at the latest.
+// The clients are in the bridge's namespace, so they can reach a node that is cut off. The namespaces have no names outside this process,
+// and disappear with the process at the latest.
 type Namespaces struct {
 	bridge *thread
 	nodes  map[string]*thread
@@ -97,7 +96,7 @@ func (n *Namespaces) connect(i int, id, rate string) error {
 	if err := t.run("link set lo up\naddr add "+n.hosts[id]+"/24 dev eth0\nlink set eth0 up\n", "ip", "-batch", "-"); err != nil {
 		return err
 	}
-	// Where that is not allowed, fewer messages arrive late.
+	// Enlarge the send buffer. If that is not permitted, the only effect is that fewer messages arrive late.
 	_ = t.do(func() error { return os.WriteFile("/proc/sys/net/ipv4/tcp_wmem", []byte(sendBuffer), 0) })
 	if rate == "" {
 		return nil

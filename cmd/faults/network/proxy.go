@@ -26,7 +26,7 @@ type Proxy struct {
 	links     map[[2]string]Link     // by the ids of the sender and the receiver
 	conns     map[*relay]bool        // the open connections
 	listeners []net.Listener         // one for each node
-	over      bool                   // Close was called
+	closed    bool                   // Close was called
 	running   sync.WaitGroup         // counts all goroutines
 	backend   func(to string) string // where a node really listens
 	starter   *thread
@@ -35,7 +35,7 @@ type Proxy struct {
 // Link describes how bytes travel from one node to another. The zero Link forwards them at once.
 type Link struct {
 	Cut     bool
-	CutLong int           // hold back only what follows a piece of more than this many bytes; 0 for nothing
+	CutLong int           // hold back the stream from the first piece of more than this many bytes; 0 for no limit
 	Delay   time.Duration // the delay of each piece
 }
 
@@ -63,7 +63,7 @@ func (l Loss) String() string {
 // relay is a connection through a proxy.
 type relay struct {
 	from, to string   // who dialed whom
-	in, out  net.Conn // towards from, towards to; out is nil before it is made
+	in, out  net.Conn // the connections to the dialer and to the target; out is nil until it is dialed
 	half     bool     // one end was closed and the other must not notice
 	gone     bool     // both ends are closed
 }
@@ -103,7 +103,7 @@ func (n *Proxy) Listen(addr, to string) error {
 // Close ends all connections and listeners, and waits for the goroutines.
 func (n *Proxy) Close() {
 	n.mu.Lock()
-	n.over = true
+	n.closed = true
 	for _, l := range n.listeners {
 		_ = l.Close()
 	}
@@ -203,7 +203,7 @@ func (n *Proxy) endLocked(r *relay) {
 func (n *Proxy) serve(in net.Conn, to string) {
 	r := &relay{to: to, in: in}
 	n.mu.Lock()
-	if n.over {
+	if n.closed {
 		_ = in.Close()
 		n.mu.Unlock()
 		return
@@ -292,7 +292,7 @@ func (n *Proxy) delay(from, to string) time.Duration {
 func (n *Proxy) finish(r *relay) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !r.half || n.over {
+	if !r.half || n.closed {
 		n.endLocked(r)
 	}
 }
@@ -304,7 +304,7 @@ func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 		n.mu.Lock()
 		l := n.links[[2]string{from, to}]
 		changed := n.changed
-		gone := r.gone || n.over
+		gone := r.gone || n.closed
 		n.mu.Unlock()
 		switch {
 		case gone:
@@ -320,7 +320,7 @@ func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 // readHello reads the first message of a connection between nodes, and the dialer's node id in it. docs/internals/formats/link.md describes
 // its layout.
 func readHello(conn net.Conn) (hello []byte, from string, err error) {
-	const head = 4 + 1 + 2
+	const head = 4 + 1 + 2 // magic, version, and the length of the rest
 	hello = make([]byte, head)
 	if _, err := io.ReadFull(conn, hello); err != nil {
 		return nil, "", err
@@ -330,7 +330,7 @@ func readHello(conn net.Conn) (hello []byte, from string, err error) {
 		return nil, "", err
 	}
 	rest := hello[head:]
-	for _, skip := range []int{1 + 2, 0} { // purpose and group; then the cluster id
+	for _, skip := range []int{1 + 2, 0} { // read two length-prefixed strings: the cluster id, which follows purpose and group, and the node id
 		if len(rest) <= skip {
 			return nil, "", errors.New("a short hello")
 		}

@@ -33,9 +33,9 @@ func newThread() *thread {
 
 // do runs f on the thread and returns its error.
 func (t *thread) do(f func() error) error {
-	failed := make(chan error)
-	t.calls <- func() { failed <- f() }
-	return <-failed
+	result := make(chan error)
+	t.calls <- func() { result <- f() }
+	return <-result
 }
 
 // start starts a command that is killed when the thread ends.

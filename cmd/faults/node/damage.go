@@ -39,7 +39,7 @@ func (n *Node) Damage(d Damage, rnd *rand.Rand) (where string, err error) {
 	return where, err
 }
 
-// extent is the part of a file that has been written. A segment of the log has zeros after it.
+// extent is the part of a file that has been written. In a log segment, only zeros follow it.
 type extent struct {
 	path string
 	data []byte

@@ -54,14 +54,14 @@ func (n *Node) FillDisk(leave int64) error {
 	if err := syscall.Statfs(n.Dir, &space); err != nil {
 		return err
 	}
-	least := uint64(leave) / uint64(space.Bsize)
+	minFreeBlocks := uint64(leave) / uint64(space.Bsize)
 	f, err := os.OpenFile(filepath.Join(n.Dir, filler), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
 	piece := make([]byte, 64<<10)
-	for err == nil && (leave == 0 || space.Bfree > least) {
+	for err == nil && (leave == 0 || space.Bfree > minFreeBlocks) {
 		_, err = f.Write(piece)
 		if err == nil {
 			err = syscall.Statfs(n.Dir, &space)

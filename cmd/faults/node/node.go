@@ -176,16 +176,17 @@ func (n *Node) SetClock(offset time.Duration) error {
 	return os.Rename(n.clockFile()+".new", n.clockFile())
 }
 
-// AwaitLog waits until the node logs a line with text. It returns false if that does not happen within patience.
-func (n *Node) AwaitLog(text string, patience time.Duration) bool {
+// AwaitLog waits until the node logs a line that contains text. It returns false if that does not happen within the timeout.
+func (n *Node) AwaitLog(text string, timeout time.Duration) bool {
 	log, err := os.Open(n.Log)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = log.Close() }()
 	_, _ = log.Seek(0, io.SeekEnd)
-	var line, piece []byte = nil, make([]byte, 64<<10)
-	for till := time.Now().Add(patience); time.Now().Before(till); time.Sleep(200 * time.Microsecond) {
+	var line []byte // the incomplete last line, and whatever was just read
+	piece := make([]byte, 64<<10)
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(200 * time.Microsecond) {
 		size, _ := log.Read(piece)
 		line = append(line, piece[:size]...)
 		if bytes.Contains(line, []byte(text)) {
@@ -208,8 +209,8 @@ func (n *Node) CheckLog() error {
 }
 
 // Ask sends one command on a new connection, and returns the answer like Client.Do.
-func (n *Node) Ask(patience time.Duration, words ...string) (any, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (n *Node) Ask(timeout time.Duration, words ...string) (any, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	c, err := n.Dialer.Dial(ctx, n.Addr)
 	if err != nil {

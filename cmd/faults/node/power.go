@@ -65,8 +65,8 @@ const (
 	withoutLog   = 2
 )
 
-// LosePower stops the node as a power failure would: only what the node has synced is certain to be on its disk. Of the data that it has
-// overwritten, some sectors are new, chosen by rnd. It needs MountBlockDisk.
+// LosePower stops the node as a power failure would: only what the node has synced is certain to be on its disk. Of its unsynced
+// overwrites, some sectors survive, chosen by rnd. It needs MountBlockDisk.
 func (n *Node) LosePower(rnd *rand.Rand) error {
 	n.Suspend() // it must not notice that its disk goes away
 	if !n.Ended() {
@@ -87,9 +87,9 @@ func (n *Node) LosePower(rnd *rand.Rand) error {
 	}
 	n.Kill()
 	n.mounts = n.mounts[:len(n.mounts)-1]
-	for till := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
 		err = syscall.Unmount(n.Dir, 0)
-		if !errors.Is(err, syscall.EBUSY) || time.Now().After(till) {
+		if !errors.Is(err, syscall.EBUSY) || time.Now().After(deadline) {
 			break
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// The names of the nodes at which clients are connected. Only the clients of thisNode have waiters.
+// The names of the nodes that clients are connected to. Only the clients of thisNode have waiters.
 const (
 	thisNode  = "here"
 	otherNode = "there"
@@ -15,7 +15,7 @@ const (
 // clients are the clients of a node that the machine keeps track of between entries.
 type clients struct {
 	watcher watch.Watcher
-	watched []byte // what Vouch has returned for a transaction that is not proposed yet
+	watched []byte // the result of Vouch, for a transaction that is not proposed yet
 	waiters []*fsm.Waiter
 	// tails has at most one client for each stream, because the machine wakes the clients of one stream in no particular order.
 	tails map[string]*fsm.Tail

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command/usage"
 )
 
-// key returns one of the few keys for a group of commands. It nearly always has the present tag, and a value of the right type.
+// key returns one of the few keys for a group of commands. It nearly always has the current tag, and a value of the right type.
 func (w *world) key(group string) string {
 	switch {
 	case group == "generic" || group == "server" || w.oneIn(50):
@@ -120,7 +120,7 @@ func (w *world) indexName() string {
 	return w.oneOf("hashes", "hashes", "documents", "vectors", "alias")
 }
 
-// document returns a JSON document with so many objects, in which the paths of moduleArgument find something.
+// document returns a JSON document with the given number of objects. The paths of moduleArgument match parts of it.
 func document(objects int) string {
 	return fmt.Sprintf(`{"list":[%s1]}`, strings.Repeat(`{"n":2,"on":true,"text":"two"},`, objects))
 }

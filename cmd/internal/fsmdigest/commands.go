@@ -38,8 +38,8 @@ type invocation struct {
 // item returns the plain item of the invocation in database 0.
 func (c invocation) item() []byte { return logitem.Append(nil, 0, c.args) }
 
-// A generator makes random commands that a node's feature level allows. It takes most of them from the command table, so it includes new
-// commands by itself. The others come from templates.
+// A generator makes random commands that a node's feature level allows. It takes most of them from the command table, so new commands are
+// included automatically. The others come from templates.
 type generator struct {
 	node          *node
 	reads, writes []*command.Spec
@@ -78,7 +78,7 @@ func (g *generator) readOrWrite() invocation {
 	return g.write()
 }
 
-// choose returns one of the commands with random arguments or, once in so many calls, one of the templates.
+// choose returns one of specs with random arguments. In one of templateOnceIn calls on average, it expands one of the templates instead.
 func (g *generator) choose(specs []*command.Spec, templates []string, templateOnceIn int) invocation {
 	n := g.node
 	for {

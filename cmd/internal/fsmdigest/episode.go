@@ -131,7 +131,7 @@ func (e *episode) runUntil(percent int, further ...activity) {
 	}
 }
 
-// owner returns the node that owns the keys with the present tag. Now and then it returns another, as an outdated cluster map would.
+// owner returns the node that owns the keys with the current tag. Now and then it returns another, as an outdated cluster map would.
 func (e *episode) owner() *node {
 	for _, n := range e.nodes {
 		if n.machine.Ownership().Serves(slotOf(e.tag), false) && !e.oneIn(30) {

@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
-// inspect records the figures and the settings that a node can ask its machine for.
+// inspect records the statistics and settings that a node can read from its machine.
 func (n *node) inspect() {
 	m := n.machine
 	index, term := m.Applied()

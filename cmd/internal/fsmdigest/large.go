@@ -70,7 +70,7 @@ func (n *node) useLargeValue() {
 	n.propose(n.expand(keys.Replace("PEXPIRE OTHER 500")).item())
 }
 
-// readMuch runs a read with so much work that it continues on a view: by itself, in a script, or in a transaction.
+// readMuch runs a read that takes so much work that it continues on a view. The read runs alone, in a script, or in a transaction.
 func (n *node) readMuch() {
 	key := fmt.Sprintf("{%s}large", n.tag)
 	n.propose(n.expand("SETRANGE " + key + " 2300 x").item())

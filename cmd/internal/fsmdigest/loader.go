@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 )
 
-// load creates the first state of another cluster from a file of this node and an append-only file, and records a snapshot of it.
+// load builds another cluster's initial state from this node's snapshot or export, followed by AOF commands, and records a snapshot of it.
 func (n *node) load() {
 	file := n.fileToLoad()
 	m := n.machine.NewSibling(0)

@@ -121,7 +121,7 @@ func run(o options, w io.Writer) error {
 	return out.Flush()
 }
 
-// must stops the program if a call has failed that cannot fail on a correct machine.
+// must panics on an error from a call that cannot fail on a correct machine.
 func must(err error) {
 	if err != nil {
 		panic(err)

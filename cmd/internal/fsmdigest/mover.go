@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/ownership"
 )
 
-// A mover moves slots between the groups, one attempt at a time. It takes a single step in each call, so that writes, flushes and
-// restores meet every stage. Package ownership describes the steps.
+// A mover moves slots between the groups, one attempt at a time. It takes a single step in each call, so that writes, flushes and restores
+// can happen at every stage. Package ownership describes the steps.
 type mover struct {
 	*world
 	nodes []*node
@@ -48,7 +48,7 @@ func (m *mover) step(n *node, item []byte) (answer ownership.Answer, index uint6
 	return ownership.ParseStatus(status)
 }
 
-// begin begins an attempt to move the keys with the present tag to another group.
+// begin begins an attempt to move the keys with the current tag to another group.
 func (m *mover) begin() {
 	for i, n := range m.nodes {
 		if n.machine.Ownership().Serves(slotOf(m.tag), true) {
@@ -71,7 +71,7 @@ func (m *mover) begin() {
 	}
 }
 
-// copyKeys sends the next page. When there is none, it may freeze the slots, and gives them away if they are frozen already.
+// copyKeys sends the next page. When there is none, it gives the slots away if they are frozen, and otherwise sometimes freezes them.
 func (m *mover) copyKeys() {
 	keys, size, largest := m.sender.Pending()
 	page, err := m.sender.Next(m.pageBytes)
@@ -101,7 +101,7 @@ func (m *mover) deliver(page []byte) {
 	}
 }
 
-// handOver ends an attempt whose slots were given. The source takes them back if the target refuses them.
+// handOver ends an attempt whose slots the source has given away. The source takes them back if the target refuses them.
 func (m *mover) handOver() {
 	a := m.attempt
 	if m.oneIn(8) {
@@ -130,7 +130,7 @@ func (m *mover) end() {
 	m.sender = nil
 }
 
-// salvage copies the slots of the last group to group 0, as if that group had lost its majority. No attempt may follow.
+// salvage copies the slots of the last group to group 0, as if the last group had lost its majority. No attempt may follow.
 func (m *mover) salvage() {
 	for m.sender != nil {
 		m.advance()

@@ -21,7 +21,7 @@ type node struct {
 	process
 }
 
-// A process has the parts of a node that a restart replaces.
+// A process holds the parts of a node that a restart replaces.
 type process struct {
 	machine  *fsm.Machine
 	clients  clients
@@ -87,8 +87,8 @@ func (n *node) apply(item []byte) string {
 	return strings.Trim(out.String(), "+-:\n")
 }
 
-// proposeAll applies those items of clients that the leader accepts. If they exceed the work limit of an entry, the rest gets two
-// more entries, and is then dropped.
+// proposeAll applies the client items that the leader accepts. If they exceed the work limit of an entry, the remaining items get up to two
+// more entries, and are then dropped.
 func (n *node) proposeAll(items ...[]byte) {
 	var admitted [][]byte
 	for _, item := range items {
@@ -151,8 +151,8 @@ func (n *node) limit(item []byte) []byte {
 	return fsm.LimitedWithTokens(item, limit, tokenLimit, "")
 }
 
-// dataSize returns a little less than the size that the machine compares with a limit. Used is far too high for so few keys, because it
-// includes the fixed size of the tables.
+// dataSize returns a little less than the size that the machine compares with a limit. Machine.Used is far too high for so few keys,
+// because it includes the fixed size of the tables.
 func (n *node) dataSize() int64 {
 	use := n.machine.Stats().Memory
 	return use.Data + use.Expires

@@ -70,7 +70,7 @@ func (n *node) newCall(c invocation) fsm.Call {
 	return call
 }
 
-// recordCalls records the results of calls, after those of the method that has run them.
+// recordCalls records the result of the method that ran the calls, and then the results of the calls.
 func (n *node) recordCalls(result any, calls []fsm.Call) {
 	n.record(topicReplies, "read", result)
 	for _, c := range calls {

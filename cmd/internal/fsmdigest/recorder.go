@@ -68,7 +68,7 @@ func newRecorder(entries, shown span, out *bufio.Writer) *recorder {
 // nextEntry counts an entry. The few entries that finish an episode after its end share the number of its last entry.
 func (r *recorder) nextEntry() { r.entry = min(r.entry+1, r.entries.last) }
 
-// record adds an observation of a group's machine. Values of other types than those in appendValue must be encodable as JSON.
+// record adds an observation of a group's machine. Values of types that appendValue does not list must be encodable as JSON.
 func (r *recorder) record(t topic, group int, label string, values ...any) {
 	entry := max(r.entry, r.entries.first)
 	r.line = strconv.AppendInt(r.line[:0], int64(entry), 10)
@@ -142,11 +142,11 @@ func appendValue(line []byte, value any, appendBytes func(line, b []byte) []byte
 	return append(line, encoded...)
 }
 
-// appendCounted is the encoding of strings for digests, which is much faster than quoting.
+// appendCounted appends a string with a length prefix. Digests use this encoding, because it is much faster than quoting.
 func appendCounted(line, b []byte) []byte {
 	line = binary.AppendUvarint(line, uint64(len(b)))
 	return append(line, b...)
 }
 
-// appendQuoted is the encoding of strings for people.
+// appendQuoted appends a string in a readable form, for -show.
 func appendQuoted(line, b []byte) []byte { return strconv.AppendQuoteToASCII(line, string(b)) }

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// scriptSource returns a random script. Most scripts run the command in its arguments. A few fail, or run into a limit, which is slow.
+// scriptSource returns a random script. Most scripts run the command in their arguments. A few fail, or run into a limit, which is slow.
 func (w *world) scriptSource() string {
 	if w.oneIn(150) {
 		return w.oneOf(

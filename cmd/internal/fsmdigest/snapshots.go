@@ -61,7 +61,7 @@ func (n *node) writeFile(label string, write func(io.Writer) error) []byte {
 	return file.Bytes()
 }
 
-// snapshot returns a snapshot of the present state.
+// snapshot returns a snapshot of the current state.
 func (n *node) snapshot() []byte {
 	n.finishHeld()
 	return n.snapshotOf(n.machine)
@@ -74,7 +74,7 @@ func (n *node) snapshotOf(m *fsm.Machine) []byte {
 	return n.writeFile("snapshot", write)
 }
 
-// restore replaces the state by that of a snapshot, in one of the ways in which that happens to a node.
+// restore replaces the state from a snapshot, in one of the ways in which that can happen to a node.
 func (n *node) restore() {
 	file := n.snapshot()
 	switch n.IntN(8) {
@@ -99,7 +99,7 @@ func (n *node) restore() {
 }
 
 // missEntries applies some entries to a copy of the machine, and returns a snapshot of that copy. The node's own machine then has to catch
-// up as a follower does that has fallen behind.
+// up like a follower that has fallen behind.
 func (n *node) missEntries(file []byte) []byte {
 	own := n.machine
 	n.machine = n.newMachine()

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// retries has the recent writes of RAFT ONCE. It belongs to the episode, because a retry may go to another group after a move.
+// retries holds the recent RAFT ONCE writes. It belongs to the episode, because a retry may go to another group after a move.
 type retries struct{ recent []tokenWrite }
 
 // A tokenWrite is a write of RAFT ONCE.
@@ -43,7 +43,7 @@ func (r *retries) writeOnce(n *node) {
 	r.recent = remember(r.recent, tokenWrite{n.tag, token, item})
 }
 
-// retry sends a recent write again. owner returns the node for the world's present tag.
+// retry sends a recent write again. owner returns the node for the world's current tag.
 func (r *retries) retry(w *world, owner func() *node) {
 	if len(r.recent) == 0 {
 		return

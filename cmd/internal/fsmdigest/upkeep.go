@@ -19,7 +19,7 @@ func serveReplicas(n *node) {
 	}
 }
 
-// buildIndexes takes a step in building the incomplete search indexes, and another without the index that has stalled.
+// buildIndexes takes a step in building the incomplete search indexes. If an index stalls, it takes another step without that index.
 func buildIndexes(n *node) {
 	if !n.machine.BuildsIndexes() {
 		return

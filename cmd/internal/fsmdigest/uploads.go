@@ -82,7 +82,7 @@ func (n *node) overfillUploads() {
 		parts, _ := fsm.Split(fmt.Sprint("upload-", n.unique()), make([]byte, size), 1024)
 		for part := range parts {
 			n.propose(part)
-			break
+			break // propose only the first part
 		}
 	}
 }

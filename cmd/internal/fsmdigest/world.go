@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A world has what all nodes of an episode share.
+// A world holds what all nodes of an episode share.
 type world struct {
 	dice
 	recorder *recorder
@@ -13,7 +13,7 @@ type world struct {
 	now      int64  // the leaders' clock, in ms since the epoch
 	serial   uint64 // the last number that unique has returned
 
-	tag      string   // the hash tag of the keys that the present activity uses
+	tag      string   // the hash tag of the keys that the current activity uses
 	payloads [][]byte // recent replies to DUMP, for RESTORE
 }
 

@@ -26,7 +26,7 @@ func (n *node) clientItem() ([]byte, invocation) {
 	return n.commandOrScript(n.commands.write())
 }
 
-// commandOrScript returns the item of a command, or sometimes of a script that runs it, and what the client has sent.
+// commandOrScript returns the item of a command, or sometimes of a script that runs it. It also returns the invocation in that item.
 func (n *node) commandOrScript(c invocation) ([]byte, invocation) {
 	if !n.oneIn(10) {
 		return n.header(c).Append(nil, c.args), c

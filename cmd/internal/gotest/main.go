@@ -44,7 +44,8 @@ type event struct{ Action, Package, Test, Output string }
 func report(out io.Writer, in io.Reader) error {
 	pending := output{}
 	lines := bufio.NewScanner(in)
-	for lines.Buffer(nil, 1<<24); lines.Scan(); {
+	lines.Buffer(nil, 1<<24)
+	for lines.Scan() {
 		var e event
 		text := lines.Text() + "\n"
 		if json.Unmarshal(lines.Bytes(), &e) == nil {
@@ -57,7 +58,7 @@ func report(out io.Writer, in io.Reader) error {
 	return lines.Err()
 }
 
-// output holds, for each package, its own output and that of the tests that have not passed.
+// output holds each package's own output, and the output of its tests that have not passed.
 type output map[string][]event
 
 // add takes an event, and returns the text to print now.
@@ -73,7 +74,7 @@ func (o output) add(e event) string {
 	case e.Test == "" && e.Action == "pass" && len(kept) > 0:
 		return kept[len(kept)-1].Output
 	case e.Test == "" && e.Action == "fail":
-		// Parallel tests mix their lines. The lines of the package have no test, and come last.
+		// Parallel tests interleave their lines, so sort by test. The package's own lines have no test name, and come last.
 		slices.SortStableFunc(kept, func(a, b event) int { return strings.Compare(b.Test, a.Test) })
 		var text strings.Builder
 		for _, k := range kept {

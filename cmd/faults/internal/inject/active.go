@@ -11,7 +11,7 @@ import (
 // Active is a fault of one node that lasts until End is called. Several can last at the same time.
 type Active struct{ End func() }
 
-// timeouts returns the program's timeouts that a fault may exceed: for heartbeats, dials, calls and handshakes.
+// timeouts returns redraft's timeouts that a fault may exceed: for heartbeats, dials, calls and handshakes.
 func timeouts() []time.Duration {
 	return []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second, 5 * time.Second}
 }
@@ -96,14 +96,14 @@ func (i *Injector) Disturb(n *testbed.Node) Active {
 // Partition drops packets of a minority for up to 30 s. Often the other nodes are disturbed soon after.
 func Partition(i *Injector) {
 	var faults []Active
-	v := i.Minority()
-	for _, n := range v {
+	victims := i.Minority()
+	for _, n := range victims {
 		faults = append(faults, i.lose(n, i.drawLoss()))
 	}
 	i.Wait(i.around(append(timeouts(), messageTimeouts()...)))
 	i.End(faults)
 	if i.Chance(60) {
-		i.disturbRest(v[0])
+		i.disturbRest(victims[0])
 	}
 }
 
@@ -119,8 +119,8 @@ func (i *Injector) End(faults []Active) {
 }
 
 // disturbRest disturbs a majority of the nodes in quick succession, sparing a node that has just returned, and ends the faults in the order
-// in which they began. The leader usually comes last, and works with the returned node until then. Messages that reach that node late
-// therefore meet a cluster that has lost its majority and is forming another.
+// in which they began. The leader is usually disturbed last, and replicates to the returned node until then. Delayed messages therefore
+// reach that node while the cluster has lost its majority and is forming a new one.
 func (i *Injector) disturbRest(returned *testbed.Node) {
 	rest := i.Others(returned)
 	if leader := i.Leader(); leader != nil && leader != returned && i.Chance(70) {

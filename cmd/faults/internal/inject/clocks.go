@@ -20,7 +20,7 @@ func drawOffset(rnd *rand.Rand) time.Duration {
 	return offset
 }
 
-// WrongClocks is the minority of a cluster whose clocks may be wrong. Its members must not change.
+// WrongClocks is the minority of a cluster whose clocks may be wrong. The cluster's membership must not change.
 type WrongClocks struct {
 	// BeganBehind says that the clock of the node that created the cluster was behind.
 	BeganBehind bool
@@ -63,7 +63,7 @@ func (w *WrongClocks) Disturb(i *Injector) {
 	i.Fail(n.SetClock(offset))
 	i.Wait(i.Between(0, time.Second))
 	if leader := i.Leader(); leader != nil && i.Chance(60) {
-		_, err := leader.Ask(changePatience, "RAFT", "TRANSFER", n.ID)
+		_, err := leader.Ask(changeTimeout, "RAFT", "TRANSFER", n.ID)
 		i.Note("the leadership goes from %s to %s: %v", leader.ID, n.ID, err)
 		i.Wait(i.Between(time.Second, 3*time.Second))
 		return

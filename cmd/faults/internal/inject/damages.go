@@ -147,7 +147,7 @@ func (i *Injector) stopAndDamage(n *testbed.Node, d node.Damage) Active {
 	return stopped
 }
 
-// damageSilently does damage that the node cannot detect. The other nodes have all data, and keep them until the node has caught up.
+// damageSilently does damage that the node cannot detect. The other nodes have all the data, and keep it until the node has caught up.
 func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
 	stopped := i.Stop(n)
 	i.Fail(n.Copy())
@@ -189,7 +189,7 @@ func (i *Injector) othersHaveAll(n *testbed.Node) error {
 	return err
 }
 
-// hasDigest returns nil if a node has computed its digest at the entry with an index, or at a later one.
+// hasDigest returns nil if a node has computed its digest at the given log index, or at a later one.
 func hasDigest(n *testbed.Node, index int64) error {
 	text, err := n.Status("digest_index")
 	at, _ := strconv.ParseInt(text, 10, 64)
@@ -216,19 +216,19 @@ func (i *Injector) othersHaveGroups(n *testbed.Node) error {
 
 // LosePower simulates a power failure of a minority or of all nodes, at the same moment, and starts them again.
 func LosePower(i *Injector) {
-	v := i.Nodes
+	victims := i.Nodes
 	if i.Chance(50) {
-		v = i.Minority()
+		victims = i.Minority()
 	}
-	i.Note("%v lose their power", testbed.IDs(v))
-	for _, n := range v {
+	i.Note("%v lose their power", testbed.IDs(victims))
+	for _, n := range victims {
 		n.Suspend() // all at once
 	}
-	for _, n := range v {
+	for _, n := range victims {
 		i.Fail(n.LosePower(i.Rand))
 	}
 	i.Wait(i.Between(0, time.Second))
-	for _, n := range v {
+	for _, n := range victims {
 		i.Note("start %s", n.ID)
 		i.Fail(n.Start())
 	}

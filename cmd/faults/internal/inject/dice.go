@@ -10,9 +10,9 @@ import (
 // Dice makes the random choices of a fault that do not depend on the state of the cluster.
 type Dice struct{ Rand *rand.Rand }
 
-// Between returns a random duration from least to most.
-func (d Dice) Between(least, most time.Duration) time.Duration {
-	return least + time.Duration(d.Rand.Int64N(int64(most-least)))
+// Between returns a random duration from low up to, but not including, high.
+func (d Dice) Between(low, high time.Duration) time.Duration {
+	return low + time.Duration(d.Rand.Int64N(int64(high-low)))
 }
 
 // Chance returns true with a probability of p percent.

@@ -6,40 +6,40 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// FillSome fills the disks of a minority completely. A node that cannot write its log exits by itself. It is started again,
-// whether or not that succeeds, and the space is freed in the end.
+// FillSome fills the disks of a minority completely. A node that cannot write its log exits, and may be restarted on the full disk. In the
+// end the space is freed, and all nodes run again.
 func FillSome(i *Injector) {
-	v := i.Minority()
-	i.Note("fill the disks of %v", testbed.IDs(v))
-	for _, n := range v {
+	victims := i.Minority()
+	i.Note("fill the disks of %v", testbed.IDs(victims))
+	for _, n := range victims {
 		n.AllowExit(true)
 		i.Fail(n.FillDisk(0))
 	}
-	till := time.Now().Add(i.Between(time.Second, 6*time.Second))
-	for time.Now().Before(till) && !i.isOver() {
+	deadline := time.Now().Add(i.Between(time.Second, 6*time.Second))
+	for time.Now().Before(deadline) && !i.isOver() {
 		i.Wait(200 * time.Millisecond)
-		for _, n := range v {
+		for _, n := range victims {
 			if n.Ended() && i.Chance(20) {
 				i.Note("%s has ended; start it on a full disk", n.ID)
 				i.Fail(n.Start())
 			}
 		}
 	}
-	for _, n := range v {
+	for _, n := range victims {
 		i.Fail(n.FreeDisk())
 		if n.Ended() {
 			i.Note("%s has ended; start it with room again", n.ID)
 			i.Fail(n.Start())
 		}
 	}
-	i.Note("room again for %v", testbed.IDs(v))
+	i.Note("room again for %v", testbed.IDs(victims))
 }
 
-// FillAll returns a fault that fills all disks for a while, leaving between least and most MiB. The clients keep writing, so all nodes run
-// short of space together. None of them may exit because of that.
-func FillAll(least, most int) Fault {
+// FillAll returns a fault that fills all disks for a while, leaving between minMiB and maxMiB free. The clients keep writing, so all nodes
+// run low on space together. None of them may exit because of that.
+func FillAll(minMiB, maxMiB int) Fault {
 	return func(i *Injector) {
-		leave := int64(least+i.Rand.IntN(most-least+1)) << 20
+		leave := int64(minMiB+i.Rand.IntN(maxMiB-minMiB+1)) << 20
 		i.Note("leave %d MiB on all disks", leave>>20)
 		// The disks are filled in turn, in steps that get smaller. Filling a disk takes seconds on a busy machine, and a node may exit if
 		// its disk is the only full one for that long.

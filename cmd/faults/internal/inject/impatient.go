@@ -18,37 +18,37 @@ import (
 // A write that has reached a leader may legitimately be applied later. These steps prove that no write reached a leader:
 //
 //  1. Enough nodes are killed that no group has a majority. A node that is only suspended or cut off could get a write late.
-//  2. The other nodes lead no group for leaderlessPeriod, so no vote is on its way to them. They cannot be elected from then on.
+//  2. The survivors lead no group for leaderlessPeriod, so no vote is still in flight to them, and they can no longer be elected.
 //  3. Clients send writes, time out, and close their connections.
 //  4. The dead nodes start only after abandonedPeriod.
 
 const (
 	impatientClients = 12
 	leaderlessPeriod = 500 * time.Millisecond
-	longestPatience  = 2500 * time.Millisecond
-	// abandonedPeriod starts when all clients have closed their connections. Together with their timeout, it is much longer than an
+	maxClientTimeout = 2500 * time.Millisecond
+	// abandonedPeriod starts when all clients have closed their connections. Added to the clients' timeout, it is much longer than an
 	// election, but shorter than the request timeout, after which a node rejects a write anyway.
 	abandonedPeriod = 2 * time.Second
 )
 
 // AbandonWrites takes the majority away, and lets clients give up on their writes in the meantime.
 func AbandonWrites(i *Injector) {
-	count := 1 // two nodes of a sharded cluster may be the majority of a group
+	survivors := 1 // two nodes of a sharded cluster may be the majority of a group
 	if !i.Spread {
-		count += i.Rand.IntN((len(i.Nodes) - 1) / 2)
+		survivors += i.Rand.IntN((len(i.Nodes) - 1) / 2)
 	}
 	nodes := i.Others(nil)
 	if at := slices.Index(nodes, i.Leader()); at >= 0 && i.Chance(50) {
 		nodes[0], nodes[at] = nodes[at], nodes[0]
 	}
 	var faults []Active
-	for _, n := range nodes[count:] {
+	for _, n := range nodes[survivors:] {
 		faults = append(faults, i.Stop(n))
 	}
-	if err := awaitLeaderless(nodes[:count]); err != nil {
+	if err := awaitLeaderless(nodes[:survivors]); err != nil {
 		i.Note("no client gives up: %v", err) // a new group has only one voter
 	} else {
-		i.sendAndLeave(nodes[:count])
+		i.sendAndLeave(nodes[:survivors])
 		time.Sleep(abandonedPeriod)
 	}
 	for _, f := range faults {
@@ -80,7 +80,7 @@ func awaitLeaderless(nodes []*testbed.Node) error {
 	})
 }
 
-// sendAndLeave lets clients send writes to some nodes, and returns when longestPatience has passed and all clients have closed their
+// sendAndLeave lets clients send writes to some nodes, and returns when maxClientTimeout has passed and all clients have closed their
 // connections.
 func (i *Injector) sendAndLeave(nodes []*testbed.Node) {
 	var clients sync.WaitGroup
@@ -99,7 +99,7 @@ func (i *Injector) sendAndLeave(nodes []*testbed.Node) {
 		if err != nil {
 			continue
 		}
-		_ = conn.SetDeadline(time.Now().Add(i.Between(100*time.Millisecond, longestPatience)))
+		_ = conn.SetDeadline(time.Now().Add(i.Between(100*time.Millisecond, maxClientTimeout)))
 		if _, err := io.WriteString(conn, request); err == nil {
 			i.Note("a client of %s sends %q, and gives up", nodes[c%len(nodes)].ID, request)
 			i.abandoned = append(i.abandoned, key)
@@ -110,7 +110,7 @@ func (i *Injector) sendAndLeave(nodes []*testbed.Node) {
 			_ = conn.Close()
 		})
 	}
-	time.Sleep(longestPatience)
+	time.Sleep(maxClientTimeout)
 	clients.Wait()
 }
 

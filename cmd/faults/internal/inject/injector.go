@@ -27,7 +27,7 @@ func OneOf(faults ...Fault) Fault {
 type Options struct {
 	// Seed determines the choices of each fault. Which nodes they affect also depends on which node leads.
 	Seed uint64
-	// Duration is when the faults end, even if there are more; 0 for no limit.
+	// Duration is how long faults are injected, even if more are left; 0 for no limit.
 	Duration time.Duration
 	// Stretch multiplies how long faults last, for nodes with long timeouts. 0 means 1.
 	Stretch int
@@ -43,7 +43,7 @@ type Tally struct {
 	Probes        int            // reads at a deposed leader after a write of its successor
 	Abandoned     int            // writes whose clients have given up; see AbandonWrites
 	Replaced      int            // nodes that ReplaceInTurn has replaced
-	LateSnapshots int            // how often DelaySnapshot got a commit that depends on the node with the late snapshot
+	LateSnapshots int            // how often, in DelaySnapshot, a commit depended on the node with the late snapshot
 }
 
 // Injector injects faults into a cluster, and records what it does in the cluster's journal.
@@ -58,7 +58,7 @@ type Injector struct {
 	abandoned []string // the keys of writes that must never be applied
 
 	err        error // why a fault could not be injected
-	violations error // what nodes did wrong in the meantime
+	violations error // violations that the faults have found so far
 }
 
 // New returns an injector for a cluster.
@@ -104,12 +104,12 @@ func (i *Injector) Skip(reason string) {
 // Fail records an error that has prevented a fault, and ends the run. It ignores nil.
 func (i *Injector) Fail(err error) { i.err = errors.Join(i.err, err) }
 
-// Violate records an error as a mistake of the cluster, and ends the run. It ignores nil.
+// Violate records an error as a violation by the cluster, and ends the run. It ignores nil.
 func (i *Injector) Violate(err error) { i.violations = errors.Join(i.violations, err) }
 
 func (i *Injector) isOver() bool { return !time.Now().Before(i.until) }
 
-// Wait sleeps for d, stretched, but not beyond the end of the run.
+// Wait sleeps for d times Options.Stretch, but not beyond the end of the run.
 func (i *Injector) Wait(d time.Duration) {
 	time.Sleep(min(d*time.Duration(i.options.Stretch), time.Until(i.until)))
 }
@@ -119,8 +119,8 @@ func (i *Injector) Wait(d time.Duration) {
 func (i *Injector) Minority() []*testbed.Node {
 	nodes := i.Others(nil)
 	count := 1 + i.Rand.IntN(max(1, (len(nodes)-1)/2))
-	wanted := i.Chance(65)
-	if at := slices.Index(nodes, i.aim()); at >= 0 && wanted {
+	includeLeader := i.Chance(65)
+	if at := slices.Index(nodes, i.preferredVictim()); at >= 0 && includeLeader {
 		nodes[0], nodes[at] = nodes[at], nodes[0]
 	}
 	return nodes[:count]
@@ -146,5 +146,5 @@ func (i *Injector) Rest(some []*testbed.Node) (ids []string) {
 	return ids
 }
 
-// links returns the network, for faults that real TCP does not have.
+// links returns the network as Links, for faults that need proxies or a simulated network instead of real TCP.
 func (i *Injector) links() testbed.Links { return i.Network.(testbed.Links) }

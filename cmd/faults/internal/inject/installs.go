@@ -18,11 +18,11 @@ func DisturbInstall(i *Injector) {
 		n = i.Others(leader)[0] // a new leader would first send entries to the old one
 	}
 	killed := i.Chance(70)
-	var gone Active
+	var outage Active
 	if killed {
-		gone = i.Stop(n)
+		outage = i.Stop(n)
 	} else {
-		gone = i.loseEach(n, network.Cut(), network.Cut())
+		outage = i.loseEach(n, network.Cut(), network.Cut())
 	}
 	i.awaitTruncation()
 	if i.Chance(70) {
@@ -32,18 +32,18 @@ func DisturbInstall(i *Injector) {
 		if i.Chance(30) {
 			from, to = i.drawLoss(), i.drawLoss()
 		}
-		bad := i.loseEach(n, from, to)
+		loss := i.loseEach(n, from, to)
 		if killed {
-			gone.End()
+			outage.End()
 		}
 		if leader := i.Leader(); leader != nil {
 			leader.AwaitLog("installing snapshot on", 2*time.Second)
 		}
 		i.Wait(i.around(messageTimeouts()))
-		bad.End()
+		loss.End()
 		n.AwaitLog("Installed remote snapshot", 2*time.Second)
 	} else {
-		i.killAtSnapshot(n, gone)
+		i.killAtSnapshot(n, outage)
 	}
 	if i.Chance(90) {
 		i.disturbRest(n)
@@ -65,8 +65,8 @@ func DelaySnapshot(i *Injector) {
 	}
 	followers := i.Others(leader)
 	n := followers[0]
-	isLost := i.loseSnapshot(leader, n)
-	if !isLost {
+	lost := i.loseSnapshot(leader, n)
+	if !lost {
 		return
 	}
 	var away []Active
@@ -92,26 +92,26 @@ func DelaySnapshot(i *Injector) {
 // leader gave up. Two messages time out before that: the entries that the leader was sending when the follower was killed, and the
 // snapshot.
 func (i *Injector) loseSnapshot(leader, n *testbed.Node) bool {
-	gone := i.Stop(n)
+	outage := i.Stop(n)
 	if !i.awaitTruncation() {
-		gone.End()
+		outage.End()
 		return false
 	}
-	bad := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
-	defer bad.End()
-	gone.End()
+	loss := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
+	defer loss.End()
+	outage.End()
 	return leader.AwaitLog("failed to install snapshot", 25*time.Second)
 }
 
-// killAtSnapshot kills a node that returns, or the leader, at some point of the snapshot's transfer.
-func (i *Injector) killAtSnapshot(n *testbed.Node, gone Active) {
-	v := n
+// killAtSnapshot ends the outage of n, and then kills n or the leader at a random stage of the snapshot's transfer.
+func (i *Injector) killAtSnapshot(n *testbed.Node, outage Active) {
+	victim := n
 	if leader := i.Leader(); leader != nil && i.Chance(25) {
-		v = leader
+		victim = leader
 	}
-	gone.End()
+	outage.End()
 	i.awaitSnapshot(n)
-	killed := i.Stop(v)
+	killed := i.Stop(victim)
 	i.Wait(i.Between(10*time.Millisecond, 2*time.Second))
 	killed.End()
 }
@@ -123,15 +123,16 @@ func (i *Injector) awaitSnapshot(n *testbed.Node) {
 	points := []string{"copied to local snapshot", "copied to local snapshot", "Installed remote snapshot", "starting snapshot up to",
 		"compacting logs"}
 	point := points[i.Rand.IntN(len(points))]
-	later := time.Duration(i.Rand.Int64N(int64(3 * time.Millisecond)))
+	delay := time.Duration(i.Rand.Int64N(int64(3 * time.Millisecond)))
 	found := n.AwaitLog(point, min(3*time.Second, time.Until(i.until)))
 	if i.Chance(60) {
-		time.Sleep(later)
+		time.Sleep(delay)
 	}
 	i.Note("%s logged %q: %v", n.ID, point, found)
 }
 
-// WriteBallast grows the log of the group that has a busy slot, and leaves the data unchanged. Errors only mean that the log does not grow.
+// WriteBallast grows the log of the group that owns a busy tag's slot, without changing the data. Errors are ignored: they only mean that
+// the log does not grow.
 func WriteBallast(n *testbed.Node, tag int) {
 	const ballastBytes = 256 << 10
 	key := "ballast{" + testbed.BusyTag(tag) + "}"
@@ -160,22 +161,22 @@ func (i *Injector) TruncateLogs(away *testbed.Node) {
 // awaitTruncation waits until the leader has truncated all log entries that exist now, so that a node that is away from now on
 // needs a snapshot. It requests snapshots, because there may be no others. It returns false if that takes too long, or the run ends.
 func (i *Injector) awaitTruncation() bool {
-	first := 0
-	for till := time.Now().Add(10 * time.Second); time.Now().Before(till) && !i.isOver(); i.Wait(300 * time.Millisecond) {
+	commitIndex := 0
+	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline) && !i.isOver(); i.Wait(300 * time.Millisecond) {
 		leader := i.Leader()
 		if leader == nil {
 			continue
 		}
-		if first == 0 {
+		if commitIndex == 0 {
 			text, _ := leader.Status("commit_index")
-			first, _ = strconv.Atoi(text) // 0 if it did not answer
+			commitIndex, _ = strconv.Atoi(text) // 0 if it did not answer
 			continue
 		}
 		WriteBallast(leader, 0)
 		_, _ = leader.Ask(time.Second, "BGSAVE") // rejected if one is in progress
 		_, to, _ := strings.Cut(leader.LastLogged("compacting logs"), " to=")
-		if index, _ := strconv.Atoi(to); index > first {
-			i.Note("%s has truncated its log to %d, beyond %d", leader.ID, index, first)
+		if index, _ := strconv.Atoi(to); index > commitIndex {
+			i.Note("%s has truncated its log to %d, beyond %d", leader.ID, index, commitIndex)
 			return true
 		}
 	}

@@ -56,9 +56,9 @@ func (i *Injector) probeTransfer(old *testbed.Node) {
 
 // delayReplies delays the messages to a node, and lets the cluster run like that for a while. Each sender gets its own delay, so that the
 // replies to one round of heartbeats arrive apart, and a read can begin between them. Ending the fault heals the whole network.
-func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Active {
+func (i *Injector) delayReplies(n *testbed.Node, minDelay, maxDelay time.Duration) Active {
 	for _, from := range i.Others(n) {
-		delay := i.Between(least, most)
+		delay := i.Between(minDelay, maxDelay)
 		i.Note("replies to %s from %s take %v", n.ID, from.ID, delay)
 		i.links().Set([]string{from.ID}, []string{n.ID}, network.Link{Delay: delay})
 	}
@@ -72,19 +72,19 @@ func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Acti
 // probe sends writes to the other nodes until one succeeds, for up to a second. It then immediately reads from a node that may still
 // believe that it leads. The workloads' clients seldom hit that moment, because most of them are waiting for the old leader.
 func (i *Injector) probe(old *testbed.Node) {
-	patience := 40 * time.Millisecond * time.Duration(i.options.Stretch)
+	timeout := 40 * time.Millisecond * time.Duration(i.options.Stretch)
 	key := "probe{" + testbed.BusyTag(0) + "}"
 	others := i.Others(old)
 	for attempt := range 25 {
-		next := time.After(patience)
-		answer, _ := others[attempt%len(others)].Ask(patience, "INCR", key)
+		next := time.After(timeout)
+		answer, _ := others[attempt%len(others)].Ask(timeout, "INCR", key)
 		written, ok := answer.(int64)
 		if !ok {
 			<-next
 			continue
 		}
 		i.Tally.Probes++
-		answer, err := old.Ask(6*patience, "GET", key) // long enough for a late reply
+		answer, err := old.Ask(6*timeout, "GET", key) // long enough for a late reply
 		if read, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && read < written {
 			i.Violate(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// changePatience is how long the injector retries a membership change.
-const changePatience = 5 * time.Second
+// changeTimeout is how long the injector retries a membership change.
+const changeTimeout = 5 * time.Second
 
 // ChangeMembers changes the membership: it transfers the leadership, demotes a node and promotes it again, or removes a node and adds it
 // again with an empty directory.
@@ -28,7 +28,7 @@ func Transfer(i *Injector) {
 	if i.Chance(50) {
 		words = append(words, i.Nodes[i.Rand.IntN(len(i.Nodes))].ID)
 	}
-	if n := i.administered(); n != nil {
+	if n := i.adminTarget(); n != nil {
 		_, err := n.Ask(testbed.Timeout, words...)
 		i.Note("%v at %s: %v", words, n.ID, err)
 	}
@@ -54,9 +54,9 @@ func (i *Injector) replaceOne() {
 	i.Fail(n.Replace())
 }
 
-// administered returns the node that gets a membership command: the leader, or any node, which forwards it. It returns nil if nobody leads,
-// or if the chosen node is not running.
-func (i *Injector) administered() *testbed.Node {
+// adminTarget returns the node to send a membership command to: the leader, or any node, which forwards it. It returns nil if there is no
+// leader, or if the chosen node is not running.
+func (i *Injector) adminTarget() *testbed.Node {
 	n := i.Leader()
 	if n != nil && i.Chance(50) {
 		n = i.Nodes[i.Rand.IntN(len(i.Nodes))]
@@ -73,14 +73,14 @@ func (i *Injector) Change(verb string, n *testbed.Node) bool {
 	n.MayBeDemoted = n.MayBeDemoted || verb == "DEMOTE"
 	n.MayBeRemoved = n.MayBeRemoved || verb == "REMOVE"
 	err := testbed.ErrNoLeader
-	for till := time.Now().Add(changePatience); time.Now().Before(till); time.Sleep(50 * time.Millisecond) {
-		at := i.administered()
-		if at == nil {
+	for deadline := time.Now().Add(changeTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		target := i.adminTarget()
+		if target == nil {
 			continue
 		}
-		_, err = at.Ask(testbed.Timeout, "RAFT", verb, n.ID)
+		_, err = target.Ask(testbed.Timeout, "RAFT", verb, n.ID)
 		if err == nil {
-			i.Note("%s %s at %s", verb, n.ID, at.ID)
+			i.Note("%s %s at %s", verb, n.ID, target.ID)
 			return true
 		}
 	}

@@ -10,58 +10,58 @@ import (
 // Isolate cuts nodes off from the others. Their connections break at once, late, or not at all. In the last case, bytes in
 // transit arrive when the partition is healed.
 func Isolate(i *Injector) {
-	v := i.Minority()
-	breaks := i.Rand.IntN(3)
-	i.Note("cut off %v", testbed.IDs(v))
-	i.Fail(i.Network.Drop(testbed.IDs(v), i.Rest(v), network.Cut()))
-	i.Fail(i.Network.Drop(i.Rest(v), testbed.IDs(v), network.Cut()))
-	if breaks == 0 {
-		i.links().Reset(testbed.IDs(v))
+	victims := i.Minority()
+	resetWhen := i.Rand.IntN(3) // 0: at once, 1: just before the healing, 2: never
+	i.Note("cut off %v", testbed.IDs(victims))
+	i.Fail(i.Network.Drop(testbed.IDs(victims), i.Rest(victims), network.Cut()))
+	i.Fail(i.Network.Drop(i.Rest(victims), testbed.IDs(victims), network.Cut()))
+	if resetWhen == 0 {
+		i.links().Reset(testbed.IDs(victims))
 	}
 	i.Wait(i.FaultDuration())
-	if breaks == 1 {
-		i.links().Reset(testbed.IDs(v))
+	if resetWhen == 1 {
+		i.links().Reset(testbed.IDs(victims))
 	}
-	i.Note("healed %v", testbed.IDs(v))
+	i.Note("healed %v", testbed.IDs(victims))
 	i.Fail(i.Network.Heal())
 }
 
 // OneWay blocks the messages from some nodes, or those to them, or leaves them with connections that the other
 // end has closed.
 func OneWay(i *Injector) {
-	v := i.Minority()
+	victims := i.Minority()
 	switch i.Rand.IntN(3) {
 	case 0:
-		i.Note("%v are not heard", testbed.IDs(v))
-		i.Fail(i.Network.Drop(testbed.IDs(v), i.Rest(v), network.Cut()))
+		i.Note("%v are not heard", testbed.IDs(victims))
+		i.Fail(i.Network.Drop(testbed.IDs(victims), i.Rest(victims), network.Cut()))
 	case 1:
-		i.Note("%v hear nothing", testbed.IDs(v))
-		i.Fail(i.Network.Drop(i.Rest(v), testbed.IDs(v), network.Cut()))
+		i.Note("%v hear nothing", testbed.IDs(victims))
+		i.Fail(i.Network.Drop(i.Rest(victims), testbed.IDs(victims), network.Cut()))
 	default:
-		i.Note("half-open connections of %v", testbed.IDs(v))
-		i.links().CloseDialerSide(testbed.IDs(v))
+		i.Note("half-open connections of %v", testbed.IDs(victims))
+		i.links().CloseDialerSide(testbed.IDs(victims))
 	}
 	i.Wait(i.FaultDuration())
-	i.Note("healed %v", testbed.IDs(v))
+	i.Note("healed %v", testbed.IDs(victims))
 	i.Fail(i.Network.Heal())
 }
 
 // Flap cuts nodes off and heals the partition, many times in a row.
 func Flap(i *Injector) {
-	v := i.Minority()
-	till := time.Now().Add(i.FaultDuration())
-	i.Note("flapping %v", testbed.IDs(v))
-	for time.Now().Before(till) && !i.isOver() {
-		i.Fail(i.Network.Drop(testbed.IDs(v), i.Rest(v), network.Cut()))
+	victims := i.Minority()
+	deadline := time.Now().Add(i.FaultDuration())
+	i.Note("flapping %v", testbed.IDs(victims))
+	for time.Now().Before(deadline) && !i.isOver() {
+		i.Fail(i.Network.Drop(testbed.IDs(victims), i.Rest(victims), network.Cut()))
 		if i.Chance(70) {
-			i.Fail(i.Network.Drop(i.Rest(v), testbed.IDs(v), network.Cut()))
+			i.Fail(i.Network.Drop(i.Rest(victims), testbed.IDs(victims), network.Cut()))
 		}
 		i.Wait(i.Between(20*time.Millisecond, 600*time.Millisecond))
 		if i.Chance(30) {
-			i.links().Reset(testbed.IDs(v))
+			i.links().Reset(testbed.IDs(victims))
 		}
 		i.Fail(i.Network.Heal())
 		i.Wait(i.Between(20*time.Millisecond, 600*time.Millisecond))
 	}
-	i.Note("healed %v", testbed.IDs(v))
+	i.Note("healed %v", testbed.IDs(victims))
 }

@@ -9,14 +9,14 @@ import (
 
 // KillSome kills nodes and starts them again.
 func KillSome(i *Injector) {
-	v := i.Minority()
-	i.Note("kill %v", testbed.IDs(v))
-	for _, n := range v {
+	victims := i.Minority()
+	i.Note("kill %v", testbed.IDs(victims))
+	for _, n := range victims {
 		n.Kill()
 	}
 	i.Wait(i.Between(10*time.Millisecond, 4*time.Second))
-	i.Note("start %v", testbed.IDs(v))
-	for _, n := range v {
+	i.Note("start %v", testbed.IDs(victims))
+	for _, n := range victims {
 		i.Fail(n.Start())
 	}
 }
@@ -45,14 +45,14 @@ func PauseSome(i *Injector) {
 		i.links().Set(everybody, everybody, network.Link{Delay: delay})
 		i.Wait(i.Between(300*time.Millisecond, time.Second))
 	}
-	v := i.Minority()
-	i.Note("stall %v, with a delay of %v", testbed.IDs(v), delay)
-	for _, n := range v {
+	victims := i.Minority()
+	i.Note("stall %v, with a delay of %v", testbed.IDs(victims), delay)
+	for _, n := range victims {
 		n.Suspend()
 	}
 	i.Wait(i.FaultDuration())
-	i.Note("resume %v", testbed.IDs(v))
-	for _, n := range v {
+	i.Note("resume %v", testbed.IDs(victims))
+	for _, n := range victims {
 		n.Resume()
 	}
 	if delay > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file checks that a copy which has loaded a snapshot behaves exactly like a copy that has not.
+// This file checks that a group's copy on a node behaves the same whether or not it has loaded a snapshot.
 
 // Replay lets a node take a snapshot and apply some entries, and restarts it. It must compute the same digests when it applies them again.
 func Replay(i *Injector) { i.replay(i.Others(nil)[0], i.Between(0, 500*time.Millisecond)) }
@@ -24,7 +24,7 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	before := readDigests(n)
 	stopped := i.Stop(n)
 	stopped.End()
-	for range 60 { // until the entries are applied, but they may be part of a newer snapshot
+	for range 60 { // wait until the entries are applied again; give up in the end, since a newer snapshot may cover them
 		i.Wait(50 * time.Millisecond)
 		for group, now := range readDigests(n) {
 			if earlier, ok := before[group]; ok && earlier.Index == now.Index {
@@ -53,7 +53,7 @@ func readDigests(n *testbed.Node) map[int]testbed.Digests {
 }
 
 // RestoreWhilePaused holds a mover while its slots are paused, until a key in them is due to expire. Then the other members of its group
-// replay in turn. They do so several times, because what else is due or about to expire changes while the slots stay paused.
+// take turns to replay (see Replay). They do so several times, because the set of expiring keys changes while the slots stay paused.
 func RestoreWhilePaused(i *Injector) {
 	h := i.holdWithDeadline()
 	if h == nil {
@@ -74,7 +74,7 @@ func RestoreWhilePaused(i *Injector) {
 	}
 }
 
-// pausedStep is a step before which the slots of an attempt are paused.
+// pausedStep is a step at which the slots that are being moved are already paused.
 const pausedStep = "give"
 
 // holdWithDeadline holds a mover before pausedStep, with a key in its slots that is about to expire. It may take several tries, because an

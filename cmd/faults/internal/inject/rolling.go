@@ -11,7 +11,7 @@ import (
 // LeastReplacements is the number of nodes that ReplaceInTurn replaces even if the time is over.
 const LeastReplacements = 2
 
-// leaseOver is how long after the death of a node no leader has a lease that needed that node.
+// leaseOver is the time after a node's death by which every lease that depended on that node has expired.
 const leaseOver = 500 * time.Millisecond
 
 // ReplaceInTurn replaces each node in turn with a node that has an empty directory. Between two replacements, it waits only for RAFT

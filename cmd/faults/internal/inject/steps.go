@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// This file injects faults at the steps of moves.
+// This file injects faults at the individual steps of a slot move.
 
 // step is a step of a move.
 type step struct {
@@ -24,7 +24,7 @@ type step struct {
 func steps() []step {
 	return []step{
 		{name: "leave"}, {name: "arrive"}, {name: "copy"}, {name: "freeze"},
-		{name: "last", after: "freeze", provoke: (*Injector).changeMuch},
+		{name: "last", after: "freeze", provoke: (*Injector).writeLargeValue},
 		{name: "give"}, {name: "take"}, {name: "moved"}, {name: "drop"},
 		{name: "abort", after: "freeze", provoke: (*Injector).cancelMove},
 		{name: "cancel-arrival", after: "freeze", provoke: (*Injector).cancelMove},
@@ -57,16 +57,16 @@ type Holds interface {
 	Release(step string) error
 }
 
-// holdPatience is how long the injector waits for a mover to reach a step.
-const holdPatience = 2 * time.Second
+// holdTimeout is how long the injector waits for a mover to reach a step.
+const holdTimeout = 2 * time.Second
 
 func (i *Injector) arm(step string)     { i.Fail(i.options.Holds.Arm(step)) }
 func (i *Injector) release(step string) { i.Fail(i.options.Holds.Release(step)) }
 
 // awaitHeld returns the mover that has reached a step after arm, or nil if none does.
 func (i *Injector) awaitHeld(step string) *HeldMover {
-	patience := holdPatience * time.Duration(i.options.Stretch)
-	for till := time.Now().Add(patience); time.Now().Before(till); time.Sleep(time.Millisecond) {
+	timeout := holdTimeout * time.Duration(i.options.Stretch)
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 		if h := i.options.Holds.Held(step); h != nil {
 			i.Note("%s is held before %s: group %d to %d, slots %.100s", h.Node.ID, step, h.Group, h.To, h.Slots)
 			return h
@@ -77,13 +77,12 @@ func (i *Injector) awaitHeld(step string) *HeldMover {
 	return nil
 }
 
-// changeMuch writes more to a slot of the attempt than can be sent together with Take.
-func (i *Injector) changeMuch(h *HeldMover) {
+// writeLargeValue writes more to a moving slot than the mover can send together with its Take step.
+func (i *Injector) writeLargeValue(h *HeldMover) {
 	i.writeMoving(h, "much", strings.Repeat("x", 100<<10), 2*time.Second)
 }
 
-// writeMoving sets a key with a TTL in a busy slot of the attempt, if it has one, and reports whether it did. The name of the key begins
-// with prefix.
+// writeMoving sets a key with a TTL in a busy slot that h is moving, and reports whether it did. The key's name begins with prefix.
 func (i *Injector) writeMoving(h *HeldMover, prefix, value string, ttl time.Duration) bool {
 	set, _ := testbed.ParseSlots(h.Slots)
 	for n := range testbed.BusyTags {
@@ -96,7 +95,7 @@ func (i *Injector) writeMoving(h *HeldMover, prefix, value string, ttl time.Dura
 	return false
 }
 
-// cancelMove cancels the plan of the attempt.
+// cancelMove cancels the move of h's slots.
 func (i *Injector) cancelMove(h *HeldMover) {
 	_, err := h.Node.Ask(time.Second, "RAFT", "CANCELMOVE", h.Slots)
 	i.Note("the move is cancelled: %v", err)
@@ -112,7 +111,7 @@ func (i *Injector) hold(s step) *HeldMover {
 		}
 		i.arm(s.name)
 		s.provoke(i, first)
-		time.Sleep(50 * time.Millisecond) // for the target to learn of it
+		time.Sleep(50 * time.Millisecond) // give the target group time to learn of it
 		i.release(s.after)
 	} else {
 		i.arm(s.name)
@@ -124,8 +123,8 @@ func (i *Injector) hold(s step) *HeldMover {
 	return h
 }
 
-// DisturbStep disturbs the leader of the source, of the target or of group 0 at a step of a move, or two of them, or kills all nodes. The
-// fault begins before the step, or while the step is under way.
+// DisturbStep injects a fault at a step of a move. It disturbs one or two of the leaders of the source group, the target group and group 0,
+// or it kills all nodes. The fault begins before the step, or while the step is under way.
 func DisturbStep(i *Injector) {
 	disturbed := i.disturbStep()
 	if !disturbed {
@@ -167,7 +166,7 @@ func (i *Injector) disturbStep() bool {
 
 // drawVictims returns one or two of the nodes that take part in the attempt of a mover.
 func (i *Injector) drawVictims(h *HeldMover, groups []testbed.Group) []*testbed.Node {
-	parties := []*testbed.Node{h.Node, h.Node, h.Node}
+	parties := []*testbed.Node{h.Node, h.Node, h.Node} // repeated nodes are more likely to be drawn
 	for _, g := range groups {
 		if n := i.Named(g.Leader); n != nil && g.Number == h.To {
 			parties = append(parties, n, n)
@@ -193,9 +192,9 @@ func (i *Injector) disturbBriefly(n *testbed.Node) Active {
 	return i.lose(n, network.Cut())
 }
 
-// aim returns the node that a fault usually affects: the leader. In a sharded cluster, that is the leader of group 0, or of a group that
-// slots are moving from or to. It returns nil if there is no such node.
-func (i *Injector) aim() *testbed.Node {
+// preferredVictim returns the node that a fault usually affects: the leader. In a sharded cluster, that is the leader of group 0, or of a
+// group that slots are moving from or to. It returns nil if there is no such node.
+func (i *Injector) preferredVictim() *testbed.Node {
 	if !i.Spread || i.Chance(30) {
 		return i.Leader()
 	}

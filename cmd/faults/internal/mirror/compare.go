@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// mostNamed is the maximum number of differing keys that an error names per database.
-const mostNamed = 10
+// maxNamedKeys is the maximum number of differing keys that an error names per database.
+const maxNamedKeys = 10
 
 // Compare returns an error that names the keys in which the server differs from the cluster. The consumer must have caught up, and the data
 // must be at rest. Compare deletes the journaled keys from the cluster, and the cursor from the server, so that the digests can be equal.
@@ -39,7 +39,8 @@ func (m *Mirror) Compare() error {
 	return err
 }
 
-// compareJournals replays the journals in the cluster's ownDB, and compares the results with the keys. If they are equal, it deletes all three.
+// compareJournals replays the journals in the cluster's ownDB, and compares the results with the original keys. If they are equal, it
+// deletes the keys, the replayed copies and the journals.
 func (m *Mirror) compareJournals(cluster, journals database) error {
 	keys, err := allKeys(cluster, journals)
 	if err != nil {
@@ -117,7 +118,8 @@ func compareKeys(original, mirrored database, keys []string, properties ...prope
 	if len(lines) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d keys of database %d differ: %s", len(lines), original.number, strings.Join(lines[:min(len(lines), mostNamed)], "\n"))
+	named := lines[:min(len(lines), maxNamedKeys)]
+	return fmt.Errorf("%d keys of database %d differ: %s", len(lines), original.number, strings.Join(named, "\n"))
 }
 
 // allKeys returns the keys that any of the given databases has, sorted.
@@ -148,7 +150,7 @@ func (d database) at(number int) database {
 	return d
 }
 
-// describe returns an answer as text, with the deadlines that the cluster gave.
+// describe formats an answer as text. It undoes the shift of expiry times, so that they are the cluster's.
 func (d database) describe(answer any) string {
 	if list, ok := answer.([]any); ok {
 		var parts []string
@@ -165,9 +167,9 @@ func (d database) describe(answer any) string {
 
 // ask returns the answers to commands, which it may send more than once.
 func (d database) ask(commands ...[]string) (all []any, err error) {
-	for some := range slices.Chunk(commands, 500) {
+	for batch := range slices.Chunk(commands, 500) {
 		err := d.use(func(conn *node.Client) error {
-			answers, err := pipeline(conn, some...)
+			answers, err := pipeline(conn, batch...)
 			all = append(all, answers...)
 			return err
 		})
@@ -180,7 +182,7 @@ func (d database) ask(commands ...[]string) (all []any, err error) {
 
 // use calls f with a new connection to the database, and again after a transient error.
 func (d database) use(f func(*node.Client) error) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(quietTimeout); ; time.Sleep(50 * time.Millisecond) {
 		conn, err := connect(d.dial, d.addr)
 		if err == nil {
 			_, err = conn.Do(selectDB(d.number)...)

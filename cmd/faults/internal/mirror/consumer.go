@@ -12,13 +12,13 @@ import (
 
 var (
 	errKilled = errors.New("the consumer was killed")
-	errRepeat = errors.New("no node gives changes")
+	errRetry  = errors.New("no node gives changes")
 )
 
 // catchUpTimeout limits the time in which a consumer must reach the end of the feed after the faults.
 const catchUpTimeout = 2 * time.Minute
 
-// consumer is all the state that a kill drops.
+// consumer holds the state that is lost when the consumer is killed.
 type consumer struct {
 	m      *Mirror
 	life   context.Context
@@ -58,7 +58,7 @@ func (c *consumer) follow() error {
 		admitted := c.m.admitted.Load()
 		p, err := c.read(300*time.Millisecond+c.m.upTo(2*time.Second), options...)
 		switch {
-		case errors.Is(err, errRepeat):
+		case errors.Is(err, errRetry):
 			continue
 		case err != nil:
 			return err
@@ -78,11 +78,11 @@ func (c *consumer) follow() error {
 
 func (c *consumer) catchUp() error {
 	for deadline := time.Now().Add(catchUpTimeout); ; {
-		p, err := c.read(patience)
+		p, err := c.read(quietTimeout)
 		if err == nil {
 			err = c.apply(p)
 		}
-		if p.current || err != nil && !errors.Is(err, errRepeat) {
+		if p.current || err != nil && !errors.Is(err, errRetry) {
 			return err
 		}
 		if time.Now().After(deadline) {
@@ -91,7 +91,7 @@ func (c *consumer) catchUp() error {
 	}
 }
 
-// read returns the changes after the cursor. After errRepeat, the next call goes to a random node.
+// read returns the changes after the cursor. After errRetry, the next call goes to a random node.
 func (c *consumer) read(timeout time.Duration, options ...string) (p page, err error) {
 	answer, err := c.ask(timeout, append([]string{"RAFT", "CHANGES", c.cursor}, options...))
 	if err == nil {
@@ -99,7 +99,7 @@ func (c *consumer) read(timeout time.Duration, options ...string) (p page, err e
 	} else if c.m.Transient(err) {
 		c.leaveNode()
 		c.m.rest(20 * time.Millisecond)
-		return page{}, fmt.Errorf("%w: %s: %w", errRepeat, c.addr, err)
+		return page{}, fmt.Errorf("%w: %s: %w", errRetry, c.addr, err)
 	}
 	if err != nil {
 		return page{}, fmt.Errorf("%w (RAFT CHANGES %s on %s at %s)", err, c.cursor, c.addr, time.Now().Format(time.StampMilli))
@@ -151,7 +151,7 @@ func (c *consumer) dieApplying(p page) error {
 	return errKilled
 }
 
-// targetError returns errKilled if the kill has caused an error of the connection to the server.
+// targetError wraps an error from the redis-server. It returns errKilled instead if the kill has broken the connection.
 func (c *consumer) targetError(err error) error {
 	if c.life.Err() != nil && !errors.As(err, new(node.ErrorReply)) {
 		return errKilled

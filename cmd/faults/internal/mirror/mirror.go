@@ -1,12 +1,13 @@
 // Package mirror keeps a redis-server equal to a cluster through the change feed, and compares the two.
 //
-// A consumer applies each reply of RAFT CHANGES in one transaction, which also stores the cursor. It keeps nothing else, and is killed
-// again and again. So the server ends with the cluster's data only if the feed gives each change once, at whichever node it is read.
+// A consumer applies each reply of RAFT CHANGES in one transaction, which also stores the cursor. It keeps no other state, and is killed
+// repeatedly. So the server ends up with the cluster's data only if the feed delivers each change exactly once, on whichever node it is
+// read.
 //
 // The consumer alters the commands in two ways:
 //
-//   - It moves deadlines a century ahead. Otherwise the server would expire keys by its own clock, before a late PERSIST arrives.
-//   - Redis 7.0 has no JSON, no Bloom filters and no deadlines of fields. For a key that needs these, the consumer appends the commands to
+//   - It moves expiry times a century ahead. Otherwise the server would expire keys by its own clock, before a late PERSIST arrives.
+//   - Redis 7.0 has no JSON, no Bloom filters and no field TTLs. For a key that needs these, the consumer appends the commands to
 //     a list, the key's journal. [Mirror.Compare] replays the journals in an empty database of the cluster.
 package mirror
 
@@ -32,8 +33,8 @@ const (
 	ownDB = 15
 	// stateKey is a hash with the cursor and the number of applied changes.
 	stateKey = "consumer"
-	// patience is the timeout for a server that no fault disturbs.
-	patience = 30 * time.Second
+	// quietTimeout is the timeout for a server that no fault disturbs.
+	quietTimeout = 30 * time.Second
 )
 
 // Mirror runs one consumer after the other. Only Admit may be called in parallel with other methods.
@@ -55,8 +56,8 @@ type Mirror struct {
 	admitted, consumed atomic.Int64 // bytes
 }
 
-// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer is more than MostLag such
-// bytes behind, so the feed has no reason to discard changes that the consumer still needs.
+// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer lags by more than MostLag
+// admitted bytes, so the feed has no reason to discard changes that the consumer still needs.
 func (m *Mirror) Admit(bytes int) bool {
 	if !m.following.Load() {
 		return true
@@ -68,7 +69,7 @@ func (m *Mirror) Admit(bytes int) bool {
 	return true
 }
 
-// Follow starts and kills consumers until ctx is done. It returns early with an error that no fault excuses.
+// Follow starts and kills consumers until ctx is done. It returns early on an error that the injected faults cannot explain.
 func (m *Mirror) Follow(ctx context.Context) error {
 	m.following.Store(true)
 	defer m.following.Store(false)
@@ -87,7 +88,7 @@ func (m *Mirror) Follow(ctx context.Context) error {
 // CatchUp applies changes until a random node says that no more are waiting. The cluster must be free of faults.
 func (m *Mirror) CatchUp() error { return m.consume(context.Background(), (*consumer).catchUp) }
 
-// consume lets a new consumer work. When life ends, its connections are closed, whatever it is doing.
+// consume calls work with a new consumer. When life is done, the consumer's connections are closed, whatever it is doing.
 func (m *Mirror) consume(life context.Context, work func(*consumer) error) error {
 	target, err := connect(m.Target.Dialer, m.Target.Addr)
 	if err != nil {
@@ -104,21 +105,21 @@ func (m *Mirror) consume(life context.Context, work func(*consumer) error) error
 }
 
 // rest pauses for a random time up to a limit, multiplied by the pace.
-func (m *Mirror) rest(most time.Duration) { time.Sleep(m.upTo(most * time.Duration(max(m.Pace, 1)))) }
+func (m *Mirror) rest(limit time.Duration) { time.Sleep(m.upTo(limit * time.Duration(max(m.Pace, 1)))) }
 
-func (m *Mirror) upTo(most time.Duration) time.Duration {
-	return time.Duration(m.Rand.Int64N(int64(most)))
+func (m *Mirror) upTo(limit time.Duration) time.Duration {
+	return time.Duration(m.Rand.Int64N(int64(limit)))
 }
 
 func connect(dial node.Dialer, addr string) (*node.Client, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), quietTimeout)
 	defer cancel()
 	return dial.Dial(ctx, addr)
 }
 
 // pipeline sends commands, and returns their answers. After an error the connection is unusable.
 func pipeline(conn *node.Client, commands ...[]string) ([]any, error) {
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(quietTimeout))
 	if err := conn.Send(commands...); err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ func TestKilledConsumer(t *testing.T) {
 		pages = strings.Count(c.cursor, "+") + 1
 		return c.apply(pageOf(t, "last", "INCR n"))
 	})
-	n, errGet := m.Target.Ask(patience, "GET", "n")
+	n, errGet := m.Target.Ask(quietTimeout, "GET", "n")
 	if err != nil || errGet != nil || n != fmt.Sprint(pages) || m.Changes != pages || pages > 100 {
 		t.Errorf("%d pages gave %d changes and the counter %v; errors: %v, %v", pages, m.Changes, n, err, errGet)
 	}

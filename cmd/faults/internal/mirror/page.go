@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// century is what the consumer adds to each deadline, in milliseconds.
+// century is what the consumer adds to each expiry time, in milliseconds.
 const century = 100 * 365 * 86_400_000
 
 // page is a reply to RAFT CHANGES.
@@ -21,7 +21,7 @@ type page struct {
 type change struct {
 	db       int
 	key      string     // empty for a flush or a swap
-	commands [][]string // with their deadlines moved
+	commands [][]string // with a century added to their expiry times
 }
 
 func parsePage(answer any) (page, error) {
@@ -31,10 +31,10 @@ func parsePage(answer any) (page, error) {
 	}
 	p := page{cursor: fmt.Sprint(parts[0]), current: parts[2] == "current"}
 	list, _ := parts[1].([]any)
-	for _, one := range list {
-		c, ok := parseChange(one)
+	for _, element := range list {
+		c, ok := parseChange(element)
 		if !ok {
-			return page{}, fmt.Errorf("a malformed change: %.200q", fmt.Sprint(one))
+			return page{}, fmt.Errorf("a malformed change: %.200q", fmt.Sprint(element))
 		}
 		p.changes = append(p.changes, c)
 	}
@@ -58,7 +58,7 @@ func parseChange(answer any) (c change, ok bool) {
 	return c, ok
 }
 
-// postpone adds a century to the deadline that a command sets, if any. It reports whether the command is well-formed.
+// postpone adds a century to the expiry time that a command sets, if any. It reports whether the command is well-formed.
 func postpone(words []string) bool {
 	if !strings.EqualFold(words[0], "PEXPIREAT") && !strings.EqualFold(words[0], "HPEXPIREAT") {
 		return true
@@ -99,13 +99,13 @@ func (m *Mirror) hasJournal(key string) bool {
 	return slices.ContainsFunc(m.Journaled, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// encodeCommand returns an element of a journal. The words may be binary.
+// encodeCommand encodes a command as an element of a journal. The words may be binary.
 func encodeCommand(words []string) string {
 	raw := make([][]byte, len(words))
 	for i, w := range words {
 		raw[i] = []byte(w)
 	}
-	text, _ := json.Marshal(raw) // bytes always have an encoding
+	text, _ := json.Marshal(raw) // encoding bytes cannot fail
 	return string(text)
 }
 

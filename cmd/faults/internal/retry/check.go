@@ -22,8 +22,8 @@ func (c *Counts) Add(other Counts) {
 	c.Doubled += other.Doubled
 }
 
-// Check finishes clients that share their keys, and compares the keys with their replies. read answers a linearizable read. No write may be
-// lost, and no write with a token may be applied twice.
+// Check lets a set of clients that share their keys finish their writes, and compares the keys with the replies. read performs a
+// linearizable read. No write may be lost, and no write with a token may be applied twice.
 func Check(clients []*Client, read func(words ...string) (any, error)) (counts Counts, err error) {
 	byKey := map[string][]write{}
 	for _, c := range clients {
@@ -52,13 +52,13 @@ func Check(clients []*Client, read func(words ...string) (any, error)) (counts C
 	return counts, err
 }
 
-// checkKey compares the final value of a key with all its writes. Their replies must differ, and none may exceed the size of the value.
-// They are therefore 1 to n if no write was applied twice.
+// checkKey compares the final value of a key with all its writes. Their replies must be distinct, and must not exceed the size of the
+// value. So the replies are 1 to n if no write was applied twice.
 func checkKey(writes []write, value any, tokens bool) (doubled int, err error) {
 	list, _ := value.([]any)
 	size := len(list)
 	if text, ok := value.(string); ok {
-		size, _ = strconv.Atoi(text) // any other value has lost all writes
+		size, _ = strconv.Atoi(text) // a value that is not a number counts as 0, so its writes count as lost
 	}
 	doubled = size - len(writes)
 	if doubled < 0 || doubled > 0 && tokens {
@@ -66,7 +66,8 @@ func checkKey(writes []write, value any, tokens bool) (doubled int, err error) {
 	}
 	ids := map[int64]string{}
 	for _, w := range writes {
-		switch at := size - int(w.reply); {
+		at := size - int(w.reply) // LPUSH prepends, so this is the element's final index
+		switch {
 		case at < 0:
 			return doubled, fmt.Errorf("%s: write %s got the reply %d, but the key ends at %d", w.key, w.id, w.reply, size)
 		case ids[w.reply] != "":

@@ -39,11 +39,11 @@ func TestCheckKey(t *testing.T) {
 func TestRepetitionNeedsFirstReply(t *testing.T) {
 	var w write
 	for range 2 {
-		if err := w.answered(int64(7), nil); err != nil {
+		if err := w.recordReply(int64(7), nil); err != nil {
 			t.Error(err)
 		}
 	}
-	if w.answered(int64(8), nil) == nil || w.answered(nil, node.ErrorReply("ERR no")) == nil {
+	if w.recordReply(int64(8), nil) == nil || w.recordReply(nil, node.ErrorReply("ERR no")) == nil {
 		t.Error("another reply was accepted")
 	}
 }

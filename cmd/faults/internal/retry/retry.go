@@ -20,7 +20,7 @@ const finishTimeout = time.Minute
 // lastRepetitions is the number of answered writes that finish sends again.
 const lastRepetitions = 20
 
-// Client sends one write at a time. Clients with tokens share their keys, and those without share others.
+// Client sends one write at a time. Clients with tokens share one set of keys, and clients without tokens share another.
 type Client struct {
 	ID        int // unique in a run
 	Tokens    bool
@@ -34,8 +34,8 @@ type Client struct {
 
 	conn        *node.Client
 	writes      []write
-	repetitions int   // attempts after the first one of a write
-	violation   error // ends the client
+	repetitions int   // how often a write was retried
+	violation   error // once set, the client stops
 }
 
 // write is an INCR, or an LPUSH of its id.
@@ -54,7 +54,7 @@ func (c *Client) Run(ctx context.Context) {
 		c.writes = append(c.writes, c.draw())
 		err := c.repeat(ctx, &c.writes[len(c.writes)-1])
 		if err == nil && c.Tokens && c.Rand.IntN(10) == 0 {
-			_ = c.repeat(ctx, c.earlier()) // the loop's condition covers the reasons for an error
+			_ = c.repeat(ctx, c.earlier()) // any error also ends the loop
 		}
 		time.Sleep(c.upTo(20*time.Millisecond) * time.Duration(c.Pace))
 	}
@@ -92,15 +92,16 @@ func (c *Client) draw() write {
 	return w
 }
 
+// earlier returns a random one of the client's writes so far.
 func (c *Client) earlier() *write { return &c.writes[c.Rand.IntN(len(c.writes))] }
 
-// repeat sends a write to random nodes until it gets a reply, or ctx is done. A wrong reply is also kept as the violation.
+// repeat sends a write to random nodes until it gets a reply, or ctx is done. It also stores a wrong reply in c.violation.
 func (c *Client) repeat(ctx context.Context, w *write) error {
 	for {
 		answer, err := c.attempt(w)
 		if err == nil || !c.Transient(err) {
 			c.Answered()
-			c.violation = w.answered(answer, err)
+			c.violation = w.recordReply(answer, err)
 			return c.violation
 		}
 		c.leaveNode()
@@ -111,8 +112,8 @@ func (c *Client) repeat(ctx context.Context, w *write) error {
 	}
 }
 
-// answered stores the reply to a write, and returns an error if it is wrong.
-func (w *write) answered(answer any, err error) error {
+// recordReply stores the reply to a write, and returns an error if the reply is wrong.
+func (w *write) recordReply(answer any, err error) error {
 	reply, _ := answer.(int64)
 	switch {
 	case reply <= 0:
@@ -162,6 +163,6 @@ func (c *Client) leaveNode() {
 	}
 }
 
-func (c *Client) upTo(most time.Duration) time.Duration {
-	return time.Duration(c.Rand.Int64N(int64(most)))
+func (c *Client) upTo(limit time.Duration) time.Duration {
+	return time.Duration(c.Rand.Int64N(int64(limit)))
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Save writes the evidence of a run to a directory. heading begins the timeline, and logs has the path of each node's log by its name. The
-// clients must have ended.
+// Save writes the evidence of a run to a directory. heading is the start of the timeline, and logs maps each node's name to the path of its
+// log. The clients must have stopped.
 //
 //	violations.txt  what went wrong
 //	faults.txt      what the run has done to the cluster
 //	timeline.txt    the same, with all commands, replies and lines of the logs
-//	history.jsonl   the commands for programs
+//	history.jsonl   the commands, in machine-readable form
 //	KEY.html        a picture of each key whose history is wrong
 func (r *Run) Save(dir, heading string, logs map[string]string) (failed error) {
 	write := func(name, text string) {

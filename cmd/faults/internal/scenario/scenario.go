@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
 )
 
-// Run is one run.
+// Run is one run of a workload and faults on a cluster.
 type Run struct {
 	Cluster  *testbed.Cluster
 	Load     *workload.Load
@@ -30,7 +30,7 @@ type Run struct {
 	// Took is how long the clients were working.
 	Took time.Duration
 
-	hasFinalValues bool // the final values are in the history
+	hasFinalValues bool // the history includes the final values
 }
 
 // New returns a run on a cluster that has been started.

@@ -8,23 +8,24 @@ import (
 	"slices"
 )
 
-const (
-	sectorSize = 512  // what a disk writes as a whole
+const ( // the unit that a disk writes atomically
+	sectorSize = 512  // the unit that the kernel caches
 	pageSize   = 4096 // what the system caches as a whole
 )
 
-// content says how a real file differs from what is on the disk.
+// content records how a real file differs from its durable state on the simulated disk.
 type content struct {
 	size, syncedSize int64
-	// dirty maps the number of each page that has changed since the last sync to its bytes on the disk. The bytes end where the file ended.
+	// dirty holds the durable bytes of each page that has changed since the last sync, by page number. They end where the synced file
+	// ended.
 	dirty map[int64][]byte
-	// lost is the same for the pages that a failed sync has dropped.
+	// lost is like dirty, for the pages whose changes a failed sync has dropped.
 	lost map[int64][]byte
 }
 
 func syncedContent(size int64) content { return content{size: size, syncedSize: size} }
 
-// remember is called before the bytes between two offsets of the real file change.
+// remember saves the durable bytes of the pages between two offsets. It must be called before these bytes change in the real file.
 func (c *content) remember(real *os.File, from, to int64) error {
 	if c.dirty == nil {
 		c.dirty = map[int64][]byte{}
@@ -52,7 +53,7 @@ func (c *content) sync() {
 	c.syncedSize = c.size
 }
 
-// failSync drops the dirty pages.
+// failSync marks the dirty pages as lost: no later sync writes them.
 func (c *content) failSync() {
 	if c.lost == nil {
 		c.lost = map[int64][]byte{}
@@ -66,8 +67,8 @@ func (c *content) isSynced() bool {
 	return len(c.dirty) == 0 && len(c.lost) == 0 && c.size == c.syncedSize
 }
 
-// crash rewrites the real file with the given size. It restores each dirty sector for which survives returns false, and returns how many
-// did not survive, and how many did.
+// crash rewrites the real file, and truncates it to size. It restores the old bytes of each dirty sector for which survives returns false.
+// It returns the numbers of sectors whose changes were dropped and kept.
 func (c *content) crash(real *os.File, size int64, survives func() bool) (dropped, kept int, err error) {
 	for _, page := range slices.Sorted(maps.Keys(c.dirty)) {
 		for sector := range int64(pageSize / sectorSize) {

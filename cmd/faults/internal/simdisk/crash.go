@@ -55,8 +55,8 @@ func (c *crash) findSources(dir *inode, path string) {
 	}
 }
 
-// drawFate returns a function that says whether the next unsynced item has reached the disk. Either no items have, or all of them, or the
-// first few, or a random half.
+// drawFate returns a function that reports whether the next of count unsynced items has reached the disk. The survivors are none of the
+// items, all of them, the first few, or a random half.
 func (c *crash) drawFate(count int) (survives func() bool) {
 	left := 0
 	switch c.rnd.IntN(6) {
@@ -76,15 +76,15 @@ func (c *crash) drawFate(count int) (survives func() bool) {
 // decideNames commits some of the pending changes.
 func (c *crash) decideNames(pending []change) {
 	survives := c.drawFate(len(pending))
-	stuck := map[place]bool{} // where an earlier change is lost
-	for _, one := range pending {
-		if survives() && !one.touches(stuck) {
-			one.commit()
+	stuck := map[place]bool{} // the places where an earlier change was lost
+	for _, nameChange := range pending {
+		if survives() && !nameChange.touches(stuck) {
+			nameChange.commit()
 			continue
 		}
-		one.addPlacesTo(stuck)
+		nameChange.addPlacesTo(stuck)
 		c.losses.Names++
-		if len(one) > 1 {
+		if len(nameChange) > 1 {
 			c.losses.Renames++
 		}
 	}

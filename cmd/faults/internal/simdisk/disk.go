@@ -1,7 +1,7 @@
 // Package simdisk is a disk that forgets what was not synced.
 //
-// Its files are real, in one directory, so a node may read them as it likes, and bbolt may map them. A [Mount] passes each change on, and
-// records what it would take to undo it. [Disk.Crash] then rewrites the directory as a power failure might have left it.
+// Its files are real, in one directory, so a node may read them as it likes, and bbolt may map them. A [Mount] applies each change to the
+// real files, and records how to undo it. [Disk.Crash] then rewrites the directory as a power failure might have left it.
 //
 // The disk promises no more than POSIX does:
 //
@@ -48,8 +48,8 @@ func newDir() *inode { return &inode{names: map[string]*inode{}, durable: map[st
 
 func (n *inode) isDir() bool { return n.names != nil }
 
-// Open returns the disk whose files are in root, which it creates if necessary. What is there counts as synced. The disk also creates
-// root.attic and root.crashed.
+// Open returns the disk whose files are in root, which it creates if necessary. Existing files count as synced. The disk also creates the
+// directories root.attic and root.crashed.
 func Open(root string, capacity int64) (*Disk, error) {
 	d := &Disk{root: root, capacity: capacity, attic: attic{dir: root + ".attic"}}
 	if err := os.MkdirAll(root, 0o700); err != nil {
@@ -138,7 +138,7 @@ type place struct {
 // inode returns the inode that currently has the name, or nil.
 func (p place) inode() *inode { return p.dir.names[p.name] }
 
-// relative returns a path below the root, or an empty string for the root itself.
+// relative converts a path to one relative to the root. The root itself becomes an empty string.
 func (d *Disk) relative(path string) (string, error) {
 	rest, ok := strings.CutPrefix(filepath.Clean(path)+"/", d.root+"/")
 	if !ok {
@@ -147,7 +147,7 @@ func (d *Disk) relative(path string) (string, error) {
 	return strings.TrimSuffix(rest, "/"), nil
 }
 
-// locate returns the place of a path. The root's place is in a directory of its own. The caller holds mu.
+// locate returns the place of a path. The root gets a place in a made-up parent directory. The caller holds mu.
 func (d *Disk) locate(path string) (place, error) {
 	rest, err := d.relative(path)
 	if err != nil {

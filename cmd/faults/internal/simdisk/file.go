@@ -56,7 +56,7 @@ func (f *file) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 func (f *file) mayRead() error {
-	if err := f.mount.ask(Read, f.Name()); err != nil {
+	if err := f.mount.callHook(Read, f.Name()); err != nil {
 		return &fs.PathError{Op: string(Read), Path: f.Name(), Err: err}
 	}
 	return nil

@@ -52,15 +52,15 @@ func (d *Disk) Mount(hook Hook) *Mount {
 	return &Mount{disk: d, hook: hook}
 }
 
-// Close ends the process: it changes nothing from now on. What it has not synced stays in the system's cache, until a crash.
+// Close simulates the end of the process: all further changes fail. Unsynced data stays in the kernel's cache until a crash.
 func (m *Mount) Close() {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	m.closed = true
 }
 
-// ask calls the hook.
-func (m *Mount) ask(op Op, path string) error {
+// callHook calls the hook for an operation on path.
+func (m *Mount) callHook(op Op, path string) error {
 	rest, err := m.disk.relative(path)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (m *Mount) ask(op Op, path string) error {
 
 // change calls the hook, and then calls do with the disk locked, unless the Mount has been closed by then. do receives the hook's error.
 func (m *Mount) change(op Op, path string, do func(injected error) error) error {
-	injected := m.ask(op, path)
+	injected := m.callHook(op, path)
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	err := errClosed
@@ -201,7 +201,7 @@ func (d *Disk) sync(n *inode, failure error) error {
 	return failure
 }
 
-// Transact implements fileutil.FS. If the file has grown beyond the free space, it fails although the change is made.
+// Transact implements fileutil.FS. If the file has grown beyond the free space, Transact fails even though the change was made.
 func (m *Mount) Transact(name string, change func() error) error {
 	d := m.disk
 	return m.changeAt(Transact, name, func(p place) error {

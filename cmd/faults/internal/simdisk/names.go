@@ -66,8 +66,8 @@ func (d *Disk) setName(dir *inode, name string, to *inode) {
 	}
 }
 
-// syncDir commits the changes in a directory, and the earlier ones on which a rename from or to another directory depends. The caller holds
-// mu.
+// syncDir commits the pending changes in a directory. A rename between directories may depend on earlier changes elsewhere, so it commits
+// those too. The caller holds mu.
 func (d *Disk) syncDir(dir *inode) error {
 	needed := map[place]bool{}
 	chosen := make([]bool, len(d.pending))
@@ -91,10 +91,10 @@ func (d *Disk) syncDir(dir *inode) error {
 
 // collect forgets the files and directories that no crash can bring back. The caller holds mu.
 func (d *Disk) collect() error {
-	mayGet := map[*inode][]*inode{}
+	pendingChildren := map[*inode][]*inode{}
 	for _, c := range d.pending {
 		for _, e := range c {
-			mayGet[e.dir] = append(mayGet[e.dir], e.to)
+			pendingChildren[e.dir] = append(pendingChildren[e.dir], e.to)
 		}
 	}
 	reachable := map[*inode]bool{}
@@ -107,7 +107,7 @@ func (d *Disk) collect() error {
 		for _, child := range n.durable {
 			visit(child)
 		}
-		for _, child := range mayGet[n] {
+		for _, child := range pendingChildren[n] {
 			visit(child)
 		}
 	}
@@ -130,7 +130,7 @@ func (a *attic) empty() error {
 	return errors.Join(os.RemoveAll(a.dir), os.Mkdir(a.dir, 0o700))
 }
 
-// save links the file at a path, if that is its last name. n may be nil, or a directory.
+// save links the file at path into the attic, if path is its last name. n may be nil, or a directory.
 func (a *attic) save(n *inode, path string) error {
 	if n == nil || n.isDir() || n.links > 1 || a.paths[n] != "" {
 		return nil

@@ -17,7 +17,7 @@ import (
 
 // Batch plays runs side by side, each in a process of its own.
 type Batch struct {
-	// Command returns the process that plays a seed with its files in dir, and calls WriteResult.
+	// Command returns the command for a process that plays a seed with its files in dir. That process must call WriteResult.
 	Command func(ctx context.Context, seed uint64, dir string) *exec.Cmd
 	Workers int
 	Scratch string // a directory for the files of the runs, preferably in memory
@@ -113,19 +113,19 @@ func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
 	return o
 }
 
-// run runs the process of a run, and reads its result. A panic is a violation.
+// run executes the process that plays the seed, and reads its result. A panic is a violation.
 func (o *Outcome) run(cmd *exec.Cmd, dir string) error {
 	output, err := cmd.CombinedOutput()
 	if cmd.ProcessState != nil {
 		o.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
 	if err != nil {
-		saved := os.WriteFile(filepath.Join(dir, "output.txt"), append([]byte(NewPlan(o.Seed).String()+"\n\n"), output...), 0o644)
+		saveErr := os.WriteFile(filepath.Join(dir, "output.txt"), append([]byte(NewPlan(o.Seed).String()+"\n\n"), output...), 0o644)
 		if line := findPanic(string(output)); line != "" {
 			o.Violations = append(o.Violations, "the process has crashed, see output.txt: "+line)
-			return saved
+			return saveErr
 		}
-		return errors.Join(fmt.Errorf("the process has failed (%w), see output.txt: %.200s", err, output), saved)
+		return errors.Join(fmt.Errorf("the process has failed (%w), see output.txt: %.200s", err, output), saveErr)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, resultFile))
 	if err != nil {

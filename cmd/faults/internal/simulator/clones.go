@@ -55,7 +55,7 @@ func (w *world) cloneAll(i *inject.Injector) {
 	c.removeClones(paused)
 }
 
-// newCloner copies the directories of nodes at the same moment, and lets the copies age.
+// newCloner copies the directories of nodes at the same moment, and then waits, so that the copies become outdated.
 func (w *world) newCloner(i *inject.Injector, originals []*testbed.Node) *cloner {
 	c := &cloner{Injector: i, world: w}
 	i.Note("clone %v", testbed.IDs(originals))
@@ -122,8 +122,8 @@ func (c *cloner) failOver(original *testbed.Node) {
 	c.End(away)
 }
 
-// removeClones kills the clones. Each must have been rejected, except the clone of the paused node. That node then takes its place back,
-// with a directory that is now outdated too.
+// removeClones kills the clones. Each must have been rejected, except the clone of the paused node. The paused node then takes its place
+// back, with a directory that is now outdated too.
 func (c *cloner) removeClones(paused *testbed.Node) {
 	for _, clone := range c.clones {
 		switch m := machineOf(clone); {

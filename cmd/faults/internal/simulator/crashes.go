@@ -17,23 +17,23 @@ import (
 // drawCrashPoint returns a trap for a random point: one of the next changes of the disk, often of a rare kind, or one of the next log
 // lines.
 func drawCrashPoint(i *inject.Injector) *trap {
-	is := func(ops ...simdisk.Op) func(event) bool {
+	opIn := func(ops ...simdisk.Op) func(event) bool {
 		return func(e event) bool { return slices.Contains(ops, e.op) }
 	}
 	traps := []*trap{
-		{matches: is(simdisk.SyncData), skip: 3},
-		{matches: is(simdisk.Transact), skip: 3},
-		{matches: is(simdisk.Rename, simdisk.Remove, simdisk.Link, simdisk.Mkdir), skip: 6},
-		{matches: is(simdisk.Sync), skip: 12},
+		{matches: opIn(simdisk.SyncData), skip: 3},
+		{matches: opIn(simdisk.Transact), skip: 3},
+		{matches: opIn(simdisk.Rename, simdisk.Remove, simdisk.Link, simdisk.Mkdir), skip: 6},
+		{matches: opIn(simdisk.Sync), skip: 12},
 		{matches: isRareChange, skip: 40},
-		{matches: is(""), skip: 8},
+		{matches: opIn(""), skip: 8}, // a log line
 	}
 	t := traps[i.Rand.IntN(len(traps))]
-	t.skip = i.Rand.IntN(t.skip)
+	t.skip = i.Rand.IntN(t.skip) // the values above are upper limits
 	return t
 }
 
-// isRareChange reports whether an event changes the disk, other than in a way that happens all the time.
+// isRareChange reports whether an event changes the disk. It excludes the constant changes: log appends and writes of applied.json.
 func isRareChange(e event) bool {
 	name := filepath.Base(e.path)
 	appendsToWAL := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData)
@@ -41,8 +41,9 @@ func isRareChange(e event) bool {
 	return e.op != "" && e.op != simdisk.Read && !isAppend && !strings.HasPrefix(name, "applied.json")
 }
 
-// crash kills the node of a machine when a trap springs, or after patience. Usually the machine loses power too.
-func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, patience time.Duration, provoke ...func()) {
+// crash sets a trap and calls each of provoke. It kills the node when the trap springs, or after the timeout. Usually the machine loses
+// power too.
+func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, timeout time.Duration, provoke ...func()) {
 	losesPower := i.Chance(70)
 	t.act = func(p *process, e event) error {
 		w.Journal.Note("%s crashes at %v", n.ID, e)
@@ -53,7 +54,7 @@ func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, patience tim
 		p.kill()
 		return nil
 	}
-	reached := machineOf(n).await(t, patience, provoke...)
+	reached := machineOf(n).await(t, timeout, provoke...)
 	if !reached {
 		i.Note("%s did not reach the chosen point, and crashes now", n.ID)
 	}
@@ -105,14 +106,14 @@ func (w *world) crashAt(i *inject.Injector) {
 // crashInstalling keeps a node away until it needs snapshots, and usually crashes it at some point of their installation.
 func (w *world) crashInstalling(i *inject.Injector) {
 	n := i.Others(nil)[0]
-	gone := i.Stop(n)
+	outage := i.Stop(n)
 	i.TruncateLogs(n)
 	if i.Chance(25) {
-		gone.End()
+		outage.End()
 		i.Wait(i.Between(500*time.Millisecond, 2*time.Second))
 		return
 	}
-	began := false // the mutex of the traps guards it
+	began := false // guarded by traps.mu
 	t := &trap{skip: i.Rand.IntN(24), matches: func(e event) bool {
 		began = began || e.op == simdisk.Mkdir && strings.Contains(e.path, "snapshots/")
 		return began && isRareChange(e)
@@ -120,7 +121,7 @@ func (w *world) crashInstalling(i *inject.Injector) {
 	if i.Chance(40) { // the snapshot is complete, and the old log is still there
 		t = &trap{matches: func(e event) bool { return e.logged == "raft: copied to local snapshot" }}
 	}
-	w.crash(i, n, t, 3*time.Second, gone.End)
+	w.crash(i, n, t, 3*time.Second, outage.End)
 	i.Wait(i.Between(0, time.Second))
 	w.restart(i, n)
 }

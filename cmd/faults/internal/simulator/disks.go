@@ -12,24 +12,24 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// slowDisks makes the syncs of some disks slow; see takesTime. Often machines then lose their power, while much is written but not synced. Rarely a disk
-// hangs for so long that its node gives up.
+// slowDisks slows down the syncs of some disks; see takesTime. Often machines then lose power, while a lot of data is written but not
+// synced. Rarely, a disk hangs for so long that its node gives up.
 func (w *world) slowDisks(i *inject.Injector) {
 	slow := i.Minority()
 	if i.Chance(40) {
 		slow = i.Others(nil)[:1+i.Rand.IntN(len(i.Nodes))]
 	}
 	delay := i.Between(20*time.Millisecond, 600*time.Millisecond)
-	lasts := i.FaultDuration()
+	duration := i.FaultDuration()
 	if i.Chance(6) {
-		delay, lasts = 12*time.Second, 12*time.Second
+		delay, duration = 12*time.Second, 12*time.Second
 	}
 	i.Note("syncs of %v take %v", testbed.IDs(slow), delay)
 	for _, n := range slow {
 		n.AllowExit(delay > 10*time.Second)
 		machineOf(n).timing.slowSync.Store(int64(delay))
 	}
-	time.Sleep(lasts)
+	time.Sleep(duration)
 	for _, n := range slow {
 		machineOf(n).timing.slowSync.Store(0)
 	}
@@ -39,8 +39,8 @@ func (w *world) slowDisks(i *inject.Injector) {
 	}
 }
 
-// failDisk makes one of the next operations of a disk fail. The node may exit because of that. Sometimes the machine loses its power after
-// the node has started again, which loses the data of a failed sync unless the node has written them once more.
+// failDisk makes one of the next operations of a disk fail, which may make the node exit. Sometimes the machine loses power after the node
+// has restarted. That loses the data of a failed sync, unless the node has rewritten it.
 func (w *world) failDisk(i *inject.Injector) {
 	n := i.Minority()[0]
 	m := machineOf(n)
@@ -82,7 +82,7 @@ func drawFailure(i *inject.Injector) *trap {
 
 // fillSome is inject.FillSome with enough writes for the nodes to notice.
 func (w *world) fillSome(i *inject.Injector) {
-	stopWriting := w.writeMuch()
+	stopWriting := w.writeHeavily()
 	defer stopWriting()
 	inject.FillSome(i)
 }
@@ -108,13 +108,13 @@ func (w *world) fillAll(i *inject.Injector) {
 	if w.Spread {
 		groups += min(len(w.Nodes), 4) // a node has more than three while groups change their members
 	}
-	stopWriting := w.writeMuch()
+	stopWriting := w.writeHeavily()
 	defer stopWriting()
 	inject.FillAll(2+groups, 4+3*groups)(i)
 }
 
-// writeMuch makes the logs grow by a few MiB per second, until stop is called.
-func (w *world) writeMuch() (stop func()) {
+// writeHeavily makes the logs grow by a few MiB per second, until stop is called.
+func (w *world) writeHeavily() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	nodes := slices.Clone(w.Nodes)
 	var writing sync.WaitGroup

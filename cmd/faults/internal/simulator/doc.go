@@ -1,8 +1,8 @@
 // Package simulator runs whole clusters in one process, in simulated time, under faults that follow from a seed.
 //
-// The nodes are those of package node: the production code from the parser of RESP to the log. Only what lies beneath them is replaced.
-// Time is that of testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and the checks
-// are those of the runs with processes.
+// The nodes come from package node, so they run the production code, from the RESP parser to the log. Only what lies beneath them is
+// replaced: time comes from testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and
+// the checks are shared with the runs that use real processes.
 //
 //	plan.go       what a seed chooses: the cluster, its settings, the workloads and the faults
 //	faults.go     the table of faults. disks.go, links.go, members.go and clones.go have those that only the simulator can inject

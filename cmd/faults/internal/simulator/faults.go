@@ -16,11 +16,11 @@ type fault struct {
 	inject func(*world, *inject.Injector)
 
 	minNodes int
-	needs    func(*Plan) bool  // nil for all plans
+	needs    func(*Plan) bool  // reports whether a plan can have the fault; nil if any plan can
 	settings map[string]string // the settings that it needs
 	quiet    bool              // noise would spoil its schedule
 	long     bool              // it takes so long that a plan rarely has it twice
-	// takesNodes means that a node loses its data or its place. The cluster has to be complete beforehand, and must not change its shape.
+	// takesNodes means that a node loses its data or its membership. The cluster must be complete beforehand, and must not be reshaping.
 	takesNodes bool
 }
 
@@ -93,7 +93,7 @@ func faults() []fault {
 	}
 }
 
-// shared is fault.inject for a fault that processes can have too.
+// shared adapts a fault of package inject, which real processes can have too, to fault.inject.
 func shared(f inject.Fault) func(*world, *inject.Injector) {
 	return func(_ *world, i *inject.Injector) { f(i) }
 }
@@ -170,15 +170,18 @@ func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
 // suitsLateSnapshot reports whether a late snapshot can do harm: its receiver has to have the only reachable copy of some entries, and no
 // newer snapshot. So nothing may make the nodes take snapshots.
 func suitsLateSnapshot(p *Plan) bool {
-	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.has)
+	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.hasWorkload)
 	return isTrio(p) && !p.WAN && !takesSnapshots
 }
 
-// storesLittle reports whether a few MiB are enough for the reserve of each node. Backups and the archive are not part of that, because
-// they belong on another disk.
-func storesLittle(p *Plan) bool { return !p.has("large") && !p.has("feed") && !p.Backups }
+// storesLittle reports whether a few MiB are enough for each node's disk reserve. The reserve does not cover backups and the archive,
+// because they belong on another disk.
+func storesLittle(p *Plan) bool {
+	return !p.hasWorkload("large") && !p.hasWorkload("feed") && !p.Backups
+}
 
 // isTrio reports whether the cluster is one group of three nodes, in which the vote of one follower decides an election.
 func isTrio(p *Plan) bool { return p.Nodes == 3 && !p.Sharded }
 
+// isNewest reports whether the cluster starts at the newest feature level.
 func isNewest(p *Plan) bool { return p.Level == fsm.NewestLevel }

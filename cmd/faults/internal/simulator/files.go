@@ -21,7 +21,7 @@ func (w *world) checkFiles() (violations error) {
 	for _, n := range w.Nodes {
 		m := machineOf(n)
 		backups := slices.Concat(m.glob("backups/*.rdb"), m.glob("archive/*/*.rdb"), m.glob("archive/*/group-*/*.rdb"))
-		if !m.harmed.Load() { // the damage may be in the snapshot, to which this is a link
+		if !m.harmed.Load() { // dump.rdb is a link to the snapshot, which may have been damaged
 			backups = append(backups, m.glob("data/dump.rdb")...)
 		}
 		for _, path := range backups {
@@ -69,8 +69,9 @@ type archivedPlace struct {
 	index   uint64
 }
 
-// add reads one node's archive of a group, which may have gaps. It counts a rare path for each entry that another archive has too.
-func (a archivedEntries) add(dir, cluster, path string) (violations error) {
+// add reads one node's archive of a group, which may have gaps. For each entry that another archive has too, it counts the rare path
+// rarePath.
+func (a archivedEntries) add(dir, cluster, rarePath string) (violations error) {
 	files, err := archive.List(dir)
 	if err != nil {
 		return err
@@ -94,7 +95,7 @@ func (a archivedEntries) add(dir, cluster, path string) (violations error) {
 				return fmt.Errorf("%s: entry %d is not the one that another node has archived", dir, e.Index)
 			}
 			if seen {
-				a.paths.add(path)
+				a.paths.add(rarePath)
 			}
 			a.sums[place] = sum
 		}

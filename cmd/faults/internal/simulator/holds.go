@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// holds implements inject.Holds. A mover waits within the call that logs its next step. Any goroutine may use it.
+// holds implements inject.Holds. It holds a mover by blocking the call that logs the mover's next step. Any goroutine may use it.
 type holds struct {
 	mu    sync.Mutex
 	armed map[string]*hold // by step
@@ -37,25 +37,25 @@ func (h *holds) Held(step string) *inject.HeldMover {
 func (h *holds) Release(step string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if one := h.armed[step]; one != nil {
-		close(one.released)
+	if armed := h.armed[step]; armed != nil {
+		close(armed.released)
 		delete(h.armed, step)
 	}
 	return nil
 }
 
-// pass returns when a mover may take a step, or when alive has ended.
+// pass blocks until a mover may take a step, or alive is done.
 func (h *holds) pass(alive context.Context, step string, mover *inject.HeldMover) {
 	h.mu.Lock()
-	one := h.armed[step]
-	isFirst := one != nil && one.mover == nil
+	armed := h.armed[step]
+	isFirst := armed != nil && armed.mover == nil
 	if isFirst {
-		one.mover = mover
+		armed.mover = mover
 	}
 	h.mu.Unlock()
 	if isFirst {
 		select {
-		case <-one.released:
+		case <-armed.released:
 		case <-alive.Done():
 		}
 	}

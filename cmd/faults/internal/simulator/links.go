@@ -29,7 +29,7 @@ func (l *links) replace(from, to []string, f memnet.Fault) {
 	}
 }
 
-// Drop turns the loss of some packets into the delays that it causes.
+// Drop simulates partial packet loss by the delays that it would cause. Total loss cuts the link, or only its long writes.
 func (l *links) Drop(from, to []string, loss network.Loss) error {
 	f := memnet.Fault{Jitter: time.Duration(loss.Percent) * 8 * time.Millisecond}
 	if loss.Percent == 100 {
@@ -63,7 +63,7 @@ func (l *links) CloseDialerSide(nodes []string) {
 	}
 }
 
-// injectBothWays begins a fault for all that a host sends and receives.
+// injectBothWays begins a fault for everything that a host sends and receives.
 func (w *world) injectBothWays(host string, f memnet.Fault) (end func()) {
 	from, to := f, f
 	from.From, to.To = host, host

@@ -67,7 +67,7 @@ func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
 	return err
 }
 
-// judge returns what is wrong with a node logging this line, or an empty string.
+// judge returns a description of the violation that a log line reveals, or "" if there is none.
 func (m *machine) judge(r slog.Record) string {
 	switch {
 	case strings.HasPrefix(r.Message, invariantMessage):
@@ -92,6 +92,7 @@ func attribute(r slog.Record, key string) (value slog.Value) {
 	return value
 }
 
+// beforeStep records the step of a move that a log line announces, and blocks if the mover is to be held there.
 func (h logHandler) beforeStep(r slog.Record) {
 	w := h.process.machine.world
 	mover := &inject.HeldMover{Node: h.process.machine.node, Group: h.group, To: int(attribute(r, "to").Int64()),

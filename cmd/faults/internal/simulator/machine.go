@@ -47,13 +47,13 @@ type machine struct {
 type nodeSettings struct {
 	settings map[string]string // parameters
 	join     string
-	creates  bool   // it ignores join at its first start
+	creates  bool   // it creates the cluster, so it ignores join at its first start
 	level    uint64 // the newest feature level that it knows
 	restore  string // see node.Options
 	apart    bool   // it is not part of the cluster
 }
 
-// timing says how the clocks and the disk of a machine keep time.
+// timing describes a machine's clocks and the speed of its disk.
 type timing struct {
 	skew      time.Duration // the wall clock's permanent skew
 	offset    atomic.Int64  // the wall clock's offset, as set by SetClock
@@ -110,7 +110,7 @@ func (m *machine) Kill() {
 func (m *machine) Ended() bool   { return m.process == nil || m.process.ended() }
 func (m *machine) Answers() bool { return m.resume == nil && !m.Ended() }
 
-// Suspend holds back all that the node sends and receives. Unlike after SIGSTOP, its timers keep running.
+// Suspend holds back everything that the node sends and receives. Unlike with SIGSTOP, its timers keep running.
 func (m *machine) Suspend() {
 	if m.resume == nil {
 		m.resume = m.world.injectBothWays(m.name, memnet.Fault{Stall: true})
@@ -146,7 +146,7 @@ func (m *machine) noteExit() {
 	}
 }
 
-// fail records a mistake of the node. Any goroutine may call it.
+// fail records a violation by the node. Any goroutine may call it.
 func (m *machine) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -177,7 +177,8 @@ func (m *machine) LosePower(rnd *rand.Rand) error {
 	return errors.Join(err, m.changeFiles(m.forgetLocks))
 }
 
-// forgetLocks removes the lock files. Each is valid until its machine reboots, and the real machine does not reboot.
+// forgetLocks removes the lock files. A lock is valid until its machine reboots, and a simulated power failure does not reboot the real
+// machine.
 func (m *machine) forgetLocks() error {
 	return filepath.WalkDir(m.root, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Base(path) == "LOCK" {
@@ -226,6 +227,6 @@ func (m *machine) LogFile() string               { return m.files.Log }
 func (m *machine) LastLogged(text string) string { return m.files.LastLogged(text) }
 func (m *machine) CheckLog() error               { return m.files.CheckLog() }
 
-func (m *machine) AwaitLog(text string, patience time.Duration) bool {
-	return m.await(&trap{matches: func(e event) bool { return strings.Contains(e.logged, text) }}, patience)
+func (m *machine) AwaitLog(text string, timeout time.Duration) bool {
+	return m.await(&trap{matches: func(e event) bool { return strings.Contains(e.logged, text) }}, timeout)
 }

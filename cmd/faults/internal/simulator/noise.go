@@ -9,14 +9,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/memnet"
 )
 
-// startNoise causes small faults all the time, until stop is called, so they also overlap with the recovery from the plan's faults.
+// startNoise causes small faults continuously until stop is called, so they also overlap with the recovery from the plan's faults.
 func (w *world) startNoise() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c := w.plan.chooserFor("noise")
 	nodes := slices.Clone(w.Nodes)
-	sleep := func(most time.Duration) {
+	sleep := func(limit time.Duration) {
 		select {
-		case <-time.After(time.Duration(c.Int64N(int64(most)))):
+		case <-time.After(time.Duration(c.Int64N(int64(limit)))):
 		case <-ctx.Done():
 		}
 	}

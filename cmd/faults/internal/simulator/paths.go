@@ -11,9 +11,10 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
 )
 
-// This file counts rare paths. A simulator that no longer reaches them still passes, so a long batch fails if one was never reached.
+// This file counts rare code paths. A simulator that no longer reached them would still pass, so a long batch fails if any path was never
+// reached.
 
-// The paths that the simulator sees by itself.
+// The paths that the simulator detects itself, without a node's log.
 const (
 	pathInstallDuringMove = "snapshot installed during a move"
 	pathCrashPoint        = "crash at a chosen point"
@@ -81,8 +82,8 @@ type paths struct {
 	lastStep map[int]time.Time // the time of the last step of a move from or to each group
 }
 
-// moveLasts is how long after the beginning of a step a move counts as under way.
-const moveLasts = 500 * time.Millisecond
+// moveWindow is how long after the beginning of a step a move counts as under way.
+const moveWindow = 500 * time.Millisecond
 
 func (p *paths) add(name string) {
 	p.mu.Lock()
@@ -117,7 +118,7 @@ func (p *paths) noteMove(from, to int) {
 func (p *paths) isMoving(group int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Since(p.lastStep[group]) < moveLasts
+	return time.Since(p.lastStep[group]) < moveWindow
 }
 
 func (p *paths) addLosses(l simdisk.Losses) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// Plan is all that a seed decides before a run begins.
+// Plan is everything that a seed decides before a run begins.
 //
 // Each plan switches most workloads and faults off. Otherwise every run would be the same mix, in which one feature hides the bugs of
 // another, and a fault would rarely strike while the cluster is still recovering from the same fault (Groce et al., Swarm Testing).
@@ -23,7 +23,7 @@ type Plan struct {
 	Nodes       int
 	Sharded     bool
 	Reshape     bool // the cluster starts with one group, and is sharded, drained and gathered amid the faults
-	ClusterMode bool // every other node redirects its clients
+	ClusterMode bool // every second node redirects its clients
 	WAN         bool // the nodes are far apart, and have the profile wan
 	Level       uint64
 	Settings    map[string]string // parameters of every node
@@ -34,11 +34,11 @@ type Plan struct {
 	Capacity int64         // the size of a disk, in bytes
 	Clocks   clocks
 
-	Workloads []string // names in workloads
+	Workloads []string // names from the table in workloads()
 	Pace      int
 	NoExpiry  bool
 
-	Faults []string // names in faults, in the order in which they are injected
+	Faults []string // names from the table in faults(), in injection order
 	Noise  bool     // small faults happen in the background
 }
 
@@ -49,7 +49,7 @@ const (
 	rightClocks    clocks = "right"
 	skewedClocks   clocks = "skewed"         // by a few milliseconds each
 	minorityClocks clocks = "wrong-minority" // by hours; no key may expire early
-	jumpingClocks  clocks = "jumping"        // any of them; keys may expire at any time
+	jumpingClocks  clocks = "jumping"        // any clock may jump; keys may expire at any time
 )
 
 // chooser makes the random choices of a plan.
@@ -129,7 +129,7 @@ func (p *Plan) chooseWorkloads(c chooser) {
 	}
 	p.Pace = pick(c, 16, 24, 32, 48) * (2 + len(p.Workloads)) / 6
 	p.NoExpiry = c.chance(35) && p.Clocks != minorityClocks
-	if p.has("large") {
+	if p.hasWorkload("large") {
 		p.Capacity = 2 << 30
 		p.Settings["max-log-bytes"] = "64mb"
 	}
@@ -157,24 +157,26 @@ func (p *Plan) chooseFaults(c chooser) {
 	p.Noise = c.chance(25) && !quiet
 }
 
-// drawFault returns one of the faults that fit the plan, with a probability in proportion to its weight. Each fault draws a random time at
-// the rate of its weight, and the earliest wins.
+// drawFault returns one of the faults that fit the plan, with a probability proportional to its weight. Each fault draws an exponentially
+// distributed time with its weight as the rate, and the earliest wins.
 func (p *Plan) drawFault(purpose string) (winner fault) {
-	first := math.Inf(1)
+	earliest := math.Inf(1)
 	for _, f := range faults() {
 		at := p.chooserFor(purpose+" "+f.name).ExpFloat64() / float64(f.weight)
-		if at < first && f.fits(p) {
-			winner, first = f, at
+		if at < earliest && f.fits(p) {
+			winner, earliest = f, at
 		}
 	}
 	return winner
 }
 
 // includes reports whether the plan has a workload or a fault with the given name.
-func (p *Plan) includes(name string) bool { return p.has(name) || slices.Contains(p.Faults, name) }
+func (p *Plan) includes(name string) bool {
+	return p.hasWorkload(name) || slices.Contains(p.Faults, name)
+}
 
-// has reports whether a workload is switched on.
-func (p *Plan) has(workload string) bool { return slices.Contains(p.Workloads, workload) }
+// hasWorkload reports whether a workload is switched on.
+func (p *Plan) hasWorkload(workload string) bool { return slices.Contains(p.Workloads, workload) }
 
 // Shape describes the cluster in a few words.
 func (p *Plan) Shape() string {

@@ -23,7 +23,7 @@ type process struct {
 	host    *memnet.Host
 	mount   *simdisk.Mount
 
-	alive  context.Context // ends with kill
+	alive  context.Context // cancelled by kill
 	cancel context.CancelFunc
 
 	done      chan struct{} // closed when all goroutines of the node have exited, and err and wasKilled are set
@@ -132,9 +132,9 @@ func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
 	return m.traps.spring(p, event{op: op, path: path})
 }
 
-// takesTime reports whether an operation lets simulated time pass: the syncs of entries, votes, snapshots and node.json. The others are
-// instant, because their callers hold a sync.Mutex, some within a library. The clock would stop as soon as another goroutine waited for
-// that mutex.
+// takesTime reports whether an operation lets simulated time pass. That is true of the syncs of entries, votes, snapshots and node.json.
+// Other operations are instant, because their callers, some inside libraries, hold a sync.Mutex. The clock would stop as soon as another
+// goroutine waited for that mutex.
 func takesTime(op simdisk.Op, path string) bool {
 	switch filepath.Base(path) {
 	case "log.db", "stable.db":

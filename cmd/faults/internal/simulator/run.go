@@ -31,11 +31,11 @@ type Result struct {
 // Failed reports whether the run has a violation or an error.
 func (r Result) Failed() bool { return len(r.Violations) > 0 || len(r.Errors) > 0 }
 
-// Run plays a plan, with its files in dir. If it fails, or if always is set, it leaves the evidence there (scenario.Run.Save).
+// Run plays a plan, with its files in dir. If the run fails, or keepEvidence is set, it saves the evidence there (scenario.Run.Save).
 //
 // A node that panics outside of its own guards, leaks a goroutine, or stops the clock crashes the process, so a batch gives each run its
 // own process.
-func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
+func Run(t *testing.T, p *Plan, dir string, keepEvidence bool) (Result, error) {
 	var w *world
 	var r *scenario.Run
 	var playErr error
@@ -43,7 +43,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 	stopWatching := watch(&ticks)
 	now := time.Now()
 	synctest.Test(t, func(*testing.T) {
-		time.Sleep(time.Until(now)) // a bubble starts in the year 2000, long before the timestamps of files
+		time.Sleep(time.Until(now)) // a synctest bubble starts in the year 2000, long before the timestamps of files
 		stopTicking := tick(&ticks)
 		defer stopTicking()
 		w = newWorld(p, dir)
@@ -58,7 +58,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 		result.Errors = []string{playErr.Error()}
 		r.Violations = append(slices.Clip(r.Violations), playErr.Error()) // for the timeline
 	}
-	if !result.Failed() && !always {
+	if !result.Failed() && !keepEvidence {
 		return result, nil
 	}
 	return result, r.Save(dir, p.String()+"\nclients: "+r.Work(), w.logs())
@@ -96,10 +96,10 @@ func saveStacks(path string) error {
 	return errors.Join(pprof.Lookup("goroutine").WriteTo(f, 1), f.Close())
 }
 
-// tick counts simulated time, until stop is called.
+// tick increments ticks every 100 ms of simulated time, until stop is called.
 func tick(ticks *atomic.Int64) (stop func()) {
 	var timer *time.Timer
-	timer = time.AfterFunc(time.Hour, func() {
+	timer = time.AfterFunc(time.Hour, func() { // set for real by Reset below, once timer is assigned
 		ticks.Add(1)
 		timer.Reset(100 * time.Millisecond)
 	})
@@ -107,7 +107,7 @@ func tick(ticks *atomic.Int64) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// stuckAfter is how much real time may pass without simulated time.
+// stuckAfter is how much real time may pass while simulated time stands still.
 const stuckAfter = 2 * time.Minute
 
 // watch aborts the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a

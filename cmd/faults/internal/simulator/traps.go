@@ -52,7 +52,7 @@ func (ts *traps) add(t *trap) (remove func()) {
 	}
 }
 
-// spring springs the first trap that waits for an event, and returns its error.
+// spring springs the first trap that waits for e, and returns the error of its act function.
 func (ts *traps) spring(p *process, e event) error {
 	t := ts.take(e)
 	if t == nil {
@@ -82,8 +82,8 @@ func (ts *traps) take(e event) *trap {
 	return nil
 }
 
-// await sets a trap, calls each of provoke, and waits until the trap has sprung. It gives up after patience, and returns false.
-func (m *machine) await(t *trap, patience time.Duration, provoke ...func()) bool {
+// await sets a trap, calls each of provoke, and waits until the trap has sprung. After the timeout, it gives up and returns false.
+func (m *machine) await(t *trap, timeout time.Duration, provoke ...func()) bool {
 	remove := m.traps.add(t)
 	defer remove()
 	for _, f := range provoke {
@@ -92,7 +92,7 @@ func (m *machine) await(t *trap, patience time.Duration, provoke ...func()) bool
 	select {
 	case <-t.sprung:
 		return true
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return false
 	}
 }

@@ -11,7 +11,7 @@ import (
 type workloadKind struct {
 	name    string
 	percent int              // the share of suitable plans that get it
-	fits    func(*Plan) bool // nil for all plans; the plan already has the table's earlier workloads
+	fits    func(*Plan) bool // nil if every plan fits; it can see which of the table's earlier workloads the plan has
 	create  func(*world) (workload.Workload, error)
 }
 
@@ -26,9 +26,9 @@ func workloads() []workloadKind {
 		{"queue", 40, nil, plain(new(workload.Queue))},
 		{"pubsub", 35, nil, plain(new(workload.PubSub))},
 		{"tokens", 35, isRecent, plain(new(workload.Tokens))},
-		{"expiring-tokens", 60, func(p *Plan) bool { return !p.has("tokens") }, plain(new(workload.ExpiringTokens))},
-		{"large", 4, func(p *Plan) bool { return isRecent(p) && !p.has("feed") }, plain(new(workload.Large))},
-		{"costly", 4, func(p *Plan) bool { return !p.Sharded && !p.has("feed") }, plain(new(workload.Costly))},
+		{"expiring-tokens", 60, func(p *Plan) bool { return !p.hasWorkload("tokens") }, plain(new(workload.ExpiringTokens))},
+		{"large", 4, func(p *Plan) bool { return isRecent(p) && !p.hasWorkload("feed") }, plain(new(workload.Large))},
+		{"costly", 4, func(p *Plan) bool { return !p.Sharded && !p.hasWorkload("feed") }, plain(new(workload.Costly))},
 		{"filler", 15, nil, (*world).newFiller},
 		{"settings", 35, nil, plain(new(workload.Settings))},
 		{"digests", 50, nil, plain(new(workload.Digests))},
@@ -46,14 +46,14 @@ func plain(w workload.Workload) func(*world) (workload.Workload, error) {
 // newWorkloads creates the workloads of the plan.
 func (w *world) newWorkloads() (list []workload.Workload, err error) {
 	for _, kind := range workloads() {
-		if !w.plan.has(kind.name) {
+		if !w.plan.hasWorkload(kind.name) {
 			continue
 		}
-		one, err := kind.create(w)
+		created, err := kind.create(w)
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, one)
+		list = append(list, created)
 	}
 	return list, nil
 }

@@ -19,7 +19,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// world holds the machines and the network of a run. It belongs to the goroutine that injects the faults, and has to be used in a bubble.
+// world holds the machines and the network of a run. It belongs to the goroutine that injects the faults, and must be used in a synctest
+// bubble.
 type world struct {
 	testbed.Cluster
 	plan *Plan
@@ -113,7 +114,7 @@ func (w *world) newMember(name string) (*machine, error) {
 	return m, nil
 }
 
-// startApart starts a node that is a cluster of its own, and that no fault reaches. It loads an RDB file, unless the path is empty.
+// startApart starts a single-node cluster that no fault reaches. It loads the RDB file at restore, unless that is empty.
 func (w *world) startApart(name, restore string) (*machine, error) {
 	m, err := w.newMachine(name)
 	if err != nil {
@@ -150,7 +151,7 @@ func (w *world) logs() map[string]string {
 	return logs
 }
 
-// close kills all nodes. It returns what they have done wrong.
+// close kills all nodes, and returns their violations.
 func (w *world) close() (violations error) {
 	for _, m := range w.machines {
 		m.Kill()

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Digests are what a node's copy of a group has recorded at the last RAFT DIGEST.
+// Digests are the digests that a node's copy of a group recorded at the last RAFT DIGEST.
 type Digests struct {
 	Node, Index, Data string
 	State             string // empty if the node runs an earlier version, or has received the entry as part of a snapshot

@@ -25,13 +25,13 @@ func ParseGroups(answer any, err error) ([]Group, error) {
 		err = fmt.Errorf("RAFT GROUPS: %v", answer)
 	}
 	var groups []Group
-	for _, one := range list {
-		number, _ := node.Field(one, "group").(int64)
-		slots, errSlots := ParseSlots(TextField(one, "slots"))
-		incoming, errIncoming := ParseSlots(TextField(one, "incoming"))
+	for _, element := range list {
+		number, _ := node.Field(element, "group").(int64)
+		slots, errSlots := ParseSlots(TextField(element, "slots"))
+		incoming, errIncoming := ParseSlots(TextField(element, "incoming"))
 		err = errors.Join(err, errSlots, errIncoming)
-		groups = append(groups, Group{Number: int(number), Slots: slots, Incoming: incoming, Home: TextField(one, "home"),
-			Leader: TextField(one, "leader"), Members: TextsField(one, "members"), Leaving: TextsField(one, "leaving")})
+		groups = append(groups, Group{Number: int(number), Slots: slots, Incoming: incoming, Home: TextField(element, "home"),
+			Leader: TextField(element, "leader"), Members: TextsField(element, "members"), Leaving: TextsField(element, "leaving")})
 	}
 	return groups, err
 }
@@ -117,24 +117,24 @@ func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 			if n == nil {
 				return nil, nil, fmt.Errorf("group %d has the member %s, which is not a node", g.Number, addr)
 			}
-			one, err := ReadCopy(n, g.Number, withDigests)
+			groupCopy, err := ReadCopy(n, g.Number, withDigests)
 			if err != nil {
 				return nil, nil, err
 			}
-			tooFewVoters := len(one.Voters) < min(len(g.Members), mostVoters)
-			wrongVoters := g.Number > 0 && !slices.Equal(one.Voters, g.Members)
+			tooFewVoters := len(groupCopy.Voters) < min(len(g.Members), maxVoters)
+			wrongVoters := g.Number > 0 && !slices.Equal(groupCopy.Voters, g.Members)
 			if tooFewVoters || wrongVoters {
-				return nil, nil, fmt.Errorf("group %d has the members %v, and on %s the voters %v", g.Number, g.Members, n.ID, one.Voters)
+				return nil, nil, fmt.Errorf("group %d has the members %v, and on %s the voters %v", g.Number, g.Members, n.ID, groupCopy.Voters)
 			}
-			copies[at] = append(copies[at], one)
+			copies[at] = append(copies[at], groupCopy)
 		}
 	}
 	return groups, copies, nil
 }
 
 const (
-	groupSize  = 3 // members of a data group
-	mostVoters = 5 // voters of group 0 in a sharded cluster
+	groupSize = 3 // members of a data group
+	maxVoters = 5 // voters of group 0 in a sharded cluster
 )
 
 // AwaitComplete waits until each node has a home group, and the groups are complete. Then any one node may lose its data.
@@ -167,7 +167,7 @@ func (c *Cluster) Settle() error {
 	})
 }
 
-// undrain undrains one node of a sharded cluster. It returns nil if none is drained.
+// undrain undrains one node of a sharded cluster, and returns an error so that Settle tries again. It returns nil if no node is drained.
 func (c *Cluster) undrain() error {
 	leader := c.Leader()
 	if leader == nil {
@@ -182,7 +182,7 @@ func (c *Cluster) undrain() error {
 	return errors.Join(err, errors.New(draining[0]+" is draining"))
 }
 
-// unsettled returns what Settle waits for, or nil.
+// unsettled returns an error that says what Settle is still waiting for, or nil if the cluster has settled.
 func (c *Cluster) unsettled() error {
 	before, err := c.plan()
 	if err != nil {
@@ -196,9 +196,9 @@ func (c *Cluster) unsettled() error {
 		return err
 	}
 	for at, g := range groups {
-		for _, one := range copies[at] {
-			if one.Moving != "" {
-				return fmt.Errorf("group %d on %s: %s", g.Number, one.Node, one.Moving)
+		for _, groupCopy := range copies[at] {
+			if groupCopy.Moving != "" {
+				return fmt.Errorf("group %d on %s: %s", g.Number, groupCopy.Node, groupCopy.Moving)
 			}
 		}
 	}
@@ -209,7 +209,7 @@ func (c *Cluster) unsettled() error {
 	return err
 }
 
-// plan returns the reply to RAFT MOVES, or an error if the map has plans.
+// plan returns the reply to RAFT MOVES, or an error if the cluster map still has work planned.
 func (c *Cluster) plan() (any, error) {
 	leader := c.Leader()
 	if leader == nil {

@@ -61,11 +61,11 @@ func (c *Cluster) Recover() error {
 	return c.AwaitVoters()
 }
 
-// AwaitVoters waits until every node is a voter, or mostVoters of them are in a sharded cluster.
+// AwaitVoters waits until every node is a voter. In a sharded cluster, it waits for at most maxVoters voters.
 func (c *Cluster) AwaitVoters() error {
 	want := len(c.Nodes)
 	if c.Spread {
-		want = min(want, mostVoters)
+		want = min(want, maxVoters)
 	}
 	return Await("the votes", func() error {
 		members, err := c.Nodes[0].Ask(Timeout, "RAFT", "MEMBERS")

@@ -26,7 +26,7 @@ type Machine interface {
 	Answers() bool
 	SetClock(offset time.Duration) error
 
-	// AllowExit says whether the node may exit by itself from now on, for example because its disk is full. MayExit returns that.
+	// AllowExit sets whether the node may exit by itself from now on, for example because its disk is full. MayExit returns that setting.
 	AllowExit(allowed bool)
 	MayExit() bool
 	Failure() error
@@ -42,7 +42,7 @@ type Machine interface {
 
 	// LogFile returns the path of the node's log.
 	LogFile() string
-	AwaitLog(text string, patience time.Duration) bool
+	AwaitLog(text string, timeout time.Duration) bool
 	LastLogged(text string) string
 	CheckLog() error
 }
@@ -73,7 +73,8 @@ type Node struct {
 	Redirects bool   // it is in cluster mode
 	Dialer    node.Dialer
 
-	// An operator has asked for these changes since the last Cluster.Recover, which undoes them. Other nodes have to recover by themselves.
+	// These are set if an operator has asked for the change since the last Cluster.Recover, which undoes it. Other nodes must recover
+	// unaided.
 	MayBeDemoted, MayBeRemoved bool
 }
 
@@ -85,16 +86,16 @@ func IDs(nodes []*Node) (list []string) {
 	return list
 }
 
-// Connect opens a connection whose commands must all be answered within patience.
-func (n *Node) Connect(patience time.Duration) (*node.Client, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// Connect opens a connection whose commands must all be answered within the timeout.
+func (n *Node) Connect(timeout time.Duration) (*node.Client, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return n.Dialer.Dial(ctx, n.Addr)
 }
 
 // Ask sends one command on a new connection, and returns the answer like node.Client.Do. Any goroutine may call it.
-func (n *Node) Ask(patience time.Duration, words ...string) (any, error) {
-	c, err := n.Connect(patience)
+func (n *Node) Ask(timeout time.Duration, words ...string) (any, error) {
+	c, err := n.Connect(timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -15,17 +15,16 @@ func SlotOf(tag string) int {
 	for _, b := range []byte(tag) {
 		crc ^= uint16(b) << 8
 		for range 8 {
-			crc = crc<<1 ^ crc>>15*0x1021
+			crc = crc<<1 ^ crc>>15*0x1021 // shift, and add the polynomial if the top bit was set
 		}
 	}
 	return int(crc) % SlotCount
 }
 
-// BusyTags is the number of hash tags in the keys that clients change in a spread run. All other slots keep the keys that they have at
-// the start.
+// BusyTags is the number of hash tags in the keys that clients change in a sharded run. All other slots keep their initial keys.
 const BusyTags = 8
 
-// BusyTag returns one of these tags. n may be any number that is not negative.
+// BusyTag returns one of the BusyTags busy hash tags. n may be any non-negative number.
 func BusyTag(n int) string { return "busy" + strconv.Itoa(n%BusyTags) }
 
 // IsBusy reports whether clients change the keys of a slot.
@@ -41,7 +40,7 @@ func IsBusy(slot int) bool {
 // StaticTags is the number of hash tags in the static keys, which no client changes.
 const StaticTags = 48
 
-// StaticTag returns one of these tags.
+// StaticTag returns static hash tag number n.
 func StaticTag(n int) string { return "static" + strconv.Itoa(n) }
 
 // SlotRanges is a set of slots. Each element has the first and the last slot of a range.

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Backups takes backups amid the faults. At the end, one of them is restored. Its grow-only values go into the history, as reads that have
-// to see all that was acknowledged before the backup began.
+// Backups takes backups amid the faults. At the end, one of them is restored. Its grow-only values go into the history as reads, which must
+// see everything that was acknowledged before the backup began.
 type Backups struct {
 	// Restore starts a node with the data of a backup, apart from the cluster.
 	Restore func(backup []byte) (*testbed.Node, error)
@@ -34,7 +34,7 @@ func (b *Backups) Start(l *Load) {
 			}
 			c.succeeded()
 			b.taken++
-			if c.rnd.IntN(b.taken) == 0 {
+			if c.rnd.IntN(b.taken) == 0 { // reservoir sampling: each backup is equally likely to be chosen
 				b.chosen = backup
 				b.called = called
 				b.returned = l.now()
@@ -45,7 +45,7 @@ func (b *Backups) Start(l *Load) {
 
 // download fetches a backup from a node.
 func download(n *testbed.Node) (backup []byte, err error) {
-	conn, err := n.Connect(longPatience)
+	conn, err := n.Connect(longTimeout)
 	if err != nil {
 		return nil, err
 	}

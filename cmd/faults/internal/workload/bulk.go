@@ -57,15 +57,16 @@ type register struct {
 	violations   error
 }
 
+// wrote records the outcome of the write of a token.
 func (r *register) wrote(token string, err error) {
-	how := outcome(err)
+	result := outcome(err)
 	switch {
-	case how == history.Unknown:
+	case result == history.Unknown:
 		r.pending = append(r.pending, token)
 	case err == nil:
 		r.current = token
 		r.acknowledged++
-	case how == history.Acknowledged:
+	case result == history.Acknowledged:
 		r.violated("a write got the error %v", err)
 	}
 }
@@ -73,6 +74,7 @@ func (r *register) wrote(token string, err error) {
 // saw checks the answer to a linearizable read.
 func (r *register) saw(answer any) {
 	value := joined(answer)
+	// The token runs up to the first semicolon. It is empty if there is none.
 	token := value[:strings.IndexByte(value[:min(len(value), elementBytes)], ';')+1]
 	i := slices.Index(r.pending, token)
 	switch {
@@ -104,7 +106,7 @@ func joined(answer any) string {
 	return b.String()
 }
 
-// writeBulk writes and reads a key in turn until the end, each time through a random node.
+// writeBulk alternately writes and reads a key until the load stops, each time through a random node.
 func (c *worker) writeBulk(form bulkForm, r *register) {
 	key := "bulk:" + form.name + "{" + testbed.BusyTag(c.id) + "}"
 	r.read = slices.Insert(slices.Clone(form.read), 1, key)

@@ -14,8 +14,8 @@ import (
 // ttls are the TTLs that clients give keys.
 var ttls = []int{150, 400, 900, 2000} // ms
 
-// ttlMost is the longest of them.
-const ttlMost = 2 * time.Second
+// maxTTL is the longest of ttls.
+const maxTTL = 2 * time.Second
 
 // growingKinds returns the kinds of values that only ever grow. The name of a key begins with its kind.
 func growingKinds() []string { return []string{"log", "list", "count", "hcount"} }
@@ -36,8 +36,8 @@ func readOf(kind, key string) []string {
 // draw returns a random command.
 func (c *worker) draw() []string {
 	lane := c.rnd.IntN(4)
-	strong := c.conn.level[0] == 'l'
-	if c.rnd.IntN(100) < 30 || !strong && c.rnd.IntN(100) < 60 {
+	linearizable := c.conn.level[0] == 'l'
+	if c.rnd.IntN(100) < 30 || !linearizable && c.rnd.IntN(100) < 60 {
 		return c.grow(lane)
 	}
 	return c.textOrHash(lane)
@@ -63,8 +63,8 @@ func (c *worker) textOrHash(lane int) []string {
 	}
 }
 
-// key returns the key that a lane currently stands for. A key is in use for a few seconds, some keys for longer. Events with an unknown
-// outcome make a history hard to check, so there must be few of them per key.
+// key returns the current key of a kind in a lane. Each of the four lanes moves on to a new key every few seconds, the higher lanes less
+// often. Events with an unknown outcome make a history hard to check, so there must be few of them per key.
 func (c *worker) key(kind string, lane int) string {
 	life := time.Duration(2+4*lane) * time.Second
 	key := fmt.Sprintf("%s:%d:%d", kind, lane, c.load.now()/life)
@@ -81,7 +81,7 @@ func (c *worker) ttl() string { return strconv.Itoa(ttls[c.rnd.IntN(len(ttls))])
 
 // grow returns a random command on a value that only ever grows.
 func (c *worker) grow(lane int) []string {
-	one := [][]string{
+	choices := [][]string{
 		{"APPEND", c.key("log", lane), c.token()},
 		{"APPEND", c.key("log", lane), c.token()},
 		{"GET", c.key("log", lane)},
@@ -93,13 +93,13 @@ func (c *worker) grow(lane int) []string {
 		{"HINCRBY", c.key("hcount", lane), "n", "1"},
 		{"HGET", c.key("hcount", lane), "n"},
 	}
-	return one[c.rnd.IntN(len(one))]
+	return choices[c.rnd.IntN(len(choices))]
 }
 
 // text returns a random command on a string.
 func (c *worker) text(key string) []string {
 	number := strconv.Itoa(c.id*1_000_000 + c.seq)
-	one := [][]string{
+	choices := [][]string{
 		{"GET", key}, {"GET", key}, {"GET", key}, {"GET", key}, {"GET", key},
 		{"SET", key, number}, {"SET", key, number},
 		{"SET", key, c.token()},
@@ -113,14 +113,14 @@ func (c *worker) text(key string) []string {
 		{"PEXPIRE", key, c.ttl()},
 		{"PTTL", key},
 	}
-	return one[c.rnd.IntN(len(one))]
+	return choices[c.rnd.IntN(len(choices))]
 }
 
 // hash returns a random command on a hash.
 func (c *worker) hash(key string) []string {
 	field := string(rune('a' + c.rnd.IntN(3)))
 	number := strconv.Itoa(c.id*1_000_000 + c.seq)
-	one := [][]string{
+	choices := [][]string{
 		{"HGET", key, field}, {"HGET", key, field},
 		{"HGETALL", key}, {"HGETALL", key}, {"HLEN", key},
 		{"HSET", key, field, number}, {"HSET", key, field, number}, {"HSET", key, field, c.token()},
@@ -131,5 +131,5 @@ func (c *worker) hash(key string) []string {
 		{"PERSIST", key},
 		{"PTTL", key},
 	}
-	return one[c.rnd.IntN(len(one))]
+	return choices[c.rnd.IntN(len(choices))]
 }

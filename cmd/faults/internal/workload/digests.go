@@ -34,7 +34,7 @@ func (d *Digests) Start(l *Load) {
 	l.spawn(func() {
 		defer c.ended.Store(true)
 		for d.err == nil && c.runs() {
-			if _, err := c.anyNode().Ask(c.patience(), "RAFT", "DIGEST"); err == nil {
+			if _, err := c.anyNode().Ask(c.nextTimeout(), "RAFT", "DIGEST"); err == nil {
 				c.succeeded()
 			}
 			c.sleep(time.Duration(c.rnd.IntN(2000)) * time.Millisecond)

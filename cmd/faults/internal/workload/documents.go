@@ -14,7 +14,7 @@ import (
 // index of that field holds. Clients draw and record the commands in the short form of package history, and spellOut returns what they
 // send.
 
-// classes is the number of classes of documents. They count from 1.
+// classes is the number of document classes. They are numbered from 1.
 const classes = 3
 
 // The indexes. The first two exist throughout a run. The second index of the hashes comes and goes; see rebuildIndex.
@@ -24,8 +24,8 @@ const (
 	secondIndex = history.HashDocuments + "-2"
 )
 
-// mostResults is larger than the number of documents in a run.
-const mostResults = "10000"
+// maxResults is larger than the number of documents in a run.
+const maxResults = "10000"
 
 // createIndex returns the command that creates one of the indexes.
 func createIndex(name string) []string {
@@ -86,7 +86,7 @@ func spellOut(words []string) []string {
 	switch verb, name := words[0], words[1]; {
 	case verb == "FT.SEARCH":
 		return append(append([]string{verb, name}, queryFor(words[2], words[3])...),
-			"RETURN", "1", "version", "LIMIT", "0", mostResults, "DIALECT", "2")
+			"RETURN", "1", "version", "LIMIT", "0", maxResults, "DIALECT", "2")
 	case verb == "JSON.SET":
 		d := documentOf(words[2])
 		return []string{verb, name, "$",
@@ -108,12 +108,12 @@ func queryFor(field, class string) []string {
 	case field == "text":
 		return []string{"@text:class" + class}
 	case class == history.AnyClass:
-		return []string{"*=>[KNN " + mostResults + " @vector $point]", "PARAMS", "2", "point", point{}.blob()}
+		return []string{"*=>[KNN " + maxResults + " @vector $point]", "PARAMS", "2", "point", point{}.blob()}
 	}
 	return []string{"@vector:[VECTOR_RANGE 2 $point]", "PARAMS", "2", "point", centreOf(class).blob()}
 }
 
-// document holds the fields that follow from a version.
+// document holds the fields that are derived from a version.
 type document struct {
 	tag, text string
 	vector    point // less than 1 away from the centre of its class

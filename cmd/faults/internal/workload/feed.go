@@ -13,13 +13,13 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// Feed applies the change feed to another server, which must end up with the data of the cluster. One more client gives the feed varied
-// changes. Prepare needs an empty cluster, and Check deletes keys.
+// Feed applies the change feed to another server, which must end up with the cluster's data. An additional client makes varied writes for
+// the feed to carry. Prepare needs an empty cluster, and Check deletes keys.
 type Feed struct {
 	Target    *node.Node    // the server, which is empty, and which no fault reaches
 	KeepBytes int64         // changes-keep-bytes
 	Flushes   bool          // see writeVaried
-	LatestUse time.Duration // a consumer that begins with COPY does so within this time
+	LatestUse time.Duration // the latest time at which a consumer that begins with COPY starts
 
 	mirror                 *mirror.Mirror
 	delay                  time.Duration // from the start of the load to the start of the consumer

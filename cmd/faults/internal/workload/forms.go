@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// This file implements the other forms in which a client of a spread run sends a command. The nodes route each form in its own way, but it
-// has the same effect and the same answer. The history therefore contains only the plain command.
+// This file implements the alternative forms in which a client of a sharded run sends a command. The nodes route each form differently, but
+// all have the same effect and the same answer. The history therefore contains only the plain command.
 
 // errWatched stands for the null reply to EXEC.
 const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved")
@@ -52,8 +52,8 @@ func (c *worker) sendTransaction(words []string) (any, error) {
 		return nil, err
 	}
 	if _, err := c.conn.Do(words...); err != nil {
-		if _, failed := c.conn.Do("DISCARD"); failed != nil {
-			return nil, fmt.Errorf("DISCARD: %s", failed.Error()) // not an ErrorReply, so the connection is closed
+		if _, discardErr := c.conn.Do("DISCARD"); discardErr != nil {
+			return nil, fmt.Errorf("DISCARD: %s", discardErr.Error()) // not an ErrorReply, so the connection is closed
 		}
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // This file maintains a key of each type that is larger than an entry, and a client that adds to all of them in one transaction. In a
-// spread run their slot keeps moving.
+// sharded run, their slot keeps moving.
 
 // firstElements is the number of elements with which a large key begins.
 const firstElements = 1200
@@ -48,7 +48,7 @@ end`
 	return nil
 }
 
-// addToLargeKeys adds unique elements until the end.
+// addToLargeKeys adds unique elements until the load stops.
 func (c *worker) addToLargeKeys() queueLog {
 	log := queueLog{pushed: map[string]history.Outcome{}}
 	for i := range firstElements {

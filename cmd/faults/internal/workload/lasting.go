@@ -22,7 +22,7 @@ const (
 	lastingSlack = time.Second
 )
 
-// lastingKey returns the name of a key. Its slot has static keys in a spread run.
+// lastingKey returns the name of key n. In a sharded run, its slot has static keys.
 func lastingKey(n int) string { return "lasting{" + testbed.StaticTag(n) + "}" }
 
 // Prepare implements Workload.
@@ -47,11 +47,11 @@ func (w *Lasting) Check(l *Load) error {
 			return err
 		}
 		passed := time.Since(w.since)
-		least := lastingTTL - passed - lastingSlack
+		minLeft := lastingTTL - passed - lastingSlack
 		if w.BeganBehind { // the time of the log may still be catching up
-			least -= passed / 10
+			minLeft -= passed / 10
 		}
-		if left < least.Milliseconds() {
+		if left < minLeft.Milliseconds() {
 			return fmt.Errorf("%s: PTTL is %d after %v of %v", lastingKey(n), left, passed.Round(time.Millisecond), lastingTTL)
 		}
 	}

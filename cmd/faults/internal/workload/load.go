@@ -37,8 +37,8 @@ type Options struct {
 	Workloads []Workload
 	// Pace multiplies the pauses of the clients. 0 means 1, at which the clients keep a few CPUs busy.
 	Pace int
-	// NoExpiry means that no key gets a short TTL. A leader that is left behind delays its linearizable reads while keys are due to expire,
-	// which would hide other bugs of reads.
+	// NoExpiry means that no key gets a short TTL. A deposed leader delays its linearizable reads while keys are due to expire, which would
+	// hide other bugs in reads.
 	NoExpiry bool
 	// ClocksSet means that most wall clocks may be wrong, so that keys may expire at any time.
 	ClocksSet bool
@@ -121,7 +121,7 @@ func (l *Load) Start() {
 	}
 }
 
-// newClient returns a client that has to make progress once the faults are over. All that it sends and receives is tapped.
+// newClient returns a client that must make progress once the faults are over. The tap records everything that it sends and receives.
 func (l *Load) newClient(role string) *worker {
 	c := l.newHistoryClient(role)
 	c.nodes = l.tap.nodesFor(c.id, c.nodes)
@@ -139,7 +139,7 @@ func (l *Load) newHistoryClient(role string) *worker {
 	return c
 }
 
-// newRand returns the random numbers for a client, or for another purpose with a negative number.
+// newRand returns the random number generator of the client with that number. Negative numbers are for other purposes.
 func (l *Load) newRand(number int) *rand.Rand { return rand.New(rand.NewPCG(l.Seed, uint64(number))) }
 
 // spawn runs a client on a goroutine that Stop waits for.
@@ -182,7 +182,7 @@ func (l *Load) Acknowledged() (sum int) {
 
 // Check reads all keys, and lets each workload check its own. The cluster must have recovered.
 func (l *Load) Check() []error {
-	time.Sleep(ttlMost + ttlMost/5 + time.Second) // by then, every TTL has run out
+	time.Sleep(maxTTL + maxTTL/5 + time.Second) // by then, every TTL has run out
 	violations := []error{l.readFinalValues()}
 	for _, w := range slices.Backward(l.Workloads) {
 		violations = append(violations, w.Check(l))

@@ -31,13 +31,13 @@ func (m *Moves) Start(l *Load) {
 	l.spawn(m.operator.run)
 }
 
-// Moved returns how often a slot with keys of clients was seen in a new group, after the clients have stopped.
+// Moved returns how often a busy slot was seen in a new group. It must be called after the clients have stopped.
 func (m *Moves) Moved() int { return m.operator.moves }
 
 // String implements Workload.
 func (m *Moves) String() string { return fmt.Sprintf("%d moves", m.Moved()) }
 
-// staticScript stores keys of all types, in small and large encodings. Every other key has a TTL that does not run out on any clock in a
+// staticScript stores keys of all types, in small and large encodings. Every second key has a TTL that does not run out on any clock in a
 // run. KEYS[1] is the prefix, and ARGV[1] the number of elements.
 const staticScript = `
 local p, n = KEYS[1], tonumber(ARGV[1])

@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// operator is the client that keeps slots moving in a spread run. It sends each command once, to a random node. Whether a command succeeds
+// operator is the client that keeps slots moving in a sharded run. It sends each command once, to a random node. Whether a command succeeds
 // does not matter.
 type operator struct {
 	*worker
-	reshape bool // it also spreads, drains and gathers
+	reshape bool // it also shards, drains and gathers the cluster
 
 	// The following fields may be read after run has returned.
 	moves  int // how often it has seen a busy slot in a new group
@@ -21,17 +21,17 @@ type operator struct {
 	owners map[int]int // the group of each busy slot in the map with that epoch
 }
 
-const operatorPatience = 700 * time.Millisecond
+const operatorTimeout = 700 * time.Millisecond
 
 // run sends commands until the faults are over.
 func (o *operator) run() {
 	for reshapeAt := time.Now(); o.load.faulty.Err() == nil; o.pause() {
 		n := o.anyNode()
-		plan, err := n.Ask(operatorPatience, "RAFT", "MOVES")
+		plan, err := n.Ask(operatorTimeout, "RAFT", "MOVES")
 		if err != nil {
 			continue
 		}
-		groups, err := testbed.ParseGroups(n.Ask(operatorPatience, "RAFT", "GROUPS"))
+		groups, err := testbed.ParseGroups(n.Ask(operatorTimeout, "RAFT", "GROUPS"))
 		if err != nil {
 			continue
 		}
@@ -43,7 +43,7 @@ func (o *operator) run() {
 		case o.reshape && time.Now().After(reshapeAt):
 			o.send(n, o.drawShape(plan, groups)...)
 			reshapeAt = time.Now().Add(time.Duration(1000+o.rnd.IntN(4000)) * time.Millisecond)
-		case testbed.TextField(plan, "mode") != "spread" || len(groups) < 2:
+		case testbed.TextField(plan, "mode") != "spread" || len(groups) < 2: // nothing can move yet
 		case o.rnd.IntN(100) < 4:
 			o.send(n, "RAFT", "CANCELMOVE", o.drawSlots())
 		case len(testbed.TextsField(plan, "moves")) < 4 || o.rnd.IntN(100) < 15:
@@ -58,7 +58,7 @@ func (o *operator) pause() {
 
 // send sends a command, and records it.
 func (o *operator) send(n *testbed.Node, words ...string) {
-	_, err := n.Ask(operatorPatience, words...)
+	_, err := n.Ask(operatorTimeout, words...)
 	o.load.cluster.Journal.Note("%v at %s: %v", words, n.ID, err)
 }
 

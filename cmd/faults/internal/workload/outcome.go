@@ -21,7 +21,7 @@ func complete(e *history.Event, answer any, err error, returned time.Duration) {
 	}
 }
 
-// outcome returns whether a command was applied, as far as its answer tells. An error that is not one of the cluster's own is an
+// outcome returns whether a command was applied, as far as its error shows. An error reply that is not about the cluster's state is an
 // answer like any other: the model knows which ones are correct.
 func outcome(err error) history.Outcome {
 	var refusal node.ErrorReply
@@ -47,8 +47,8 @@ func transient(err error) bool { return outcome(err) != history.Acknowledged }
 // errNotSent stands for the reply to a command that has reached no node.
 const errNotSent = node.ErrorReply("NOTAPPLIED the command was not sent")
 
-// breaks reports whether a connection is unusable after an error.
-func breaks(err error) bool {
+// connBroken reports whether a connection is unusable after an error.
+func connBroken(err error) bool {
 	var refusal node.ErrorReply
 	return err != nil && !errors.As(err, &refusal)
 }

@@ -56,9 +56,9 @@ func (p *pipeliner) run(ctx context.Context) {
 			first.rest(10 * time.Millisecond)
 			continue
 		}
-		shared := &sharedConn{conn: conn, h: first.load.History, patience: 2 * first.patience()}
+		shared := &sharedConn{conn: conn, h: first.load.History, timeout: 2 * first.nextTimeout()}
 		if first.rnd.IntN(4) == 0 {
-			shared.patience = 12 * time.Second // longer than request-timeout, so that the node's refusals arrive
+			shared.timeout = 12 * time.Second // longer than request-timeout, so that the node's refusals arrive
 		}
 		stop := context.AfterFunc(ctx, conn.Close)
 		for left := 5 + first.rnd.IntN(30/min(first.load.Pace, 6)); left > 0 && !shared.broken.Load(); left-- {
@@ -72,13 +72,13 @@ func (p *pipeliner) run(ctx context.Context) {
 
 // burst lets each client send a pipeline within about the time of a commit, and waits for the replies. Bursts make the requests overlap at
 // a low average rate, which leaves the CPUs to the other clients.
-func (p *pipeliner) burst(shared *sharedConn, slot int) {
+func (p *pipeliner) burst(shared *sharedConn, lane int) {
 	var running sync.WaitGroup
 	for _, c := range p.clients {
 		running.Go(func() {
 			pipeline := make([]request, 1+c.rnd.IntN(p.depth))
 			for i := range pipeline {
-				pipeline[i] = c.drawRequest(slot, shared.conn.level)
+				pipeline[i] = c.drawRequest(lane, shared.conn.level)
 			}
 			time.Sleep(time.Duration(c.rnd.IntN(4000)) * time.Microsecond)
 			shared.do(c, pipeline)
@@ -87,13 +87,13 @@ func (p *pipeliner) burst(shared *sharedConn, slot int) {
 	running.Wait()
 }
 
-// sharedConn is a connection on which several goroutines send pipelines. Each reads its own replies, after the previous sender has read all
-// of theirs. The events of the connection therefore enter the history in the order in which they were sent.
+// sharedConn is a connection on which several goroutines send pipelines. Each reads its own replies, once the previous sender has finished
+// reading. The connection's events therefore enter the history in the order in which they were sent.
 type sharedConn struct {
-	conn     *levelConn
-	h        *history.History
-	patience time.Duration // the timeout for all replies, counted from the last send
-	broken   atomic.Bool   // replies can no longer be matched with requests
+	conn    *levelConn
+	h       *history.History
+	timeout time.Duration // for all replies, counted from the last send
+	broken  atomic.Bool   // replies can no longer be matched with requests
 
 	mu       sync.Mutex    // held while sending
 	sent     int           // requests
@@ -117,7 +117,7 @@ func (s *sharedConn) do(client *worker, pipeline []request) {
 		Called: time.Since(s.h.Began)}
 	previous := s.lastRead
 	s.sent, s.lastRead = s.sent+len(pipeline), read
-	s.conn.SetDeadline(time.Now().Add(s.patience))
+	s.conn.SetDeadline(time.Now().Add(s.timeout))
 	s.closeIfBroken(s.conn.Send(commands...))
 	s.mu.Unlock()
 
@@ -163,7 +163,7 @@ func (s *sharedConn) next() (any, error) {
 }
 
 func (s *sharedConn) closeIfBroken(err error) {
-	if breaks(err) {
+	if connBroken(err) {
 		s.broken.Store(true)
 		s.conn.Close()
 	}

@@ -19,7 +19,7 @@ func TestSharedConn(t *testing.T) {
 	t.Parallel()
 	near, far := net.Pipe()
 	client, _ := node.Dialer(func(context.Context, string) (net.Conn, error) { return near, nil }).Dial(t.Context(), "")
-	shared := &sharedConn{conn: &levelConn{Client: client}, h: &history.History{Began: time.Now()}, patience: time.Hour}
+	shared := &sharedConn{conn: &levelConn{Client: client}, h: &history.History{Began: time.Now()}, timeout: time.Hour}
 	both := [][]string{{"INCR", "k"}, {"GET", "k"}}
 	var running sync.WaitGroup
 	for id, pipeline := range [][]request{

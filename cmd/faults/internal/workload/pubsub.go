@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// PubSub publishes unique messages to one channel. While a subscriber stays connected, it must get each of them once, and in the same order
-// as all others.
+// PubSub publishes unique messages to one channel. While a subscriber stays connected, it must get each message once, and in the same order
+// as all other subscribers.
 type PubSub struct {
 	mu            sync.Mutex
 	published     map[string]publication // by message
@@ -60,7 +60,7 @@ func (p *PubSub) publish(c *worker) {
 			c.conn = c.connect(c.anyNode())
 			continue
 		}
-		c.conn.SetDeadline(time.Now().Add(c.patience()))
+		c.conn.SetDeadline(time.Now().Add(c.nextTimeout()))
 		called := c.load.now()
 		_, err := c.conn.Do("PUBLISH", channel, c.token())
 		c.count(outcome(err))

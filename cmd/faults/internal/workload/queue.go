@@ -36,10 +36,10 @@ func queueKeys() (waiting, taken string) {
 // queueLog is what one client of the queue has seen.
 type queueLog struct {
 	pushed map[string]history.Outcome // by element
-	got    []string                   // the replies to BLMOVE: elements, or errors that no cluster may give
+	got    []string                   // the replies to BLMOVE: elements, or errors, which are violations
 }
 
-// useQueue pushes unique elements until the end, or takes elements with a blocking command.
+// useQueue pushes unique elements if pushes is set, and otherwise takes elements with a blocking command. It runs until the load stops.
 func (c *worker) useQueue(pushes bool) queueLog {
 	log := queueLog{pushed: map[string]history.Outcome{}}
 	waiting, taken := queueKeys()
@@ -54,7 +54,7 @@ func (c *worker) useQueue(pushes bool) queueLog {
 			words = []string{"RPUSH", waiting, c.token()}
 			c.sleep(time.Duration(c.rnd.IntN(100)) * time.Millisecond) // so that the others spend most of their time waiting
 		}
-		c.conn.SetDeadline(time.Now().Add(c.patience() + 300*time.Millisecond))
+		c.conn.SetDeadline(time.Now().Add(c.nextTimeout() + 300*time.Millisecond))
 		answer, err := c.conn.Do(words...)
 		c.count(outcome(err))
 		if pushes {
@@ -95,13 +95,13 @@ func checkElements(logs []queueLog, waiting, taken []any) error {
 	}
 	var err error
 	for _, log := range logs {
-		for element, how := range log.pushed {
+		for element, result := range log.pushed {
 			switch n := stored[element]; {
 			case n > 1:
 				err = errors.Join(err, fmt.Errorf("the queue has the element %s %d times", element, n))
-			case n == 0 && how == history.Acknowledged:
+			case n == 0 && result == history.Acknowledged:
 				err = errors.Join(err, fmt.Errorf("the queue has lost the element %s, whose push was acknowledged", element))
-			case n == 1 && how == history.NotApplied:
+			case n == 1 && result == history.NotApplied:
 				err = errors.Join(err, fmt.Errorf("the queue has the element %s, whose push was refused", element))
 			}
 		}

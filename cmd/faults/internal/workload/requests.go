@@ -13,7 +13,7 @@ import (
 // A request is a piece of a pipeline that takes effect at one instant: a command, a transaction or a script.
 type request struct {
 	wrapper  string     // MULTI, EVAL or EVAL_RO; empty for a single command
-	commands [][]string // their keys have the same hash tag, or none
+	commands [][]string // either all keys have the same hash tag, or no key has one
 }
 
 // eachCommand is a script that runs each argument as a command, and returns all replies.
@@ -25,26 +25,32 @@ for i, line in ipairs(ARGV) do
 end
 return replies`
 
-// drawRequest returns a random request for a connection with a consistency level. Most requests use the growing values of a slot and the
-// next one, so that the requests of a connection interact. Few use the keys that Porcupine checks, because a broken connection leaves many
-// outcomes unknown, and each can double the search.
-func (c *worker) drawRequest(slot int, level string) request {
+// drawRequest returns a random request for a connection with a consistency level. Most requests use the grow-only values (logs, lists,
+// counters) of the given lane or the next lane, so that a connection's requests interact. Only a few use the keys that Porcupine checks: a
+// broken connection leaves many outcomes unknown, and each unknown outcome can double Porcupine's search space.
+func (c *worker) drawRequest(lane int, level string) request {
 	c.seq++
-	first := c.grow((slot + c.rnd.IntN(2)) % 4)
+	first := c.grow((lane + c.rnd.IntN(2)) % 4)
 	if c.rnd.IntN(10) == 0 {
 		first = c.textOrHash(c.rnd.IntN(4))
 	}
-	r := request{wrapper: []string{"", "", "", "", "", "MULTI", "EVAL"}[c.rnd.IntN(7)], commands: [][]string{first}}
-	for size := 1 + c.rnd.IntN(3); r.wrapper != "" && len(r.commands) < size; {
+	wrappers := []string{"", "", "", "", "", "MULTI", "EVAL"} // most requests are single commands
+	r := request{wrapper: wrappers[c.rnd.IntN(len(wrappers))], commands: [][]string{first}}
+	size := 1 + c.rnd.IntN(3)
+	if r.wrapper == "" {
+		return r
+	}
+	for len(r.commands) < size {
 		c.seq++
-		if next := c.grow(c.rnd.IntN(4)); tagOf(next[1]) == tagOf(first[1]) {
+		next := c.grow(c.rnd.IntN(4))
+		if tagOf(next[1]) == tagOf(first[1]) {
 			r.commands = append(r.commands, next)
 		}
 	}
-	// EVAL reads at the leader. A later read at a weak level may see less.
 	writes := func(words []string) bool {
 		return !slices.Contains([]string{"GET", "HGET", "HGETALL", "HLEN", "LRANGE", "PTTL"}, words[0])
 	}
+	// EVAL runs on the leader, so a later read at a weaker level could return older data. Use EVAL_RO for a script that only reads.
 	if r.wrapper == "EVAL" && !strings.HasPrefix(level, "linearizable") && !slices.ContainsFunc(r.commands, writes) {
 		r.wrapper = "EVAL_RO"
 	}
@@ -72,7 +78,7 @@ func (r request) wire() [][]string {
 	return [][]string{slices.Concat([]string{r.wrapper, eachCommand, strconv.Itoa(len(keys))}, keys, lines)}
 }
 
-// receive reads the replies to the request with next. It returns an answer for each of its commands, or an error for them all.
+// receive calls next to read the request's replies. It returns one reply per command, or a single error for the whole request.
 func (r request) receive(next func() (any, error)) ([]any, error) {
 	answer, err := next()
 	if r.wrapper == "" {
@@ -80,10 +86,10 @@ func (r request) receive(next func() (any, error)) ([]any, error) {
 	}
 	if r.wrapper == "MULTI" {
 		refused := err // if MULTI is refused, no command may be applied
-		for left := len(r.commands) + 1; left > 0 && !breaks(err); left-- {
+		for left := len(r.commands) + 1; left > 0 && !connBroken(err); left-- {
 			answer, err = next()
 		}
-		if !breaks(err) {
+		if !connBroken(err) {
 			err = cmp.Or(refused, err)
 		}
 	}

@@ -26,7 +26,7 @@ const errIndexExists = node.ErrorReply("Index already exists")
 // several steps.
 const fillerPrefix = "filler:"
 
-// fillerScript stores such hashes. Their keys begin with KEYS[1].
+// fillerScript stores the filler hashes. Their keys begin with KEYS[1].
 const fillerScript = `
 local words = {}
 for i = 1, 200 do words[i] = 'w'..i end
@@ -59,7 +59,7 @@ func (s *Searches) String() string {
 	return fmt.Sprintf("%d searches, %d index builds", s.Answered(), s.builds)
 }
 
-// Prepare implements Workload. It creates the lasting indexes, and stores the filler.
+// Prepare implements Workload. It creates the permanent indexes, and stores the filler hashes.
 func (*Searches) Prepare(l *Load) error {
 	if err := l.needsLevel(searchLevel); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (*Searches) Prepare(l *Load) error {
 	return nil
 }
 
-// rebuildIndex drops the second index and creates it again, at intervals until the end. It returns how many creations were acknowledged.
+// rebuildIndex drops and recreates the second index at intervals, until the load stops. It returns how many creations were acknowledged.
 // The other replies do not matter: whenever the index answers a search, it must be complete.
 func (c *worker) rebuildIndex() (builds int) {
 	for c.runs() {
@@ -93,8 +93,8 @@ func (c *worker) rebuildIndex() (builds int) {
 		if conn == nil {
 			continue
 		}
-		conn.SetDeadline(time.Now().Add(c.patience()))
-		if _, err := conn.Do("FT.DROPINDEX", secondIndex); !breaks(err) {
+		conn.SetDeadline(time.Now().Add(c.nextTimeout()))
+		if _, err := conn.Do("FT.DROPINDEX", secondIndex); !connBroken(err) {
 			if _, err := conn.Do(createIndex(secondIndex)...); err == nil {
 				builds++
 				c.succeeded()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Settings is an operator who changes parameters, users and functions, and asks for snapshots. None of that may matter to other clients.
+// Settings is an operator who changes parameters, users and functions, and asks for snapshots. None of that may affect other clients.
 type Settings struct {
 	client *worker
 	err    error

@@ -23,7 +23,7 @@ type tap struct {
 	lines []testbed.Line // with the raw bytes
 }
 
-// nodesFor returns copies of nodes whose connections are recorded as those of a client.
+// nodesFor returns copies of nodes whose connections the tap records under the given client's number.
 func (t *tap) nodesFor(client int, nodes []*testbed.Node) (copies []*testbed.Node) {
 	ids := map[string]string{}
 	for _, n := range nodes {
@@ -35,7 +35,7 @@ func (t *tap) nodesFor(client int, nodes []*testbed.Node) (copies []*testbed.Nod
 	return copies
 }
 
-// dialer is dial with recorded connections. ids has the ID of each node by its address.
+// dialer wraps dial so that its connections are recorded. ids maps each node's address to its ID.
 func (t *tap) dialer(dial node.Dialer, client string, ids map[string]string) node.Dialer {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, addr)

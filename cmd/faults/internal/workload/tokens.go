@@ -19,7 +19,7 @@ type Tokens struct {
 // retriers is the number of clients with tokens. The same number of clients have no tokens.
 const retriers = 3
 
-// Prepare implements Workload. It makes the cluster keep tokens for longer than any clock of a run is wrong.
+// Prepare implements Workload. It makes the cluster keep tokens for longer than the largest clock offset in a run.
 func (*Tokens) Prepare(l *Load) error {
 	if err := l.needsLevel(onceLevel); err != nil {
 		return err

@@ -7,9 +7,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// mostUncertain is the number of writes of unknown outcome after which clients stop writing to a key. Porcupine may have to try every order
+// maxUncertain is the number of writes of unknown outcome after which clients stop writing to a key. Porcupine may have to try every order
 // of every subset of those writes, so twenty of them can take minutes and gigabytes.
-const mostUncertain = 6
+const maxUncertain = 6
 
 // uncertainWrites counts the writes of unknown outcome, by key. Any goroutine may use it.
 type uncertainWrites struct {
@@ -17,7 +17,7 @@ type uncertainWrites struct {
 	counts map[string]int
 }
 
-// note counts an event if it is such a write.
+// note counts an event if it is a write of unknown outcome.
 func (u *uncertainWrites) note(e *history.Event) {
 	reads := []string{"GET", "HGET", "HGETALL", "HLEN", "LRANGE", "PTTL", "FT.SEARCH"}
 	if e.Outcome != history.Unknown || slices.Contains(reads, e.Verb()) {
@@ -35,5 +35,5 @@ func (u *uncertainWrites) note(e *history.Event) {
 func (u *uncertainWrites) tooMany(key string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.counts[key] >= mostUncertain
+	return u.counts[key] >= maxUncertain
 }

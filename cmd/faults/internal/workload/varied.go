@@ -45,8 +45,8 @@ func newerWrites() []string {
 	}
 }
 
-// writeVaried sends such writes until the end, some to the databases 1 and 2. With flushes, it also flushes and swaps these two. It returns
-// early if a write gets an error that no fault excuses.
+// writeVaried sends varied writes until the load stops, some of them to databases 1 and 2. If flushes is set, it also flushes and swaps
+// these two. It returns early if a write gets an error that the faults cannot explain.
 func (c *worker) writeVaried(flushes bool) error {
 	for ; c.runs(); c.seq++ {
 		db := 0

@@ -43,10 +43,10 @@ type levelConn struct {
 // runs reports whether the client should keep running.
 func (c *worker) runs() bool { return c.load.running.Err() == nil }
 
-// rest pauses for a random time of up to most, multiplied by the pace. It returns early at the end of the run.
-func (c *worker) rest(most time.Duration) {
-	most = min(most*time.Duration(c.load.Pace), progressTimeout/3) // a longer pause would look like a lack of progress
-	c.sleep(time.Duration(c.rnd.Int64N(int64(most))))
+// rest pauses for a random time of up to limit, multiplied by the pace. It returns early at the end of the run.
+func (c *worker) rest(limit time.Duration) {
+	limit = min(limit*time.Duration(c.load.Pace), progressTimeout/3) // a longer pause would look like a lack of progress
+	c.sleep(time.Duration(c.rnd.Int64N(int64(limit))))
 }
 
 // sleep pauses for a time, or until the end of the run.
@@ -58,8 +58,8 @@ func (c *worker) sleep(d time.Duration) {
 }
 
 // count records the outcome of a request.
-func (c *worker) count(how history.Outcome) {
-	if how == history.Acknowledged {
+func (c *worker) count(result history.Outcome) {
+	if result == history.Acknowledged {
 		c.succeeded()
 	}
 }
@@ -71,10 +71,10 @@ func (c *worker) succeeded() {
 
 func (c *worker) anyNode() *testbed.Node { return c.nodes[c.rnd.IntN(len(c.nodes))] }
 
-// run sends the commands that draw returns until the end, one after the other, and rests for up to pause between them.
+// run sends the commands that draw returns, one after the other, until the load stops. It rests for up to pause between them.
 //
-// The client has a spare connection to another node, and switches to it when something fails, or after a while. That node may be
-// suspended. When it resumes, it finds a command that is newer than everything it knows.
+// The client has a spare connection to another node, and switches to it when something fails, or after a while. That node may be suspended.
+// When the node resumes, it finds a command that is newer than everything it knows.
 func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 	for ; c.runs(); c.seq++ {
 		c.left--
@@ -109,8 +109,8 @@ func (c *worker) switchConn() {
 	}
 }
 
-// patience returns the timeout for this client's next answer.
-func (c *worker) patience() time.Duration {
+// nextTimeout returns the timeout for this client's next answer.
+func (c *worker) nextTimeout() time.Duration {
 	if c.late {
 		return 6 * time.Second
 	}
@@ -119,7 +119,7 @@ func (c *worker) patience() time.Duration {
 
 // connect opens a connection. It returns nil if that fails.
 func (c *worker) connect(n *testbed.Node) *levelConn {
-	conn, err := n.Connect(c.patience())
+	conn, err := n.Connect(c.nextTimeout())
 	if err != nil {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (c *worker) close(conn **levelConn) {
 // do sends a command, records the event, and returns how long it took.
 func (c *worker) do(words []string) time.Duration {
 	e := &history.Event{Client: c.id, Conn: c.conn.number, Node: c.conn.node, Level: c.conn.level, Words: words}
-	c.conn.SetDeadline(time.Now().Add(c.patience()))
+	c.conn.SetDeadline(time.Now().Add(c.nextTimeout()))
 	e.Called = c.load.now()
 	answer, err := c.send(spellOut(words))
 	returned := c.load.now()
@@ -154,12 +154,12 @@ func (c *worker) do(words []string) time.Duration {
 	c.load.History.Add(e)
 	c.load.uncertain.note(e)
 	c.count(e.Outcome)
-	if breaks(err) {
+	if connBroken(err) {
 		c.close(&c.conn)
 	}
 	to := c.redirection(err)
 	switch {
-	case to != nil && c.late: // it stays with its node
+	case to != nil && c.late: // a late reader stays with its node
 		c.progressed.Store(true)
 	case to != nil:
 		c.close(&c.conn)
@@ -186,8 +186,8 @@ func (c *worker) redirection(err error) *testbed.Node {
 	return nil
 }
 
-// longPatience is the timeout of askAny.
-const longPatience = 4 * time.Second
+// longTimeout is the timeout of askAny.
+const longTimeout = 4 * time.Second
 
 // askAny sends commands to a random node on a new connection, and returns the answer to the last one.
 func (c *worker) askAny(commands ...[]string) (answer any, err error) {
@@ -196,7 +196,7 @@ func (c *worker) askAny(commands ...[]string) (answer any, err error) {
 		return nil, errNotSent
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(longPatience))
+	conn.SetDeadline(time.Now().Add(longTimeout))
 	if len(commands) > 1 { // the other commands must not run if this one is rejected
 		if _, err := conn.Do(commands[0]...); err != nil {
 			return nil, errNotSent
