@@ -26,7 +26,7 @@ type Frame struct {
 	Incarnation uint64 // that node's incarnation: a number that is new at each start
 	Client      uint64 // ID of the session on that node
 	User        string
-	// ACLIndex is the index of the entry up to which that node knew of all changes to the ACL users when it authorized the writes. It is
+	// ACLIndex says how current that node's ACL users were when it authorized the writes: it knew every change up to this log index. It is
 	// math.MaxUint64 for the node's own items, which need no authorization.
 	ACLIndex uint64
 	Protocol byte     // RESP version of the replies: 2 or 3
@@ -51,7 +51,7 @@ func (f *Frame) Append(dst []byte) []byte {
 	return dst
 }
 
-// Decode parses a frame. The items are slices of b, appended to f.Items[:0]. After an error, the fields that precede it are set.
+// Decode parses a frame. The items are slices of b, appended to f.Items[:0]. After an error, the fields decoded so far are set.
 func (f *Frame) Decode(b []byte) error {
 	r := wire.NewReader(b)
 	if v := r.Byte(); !r.Failed() && v != version {

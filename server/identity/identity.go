@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// Pair names the files of a certificate, followed by its chain, and of its private key. Both are in PEM.
+// Pair names two PEM files: a certificate followed by its chain, and the certificate's private key.
 type Pair struct {
 	Cert, Key string
 	// Pass decrypts the key; empty if it is not encrypted.
@@ -122,7 +122,7 @@ func (p Pair) load() (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// readText reads a file in PEM. Package pem would silently skip a block that follows a byte order mark.
+// readText reads a PEM file as plain text. It removes any byte order mark, because package pem would silently skip the block after it.
 func readText(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
 	return []byte(command.PlainText(string(content))), err
@@ -184,7 +184,7 @@ func (i *Identity) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-// config returns what both configurations have in common.
+// config returns the settings that ServerConfig and ClientConfig share.
 func (i *Identity) config(certificate *tls.Certificate) *tls.Config {
 	c := &tls.Config{MinVersion: i.protocols.min, MaxVersion: i.protocols.max, CipherSuites: i.ciphers}
 	if certificate != nil {

@@ -27,8 +27,8 @@ var (
 	errAlgorithm = errors.New("the encryption of the key is not supported; PBES2 with PBKDF2 and traditional PEM are, with AES or triple DES in CBC mode")
 )
 
-// mostIterations limits the key derivation that a file can ask for, to about a second.
-const mostIterations = 2_000_000
+// maxIterations limits the PBKDF2 iterations that a key file can ask for to about a second of work.
+const maxIterations = 2_000_000
 
 // readKey reads a file with a private key in PEM, and returns the decrypted key in PEM.
 func readKey(path, pass string) ([]byte, error) {
@@ -82,8 +82,8 @@ type pbkdf2Parameters struct {
 // decryptPKCS8 decrypts a key in PKCS #8, as `openssl pkcs8` and `openssl genpkey` write it.
 func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	var key encryptedKey
-	var both pbes2
-	var derive pbkdf2Parameters
+	var params pbes2
+	var kdf pbkdf2Parameters
 	var iv []byte
 	if _, err := asn1.Unmarshal(der, &key); err != nil {
 		return nil, errNoKey
@@ -91,16 +91,16 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	if key.Algorithm.Algorithm.String() != "1.2.840.113549.1.5.13" { // PBES2
 		return nil, errAlgorithm
 	}
-	if !readParameters(key.Algorithm, &both) || !readParameters(both.Derivation, &derive) || !readParameters(both.Scheme, &iv) {
+	if !readParameters(key.Algorithm, &params) || !readParameters(params.Derivation, &kdf) || !readParameters(params.Scheme, &iv) {
 		return nil, errAlgorithm
 	}
-	digest := prf(derive.PRF.Algorithm)
-	scheme := schemeByOID(both.Scheme.Algorithm.String())
-	if both.Derivation.Algorithm.String() != "1.2.840.113549.1.5.12" || digest == nil || scheme == nil || // PBKDF2
-		derive.Iterations < 1 || derive.Iterations > mostIterations {
+	digest := prf(kdf.PRF.Algorithm)
+	scheme := schemeByOID(params.Scheme.Algorithm.String())
+	if params.Derivation.Algorithm.String() != "1.2.840.113549.1.5.12" || digest == nil || scheme == nil || // PBKDF2
+		kdf.Iterations < 1 || kdf.Iterations > maxIterations {
 		return nil, errAlgorithm
 	}
-	secret, err := pbkdf2.Key(digest, pass, derive.Salt, derive.Iterations, scheme.key)
+	secret, err := pbkdf2.Key(digest, pass, kdf.Salt, kdf.Iterations, scheme.key)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errAlgorithm, err)
 	}
@@ -156,8 +156,8 @@ func schemeByOID(oid string) *scheme {
 // decryptPEM decrypts a key in the traditional format of OpenSSL: PEM encryption as in RFC 1421, with its own key derivation. dek is the
 // header with the cipher and the initialisation vector.
 func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
-	name, text, _ := strings.Cut(dek, ",")
-	iv, err := hex.DecodeString(text)
+	name, ivHex, _ := strings.Cut(dek, ",")
+	iv, err := hex.DecodeString(ivHex)
 	for _, s := range schemes() {
 		if s.name != name || err != nil || len(iv) < 8 {
 			continue
@@ -173,8 +173,8 @@ func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
 	return nil, errAlgorithm
 }
 
-// decrypt decrypts data and removes the padding. It returns errPass if the padding is wrong or the result is not a single sequence in
-// ASN.1, as every key is: that is how a wrong password shows up.
+// decrypt decrypts data and removes the padding. It returns errPass if the padding is wrong or the result is not a single ASN.1 sequence.
+// Every key is such a sequence, so either failure indicates a wrong password.
 func (s *scheme) decrypt(secret, iv, data []byte) ([]byte, error) {
 	block, err := s.block(secret)
 	if err != nil || len(iv) != block.BlockSize() || len(data) == 0 || len(data)%block.BlockSize() != 0 {

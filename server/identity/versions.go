@@ -50,11 +50,11 @@ func ParseCiphers(list string) ([]uint16, error) {
 	if len(words) == 0 || len(words) == 1 && words[0] == "DEFAULT" {
 		return nil, nil
 	}
-	known, usual := suites()
-	var ids, never []uint16
+	known, secure := suites()
+	var ids, banned []uint16
 	for _, w := range words {
 		name := strings.TrimLeft(w, "-!")
-		chosen := usual
+		chosen := secure
 		if name != "DEFAULT" {
 			id, ok := known[name]
 			if !ok {
@@ -68,30 +68,30 @@ func ParseCiphers(list string) ([]uint16, error) {
 		default:
 			ids = slices.DeleteFunc(ids, func(id uint16) bool { return slices.Contains(chosen, id) })
 			if w[0] == '!' {
-				never = append(never, chosen...)
+				banned = append(banned, chosen...)
 			}
 		}
 	}
-	ids = slices.DeleteFunc(ids, func(id uint16) bool { return slices.Contains(never, id) })
+	ids = slices.DeleteFunc(ids, func(id uint16) bool { return slices.Contains(banned, id) })
 	if len(ids) == 0 {
 		return nil, fmt.Errorf("no cipher suite remains of %q", list)
 	}
 	return ids, nil
 }
 
-// suites returns the cipher suites of TLS 1.2 and older by both of their names, and the secure ones among them.
-func suites() (known map[string]uint16, usual []uint16) {
+// suites returns the cipher suites of TLS 1.2 and older, keyed by both standard and OpenSSL name. It also lists the secure suites.
+func suites() (known map[string]uint16, secure []uint16) {
 	known = map[string]uint16{}
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		if slices.Contains(s.SupportedVersions, tls.VersionTLS12) {
 			known[s.Name] = s.ID
 			known[opensslName(s.Name)] = s.ID
 			if !s.Insecure {
-				usual = append(usual, s.ID)
+				secure = append(secure, s.ID)
 			}
 		}
 	}
-	return known, usual
+	return known, secure
 }
 
 // opensslName returns the OpenSSL name of a suite.

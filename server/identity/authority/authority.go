@@ -80,11 +80,11 @@ func (a *Authority) Issue(l Leaf) (cert, key string) {
 	return cert, key
 }
 
-func (a *Authority) newKey(inRSA bool) crypto.Signer {
+func (a *Authority) newKey(useRSA bool) crypto.Signer {
 	a.t.Helper()
 	var key crypto.Signer
 	var err error
-	if inRSA {
+	if useRSA {
 		key, err = rsa.GenerateKey(rand.Reader, 2048)
 	} else {
 		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

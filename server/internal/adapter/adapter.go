@@ -1,4 +1,4 @@
-// Package adapter makes a cluster.Node the Cluster of a server.
+// Package adapter lets a server use a cluster.Node as its core.Cluster.
 //
 // The packages cluster and server do not import each other, so each has its own types for a status, a member and so on. Member converts
 // them. Package node uses it to connect a server to its cluster, and so do the tests of package server.
@@ -75,7 +75,7 @@ func (m *Member) Ask(ctx context.Context, group int, id string, request []byte) 
 	return answer, err
 }
 
-// A refusedError is an error with which another node has answered.
+// A refusedError is an error that another node sent as its answer.
 type refusedError struct{ error }
 
 func (e refusedError) Unwrap() error { return e.error }
@@ -138,17 +138,17 @@ func (m *Member) Members(group int) []core.Member {
 		reports[p.ID] = p
 	}
 	var list []core.Member
-	for _, one := range m.Node.Members(group) {
-		p := reports[one.ID]
-		entry := core.Member{ID: one.ID, Addr: one.Addr, Voter: one.Voter, Leader: one.ID == s.LeaderID,
+	for _, member := range m.Node.Members(group) {
+		p := reports[member.ID]
+		merged := core.Member{ID: member.ID, Addr: member.Addr, Voter: member.Voter, Leader: member.ID == s.LeaderID,
 			Known: p.Known, Applied: p.Applied, Last: p.Last, Contact: p.Age, Silent: p.Silent, Down: p.Down,
 			SentinelPort: p.SentinelPort, Ahead: p.Ahead}
-		if one.ID == s.NodeID {
-			entry.Known = true
-			entry.Applied = s.Applied
-			entry.Last = s.Last
+		if member.ID == s.NodeID {
+			merged.Known = true
+			merged.Applied = s.Applied
+			merged.Last = s.Last
 		}
-		list = append(list, entry)
+		list = append(list, merged)
 	}
 	return list
 }

@@ -62,7 +62,7 @@ func writeLogEntry(out reply.Sink, e *stats.ACLLogEntry, withID bool) {
 	}
 }
 
-// writeEach writes texts without the header of an array.
+// writeEach writes each text as a separate element, without an array header.
 func writeEach(out reply.Sink, texts ...string) {
 	for _, text := range texts {
 		out.Text(text)

@@ -33,49 +33,49 @@ type ACL struct {
 // Commands declares ACL.
 func (ac *ACL) Commands() []*command.Spec {
 	const (
-		own      = command.NoScript | command.Loading | command.Stale
-		admin    = own | command.Admin
-		perUser  = "O(N). Where N is the number of configured users."
-		onAll    = "The change applies to all nodes."
-		onThis   = "Each node has its own list."
-		fromFile = "Each node has its own file. " + onAll
-		summedUp = "With `redis-version 7.0`, rules are shown in summarized form, and the summary also depends on commands that Redis " +
+		anyUser      = command.NoScript | command.Loading | command.Stale
+		admin        = anyUser | command.Admin
+		perUser      = "O(N). Where N is the number of configured users."
+		appliesToAll = "The change applies to all nodes."
+		listPerNode  = "Each node has its own list."
+		fromFile     = "Each node has its own file. " + appliesToAll
+		summarized   = "With `redis-version 7.0`, rules are shown in summarized form, and the summary also depends on commands that Redis " +
 			"7.0 does not have."
-		onlyNeeds = "O(N). Where N is the number of password, command and pattern rules that the user has."
+		perRule = "O(N). Where N is the number of password, command and pattern rules that the user has."
 	)
 	return []*command.Spec{{Name: "acl", Summary: "A container for users and their permissions", Since: "6.0.0",
 		Group: "server", Complexity: "Depends on subcommand.", Sub: []*command.Spec{
 			{Name: "cat", Usage: "[categoryname]", Summary: "List the categories of commands, or the commands of a category",
 				Since:      "6.0.0",
-				Complexity: "O(1) since the categories and commands are a fixed set.", Flags: own, Handler: session.Handler(ac.aclCat)},
+				Complexity: "O(1) since the categories and commands are a fixed set.", Flags: anyUser, Handler: session.Handler(ac.aclCat)},
 			{Name: "deluser", Usage: "username [username ...]", Summary: "Delete users and end their connections", Since: "6.0.0",
 				Complexity: "O(1) amortized time considering the typical user.", Flags: admin, Handler: session.Handler(aclDeluser),
-				Differs: onAll, Hooks: session.Hooks{Secrets: ac.userNames}},
+				Differs: appliesToAll, Hooks: session.Hooks{Secrets: ac.userNames}},
 			{Name: "dryrun", Usage: "username command [arg [arg ...]]",
 				Summary: "Check whether a user may run a command, without running it",
 				Since:   "7.0.0", Complexity: "O(1).", Flags: admin, Handler: session.Handler(ac.aclDryrun)},
 			{Name: "getuser", Usage: "username", Summary: "Return the flags, passwords and rules of a user", Since: "6.0.0",
-				Complexity: onlyNeeds,
+				Complexity: perRule,
 				Flags:      admin, Handler: session.Handler(ac.aclGetuser), Hooks: session.Hooks{Secrets: ac.userNames},
-				Differs: summedUp + " Valkey's `databases` field appears only for a user that has database rules."},
+				Differs: summarized + " Valkey's `databases` field appears only for a user that has database rules."},
 			{Name: "genpass", Usage: "[bits]", Summary: "Generate a random password", Since: "6.0.0", Complexity: "O(1)",
-				Flags: own, Handler: session.Handler(aclGenpass)},
+				Flags: anyUser, Handler: session.Handler(aclGenpass)},
 			{Name: "list", Summary: "List the users in the format of ACL files", Since: "6.0.0", Complexity: perUser, Flags: admin,
-				Handler: session.Handler(ac.aclList), Differs: summedUp},
+				Handler: session.Handler(ac.aclList), Differs: summarized},
 			{Name: "load", Summary: "Replace all users with those in the ACL file", Since: "6.0.0", Complexity: perUser, Flags: admin,
 				Handler: session.Handler(ac.aclLoad), Differs: fromFile},
 			{Name: "log", Usage: "operation=[count | RESET]", Summary: "List recent denials, or clear the list", Since: "6.0.0",
 				Complexity: "O(N) with N being the number of entries shown.", Flags: admin, Handler: session.Handler(ac.aclLogCommand),
-				Differs: onThis},
+				Differs: listPerNode},
 			{Name: "save", Summary: "Write the users to the ACL file", Since: "6.0.0", Complexity: perUser, Flags: admin,
 				Handler: session.Handler(ac.aclSave), Differs: "Each node has its own file."},
 			{Name: "setuser", Usage: "username [rule [rule ...]]", Summary: "Create a user, or change its rules", Since: "6.0.0",
 				Complexity: "O(N). Where N is the number of rules provided.", Flags: admin, Handler: session.Handler(ac.aclSetuser),
-				Differs: onAll,
+				Differs: appliesToAll,
 				Hooks:   session.Hooks{Secrets: session.SecretsFrom(2)}},
 			{Name: "users", Summary: "List the names of the users", Since: "6.0.0", Complexity: perUser, Flags: admin,
 				Handler: session.Handler(ac.aclUsers)},
-			{Name: "whoami", Summary: "Return the name of the connection's user", Since: "6.0.0", Complexity: "O(1)", Flags: own,
+			{Name: "whoami", Summary: "Return the name of the connection's user", Since: "6.0.0", Complexity: "O(1)", Flags: anyUser,
 				Handler: session.Handler(aclWhoami)},
 			command.HelpSub("6.0.0", session.Handler(session.Help)),
 		}}}
@@ -87,7 +87,7 @@ func (ac *ACL) notation() acl.Notation {
 	return acl.Notation{Table: ac.Node.Commands.Specs, Level: level, AsGiven: ac.Node.Machine.Dialect().ACL.RulesAsGiven}
 }
 
-// userNames is session.Hooks.Secrets for subcommands whose arguments are names of users.
+// userNames returns the indexes of the arguments that are user names, if the dialect hides them. It is used as session.Hooks.Secrets.
 func (ac *ACL) userNames(args [][]byte) []int {
 	if !ac.Node.Machine.Dialect().ACL.HidesUserNames {
 		return nil
@@ -102,12 +102,12 @@ func aclWhoami(caller session.Caller, _ [][]byte, out reply.Sink) {
 // currentUsers returns the ACL users, as up to date as the session's reads, or an error text.
 func (ac *ACL) currentUsers(caller session.Caller) (*acl.Users, string) {
 	if c := ac.Node.Cluster(); c != nil && caller.Client().ReadLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
-		if text := caller.AwaitCluster(); text != "" {
-			return nil, text
+		if problem := caller.AwaitCluster(); problem != "" {
+			return nil, problem
 		}
 	}
-	if text := caller.Client().AwaitWatch(ac.Groups.Root); text != "" {
-		return nil, text
+	if problem := caller.Client().AwaitWatch(ac.Groups.Root); problem != "" {
+		return nil, problem
 	}
 	return ac.Node.Machine.Access().Users, ""
 }
@@ -126,9 +126,9 @@ func (ac *ACL) Line(u *acl.User) string {
 }
 
 func (ac *ACL) listUsers(caller session.Caller, out reply.Sink, line func(*acl.User) string) {
-	users, text := ac.currentUsers(caller)
-	if text != "" {
-		out.Error(text)
+	users, problem := ac.currentUsers(caller)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Array(len(users.All()))
@@ -138,9 +138,9 @@ func (ac *ACL) listUsers(caller session.Caller, out reply.Sink, line func(*acl.U
 }
 
 func (ac *ACL) aclGetuser(caller session.Caller, args [][]byte, out reply.Sink) {
-	users, text := ac.currentUsers(caller)
-	if text != "" {
-		out.Error(text)
+	users, problem := ac.currentUsers(caller)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	u := users.Named(string(args[2]))
@@ -176,7 +176,7 @@ func (ac *ACL) aclCat(_ session.Caller, args [][]byte, out reply.Sink) {
 	writeTexts(out, names)
 }
 
-const maxGenpassBits = 4096 // bits
+const maxGenpassBits = 4096
 
 func aclGenpass(_ session.Caller, args [][]byte, out reply.Sink) {
 	bits := int64(256)
@@ -204,9 +204,9 @@ func aclGenpass(_ session.Caller, args [][]byte, out reply.Sink) {
 }
 
 func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
-	users, text := ac.currentUsers(caller)
-	if text != "" {
-		out.Error(text)
+	users, problem := ac.currentUsers(caller)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	u := users.Named(string(args[2]))
@@ -266,8 +266,8 @@ func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 		out.Error("ERR Usernames can't contain spaces or null characters")
 		return
 	}
-	if text := caller.AwaitReadIndex(); text != "" {
-		out.Error(text)
+	if problem := caller.AwaitReadIndex(); problem != "" {
+		out.Error(problem)
 		return
 	}
 	channels := ac.Node.Machine.AllChannels()
@@ -288,14 +288,14 @@ func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 
 // refusesDatabaseRules writes an error and returns true if the cluster lacks the feature level for database rules.
 func (ac *ACL) refusesDatabaseRules(caller session.Caller, out reply.Sink) bool {
-	text := caller.AwaitReadIndex()
-	if text == "" && !ac.Node.Machine.HasLevel(fsm.LevelRedis8) {
-		text = errs.DatabaseRules
+	problem := caller.AwaitReadIndex()
+	if problem == "" && !ac.Node.Machine.HasLevel(fsm.LevelRedis8) {
+		problem = errs.DatabaseRules
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 	}
-	return text != ""
+	return problem != ""
 }
 
 func aclDeluser(caller session.Caller, args [][]byte, out reply.Sink) {
@@ -342,8 +342,8 @@ func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
 		return
 	}
-	if text := caller.AwaitReadIndex(); text != "" { // for the current feature level
-		out.Error(text)
+	if problem := caller.AwaitReadIndex(); problem != "" { // for the current feature level
+		out.Error(problem)
 		return
 	}
 	if err := ac.notation().CheckLevel(users); err != nil {
@@ -358,9 +358,9 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if path == "" {
 		return
 	}
-	users, text := ac.currentUsers(caller)
-	if text != "" {
-		out.Error(text)
+	users, problem := ac.currentUsers(caller)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	if err := config.ReplaceFile(path, []byte(ac.notation().Text(users)), 0o600); err != nil {
@@ -373,14 +373,14 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 
 // LoadUsers reads an ACL file. Its errors have the same text as those of ACL LOAD.
 func LoadUsers(path string, table *command.Table, channels bool) (*acl.Users, error) {
-	text, err := os.ReadFile(path)
+	content, err := os.ReadFile(path)
 	if err != nil {
 		var e *fs.PathError
 		if errors.As(err, &e) {
 			err = e.Err
 		}
-		why := err.Error()
-		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(why[:1])+why[1:])
+		reason := err.Error()
+		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(reason[:1])+reason[1:])
 	}
-	return acl.Load(path, string(text), table, channels)
+	return acl.Load(path, string(content), table, channels)
 }

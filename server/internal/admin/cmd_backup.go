@@ -25,7 +25,7 @@ const (
 	errNoBackup  = "ERR no backup is open on this connection, or it was not read for a minute: begin with RAFT BACKUP BEGIN"
 )
 
-// download is the backup that a client is fetching. Its timer closes it on another goroutine.
+// download is the backup that a client is fetching. It needs a mutex because the idle timer closes the backup from another goroutine.
 type download struct {
 	mu     waitlock.Mutex
 	backup io.ReadCloser // nil if there is none

@@ -31,7 +31,7 @@ type Cluster struct {
 	Shutdown func(save, now bool) error // stops the process; see server.Options
 	// Meet joins this node and another one; see server.Options. It may be nil.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
-	// Jobs are the slot moves that clients have requested from this node. The server passes it each new cluster map.
+	// Jobs lists the slot moves that clients have requested from this node. The server updates the list with each new cluster map.
 	Jobs slotjobs.List
 
 	tools toolState
@@ -137,13 +137,14 @@ func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map,
 		case <-time.After(time.Until(until)):
 		}
 	}
-	current, m := cl.Node.Ready.Load(), cl.Node.ClusterMap()
+	current = cl.Node.Ready.Load()
+	m := cl.Node.ClusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() && cl.Groups.Hosted(g.Number) != nil {
 			caller.Client().Untimed(func() string {
-				text := caller.AwaitLeader(g.Number, time.Until(until))
+				problem := caller.AwaitLeader(g.Number, time.Until(until))
 				cl.awaitSuccessor(caller, g.Number, until)
-				return text
+				return problem
 			})
 		}
 	}
@@ -151,7 +152,8 @@ func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map,
 }
 
 func (cl *Cluster) clusterSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
-	if m, current := cl.topologyAfterElection(caller); current {
+	m, current := cl.topologyAfterElection(caller)
+	if current {
 		rediscluster.WriteSlots(out, m)
 	} else {
 		out.Error(errs.CatchingUp)
@@ -159,7 +161,8 @@ func (cl *Cluster) clusterSlots(caller session.Caller, _ [][]byte, out reply.Sin
 }
 
 func (cl *Cluster) clusterShards(caller session.Caller, _ [][]byte, out reply.Sink) {
-	if m, current := cl.topologyAfterElection(caller); current {
+	m, current := cl.topologyAfterElection(caller)
+	if current {
 		rediscluster.WriteShards(out, m)
 	} else {
 		out.Error(errs.CatchingUp)
@@ -276,7 +279,8 @@ func (cl *Cluster) covers(caller session.Caller, slot int) bool {
 	return scope.Has(slot)
 }
 
-// inSlot gives a subcommand a Task that calls answer. The subcommand's first argument must be a slot.
+// inSlot sets a subcommand's InCopy hook, which calls answer on a node that stores the slot. The subcommand's first argument must be a
+// slot.
 func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
 	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 		n, _ := fsm.ParseInt(call.Args[2])
@@ -311,8 +315,9 @@ func (cl *Cluster) clusterFailover(caller session.Caller, args [][]byte, out rep
 	case cl.Node.Leads():
 		out.Error(errs.FailoverMaster)
 	default:
-		if text := caller.Client().Untimed(func() string { return cl.takeLeadership(caller) }); text != "" {
-			out.Error(text)
+		problem := caller.Client().Untimed(func() string { return cl.takeLeadership(caller) })
+		if problem != "" {
+			out.Error(problem)
 			return
 		}
 		out.Status("OK")
@@ -322,8 +327,8 @@ func (cl *Cluster) clusterFailover(caller session.Caller, args [][]byte, out rep
 // takeLeadership asks the leader to transfer its leadership to this node, and waits until this node leads. It returns an error text
 // otherwise.
 func (cl *Cluster) takeLeadership(caller session.Caller) string {
-	if text := caller.AwaitCluster(); text != "" {
-		return text
+	if problem := caller.AwaitCluster(); problem != "" {
+		return problem
 	}
 	c, timeout := cl.Node.Cluster(), cl.Node.Settings.RequestTimeout()
 	if caller.AwaitLeader(core.RootGroup, timeout) != "" {

@@ -44,7 +44,7 @@ func (jc jobCommands) subcommands() []*command.Spec {
 }
 
 // parseExports reads SLOTSRANGE first last … NODE name, once or several times. It returns the jobs, or an error text.
-func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text string) {
+func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, problem string) {
 	var all slots.Set
 	for len(rest) > 0 {
 		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
@@ -52,9 +52,9 @@ func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text strin
 		if !command.IsWord(keyword, "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
 			return nil, errs.Syntax
 		}
-		set, text := parseSlotArgs(rest[1:end], true)
-		if text != "" {
-			return nil, text
+		set, problem := parseSlotArgs(rest[1:end], true)
+		if problem != "" {
+			return nil, problem
 		}
 		if err := slotError(errs.SlotRepeated, set.Intersect(all)); err != nil {
 			return nil, err.Error()
@@ -72,9 +72,9 @@ func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text strin
 
 // exportSlots implements MIGRATESLOTS. Either all its moves are planned, or none.
 func (jc jobCommands) exportSlots(caller session.Caller, args [][]byte, out reply.Sink) {
-	jobs, text := parseExports(args[2:], topology.Node{ID: jc.Node.ID}.Name())
-	if text != "" {
-		out.Error(text)
+	jobs, problem := parseExports(args[2:], topology.Node{ID: jc.Node.ID}.Name())
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	var goals []goal
@@ -89,14 +89,16 @@ func (jc jobCommands) exportSlots(caller session.Caller, args [][]byte, out repl
 			}
 			steps = append(steps, more...)
 		}
-		for i := 0; len(steps) == 0 && i < len(jobs); i++ {
-			jc.record(m, &jobs[i])
+		if len(steps) == 0 { // every move is in the map
+			for i := range jobs {
+				jc.record(m, &jobs[i])
+			}
 		}
 		return steps, nil
 	}))
 }
 
-// record adds a job that m has planned to the list, and sets its ID.
+// record adds job to the job list, and sets its ID. The move must already be planned in m.
 func (jc jobCommands) record(m *clustermap.Map, job *slotjobs.Job) {
 	target, _ := jc.nodeNamed([]byte(job.Target))
 	if home := m.HomeGroup(target.ID); home != nil {
@@ -127,20 +129,20 @@ func (jc jobCommands) writeJobs(out reply.Sink, match func(*slotjobs.Job) bool, 
 }
 
 func (jc jobCommands) migration(caller session.Caller, args [][]byte, out reply.Sink) {
-	imports := command.IsWord(args[2], "IMPORT")
-	cancels := command.IsWord(args[2], "CANCEL")
+	isImport := command.IsWord(args[2], "IMPORT")
+	isCancel := command.IsWord(args[2], "CANCEL")
 	byID, all := command.IsWord(args[3], "ID"), command.IsWord(args[3], "ALL")
 	match := func(j *slotjobs.Job) bool { return all || j.ID == string(args[4]) }
 	switch {
-	case imports && len(args)%2 == 1:
+	case isImport && len(args)%2 == 1:
 		jc.importSlots(caller, args[3:], out)
-	case !imports && !cancels && !command.IsWord(args[2], "STATUS"):
+	case !isImport && !isCancel && !command.IsWord(args[2], "STATUS"):
 		out.Error(errs.UnknownArgument)
-	case imports, len(args) > 5, byID && len(args) != 5, all && len(args) != 4:
+	case isImport, len(args) > 5, byID && len(args) != 5, all && len(args) != 4:
 		out.Error(errs.Arity(caller.Command().Name))
 	case !byID && !all:
 		out.Error(errs.UnknownArgument)
-	case cancels:
+	case isCancel:
 		jc.cancelJobs(caller, jc.Jobs.Jobs(func(j *slotjobs.Job) bool { return j.Running() && match(j) }), out)
 	default:
 		jc.writeJobs(out, match, (*slotjobs.Job).WriteRedis)
@@ -149,10 +151,10 @@ func (jc jobCommands) migration(caller session.Caller, args [][]byte, out reply.
 
 // importSlots implements MIGRATION IMPORT.
 func (jc jobCommands) importSlots(caller session.Caller, ranges [][]byte, out reply.Sink) {
-	set, text := parseSlotArgs(ranges, true)
+	set, problem := parseSlotArgs(ranges, true)
 	var job *slotjobs.Job
-	if text == "" {
-		text = jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
+	if problem == "" {
+		problem = jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
 			if job == nil {
 				job, err = newImport(jc.Leaders.Topology(), set, m.Moving())
 				if err != nil {
@@ -166,8 +168,8 @@ func (jc jobCommands) importSlots(caller session.Caller, ranges [][]byte, out re
 			return steps, err
 		})
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Text(job.ID)
@@ -202,15 +204,15 @@ func newImport(t topology.Map, set, moving slots.Set) (*slotjobs.Job, error) {
 
 // cancelJobs implements MIGRATION CANCEL. Slots that have arrived stay where they are.
 func (jc jobCommands) cancelJobs(caller session.Caller, jobs []slotjobs.Job, out reply.Sink) {
-	text := jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+	problem := jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		var pending slots.Set
 		for i := range jobs {
 			pending = pending.Union(jobs[i].Pending(m))
 		}
 		return cancelMoves(pending)(m)
 	})
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Int(int64(len(jobs)))

@@ -49,23 +49,24 @@ func (k *SlotKeys) flushSlotCommand() *command.Spec {
 }
 
 func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sink) {
-	set, text := parseSlotArgs(args[2:3], false)
+	set, problem := parseSlotArgs(args[2:3], false)
 	switch {
 	case len(args) > 4:
 		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 	case len(args) == 4 && !command.IsWord(args[3], "ASYNC") && !command.IsWord(args[3], "SYNC"):
 		out.Error(errs.Syntax)
 	case !k.Node.Machine.HasLevel(fsm.LevelGroups):
 		out.Error(errs.SlotsNeedUpgrade)
 	default:
 		table := k.Node.Commands
-		caller.Out().WriteReply(caller.Client().FlushSlots(table.Of(table.Specs.Named("flushdb")), set))
+		flushdb := table.Of(table.Specs.Named("flushdb"))
+		caller.Out().WriteReply(caller.Client().FlushSlots(flushdb, set))
 	}
 }
 
-// trimSlots has nothing to delete: it rejects slots that the node serves, and the node does not show any keys in other slots.
+// trimSlots has nothing to delete: it rejects slots that the node serves, and clients see no keys in the node's other slots.
 func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sink) {
 	n, ok := fsm.ParseInt(args[2])
 	switch {
@@ -76,11 +77,13 @@ func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sin
 	case n < 1 || n > command.Slots || int64(len(args)) != 3+2*n:
 		out.Error(errs.TrimCount)
 	default:
-		set, text := parseSlotArgs(args[3:], true)
-		if err := slotError(errs.TrimServed, set.Intersect(caller.Client().Scope(k.Node.ClusterMap()))); text == "" && err != nil {
-			text = err.Error()
+		set, problem := parseSlotArgs(args[3:], true)
+		served := caller.Client().Scope(k.Node.ClusterMap())
+		err := slotError(errs.TrimServed, set.Intersect(served))
+		if problem == "" && err != nil {
+			problem = err.Error()
 		}
-		okOrError(out, text)
+		okOrError(out, problem)
 	}
 }
 
@@ -92,7 +95,7 @@ type scanOptions struct {
 }
 
 // parseScanOptions returns the options, or an error text. It leaves the value of TYPE to SCAN.
-func parseScanOptions(args [][]byte) (o scanOptions, text string) {
+func parseScanOptions(args [][]byte) (o scanOptions, problem string) {
 	o.slot, o.matchSlot = command.NoSlot, command.NoSlot
 	for pair := range slices.Chunk(args, 2) {
 		n, isNumber := fsm.ParseInt(pair[len(pair)-1])
@@ -109,10 +112,14 @@ func parseScanOptions(args [][]byte) (o scanOptions, text string) {
 			o.slot = int(n)
 			continue
 		case command.IsWord(pair[0], "MATCH"):
-			o.matchSlot = max(command.PatternSlot(pair[1]), command.NoSlot)
+			o.matchSlot = command.PatternSlot(pair[1])
+			if o.matchSlot == command.SeveralSlots {
+				o.matchSlot = command.NoSlot
+			}
 		case command.IsWord(pair[0], "COUNT") && !isNumber:
 			return o, errs.NotInteger
-		case command.IsWord(pair[0], "COUNT") && n > 0, command.IsWord(pair[0], "TYPE"):
+		case command.IsWord(pair[0], "COUNT") && n > 0: // valid; passed on to SCAN
+		case command.IsWord(pair[0], "TYPE"): // SCAN checks the value
 		default:
 			return o, errs.Syntax
 		}
@@ -122,7 +129,8 @@ func parseScanOptions(args [][]byte) (o scanOptions, text string) {
 }
 
 // A CLUSTERSCAN cursor is "0" at the beginning and the end, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
-// tag leads them to the master of the slot. ORDER names the order of the keys in a slot, which is the same on all nodes.
+// tag leads them to the master of the slot. ORDER identifies the iteration order within a slot. All redraft nodes use the same order, so a
+// different value marks a cursor from another server.
 const (
 	edgeCursor = "0"
 	keyOrder   = "0"
@@ -133,8 +141,8 @@ func (k *SlotKeys) formatCursor(c router.Cursor) string {
 }
 
 // parseCursor reads the result of formatCursor. Given a cursor from another server, the scan restarts at the beginning of the slot.
-func parseCursor(text []byte) (c router.Cursor, ok bool) {
-	fields := bytes.SplitN(text, []byte("-"), 3)
+func parseCursor(cursor []byte) (c router.Cursor, ok bool) {
+	fields := bytes.SplitN(cursor, []byte("-"), 3)
 	if len(fields) < 3 {
 		return c, false
 	}
@@ -147,25 +155,26 @@ func parseCursor(text []byte) (c router.Cursor, ok bool) {
 }
 
 func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.Sink) {
-	o, text := parseScanOptions(args[2:])
+	o, problem := parseScanOptions(args[2:])
 	from, valid := parseCursor(args[1])
-	begins := string(args[1]) == edgeCursor
-	only := command.CommonSlot(o.slot, o.matchSlot)
+	atStart := string(args[1]) == edgeCursor
+	onlySlot := command.CommonSlot(o.slot, o.matchSlot)
 	next, keys := edgeCursor, [][]byte(nil)
 	switch {
-	case text != "":
-	case !begins && !valid:
-		text = errs.ScanCursor
-	case !begins && o.slot != command.NoSlot && from.Slot != o.slot:
-		text = errs.ScanSlotMismatch
-	case only == command.SeveralSlots: // no key can match
-	case begins || from.Slot < only:
-		next = k.formatCursor(router.Cursor{Slot: max(0, only)})
-	case only == command.NoSlot || from.Slot == only:
-		next, keys, text = k.scanPage(caller, from, o.forScan, only != command.NoSlot)
+	case problem != "": // the options are invalid
+	case !atStart && !valid:
+		problem = errs.ScanCursor
+	case !atStart && o.slot != command.NoSlot && from.Slot != o.slot:
+		problem = errs.ScanSlotMismatch
+	case onlySlot == command.SeveralSlots: // no key can match
+	case atStart || from.Slot < onlySlot: // jump to onlySlot, or to slot 0 if onlySlot is NoSlot, which is negative
+		next = k.formatCursor(router.Cursor{Slot: max(0, onlySlot)})
+	case onlySlot == command.NoSlot || from.Slot == onlySlot:
+		next, keys, problem = k.scanPage(caller, from, o.forScan, onlySlot != command.NoSlot)
+	default: // the cursor is past onlySlot, so the scan is done
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Array(2)
@@ -178,16 +187,17 @@ func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.S
 
 // scanPage returns the next cursor and some keys, or an error text. If oneSlot is set, the scan ends after the slot of from.
 func (k *SlotKeys) scanPage(caller session.Caller, from router.Cursor, options [][]byte, oneSlot bool) (string, [][]byte, string) {
-	if text := caller.Client().Untimed(caller.AwaitCluster); text != "" {
-		return "", nil, text
+	if problem := caller.Client().Untimed(caller.AwaitCluster); problem != "" {
+		return "", nil, problem
 	}
 	table := k.Node.Commands
-	next, keys, text := caller.Client().ScanFrom(table.Of(table.Specs.Named("scan")), from, options)
+	scan := table.Of(table.Specs.Named("scan"))
+	next, keys, problem := caller.Client().ScanFrom(scan, from, options)
 	if oneSlot {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != from.Slot })
 	}
 	if next == (router.Cursor{}) || oneSlot && next.Slot != from.Slot {
-		return edgeCursor, keys, text
+		return edgeCursor, keys, problem
 	}
-	return k.formatCursor(next), keys, text
+	return k.formatCursor(next), keys, problem
 }

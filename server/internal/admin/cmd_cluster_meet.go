@@ -19,15 +19,15 @@ import (
 // busPortOffset is what Redis Cluster adds to the client port to get the cluster bus port.
 const busPortOffset = 10000
 
-// clusterMeet makes this node and another one members of the same cluster; see Cluster.Meet. Unlike Redis, it replies only once they are.
+// clusterMeet joins this node and another node into one cluster; see Cluster.Meet. Unlike Redis, it replies only after the join.
 func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.Sink) {
-	addr, clusterAddr, text := parseMeet(args, cl.Node.Machine.Dialect())
-	if text == "" && cl.Meet == nil {
-		text = errs.ChangeJoin
+	addr, clusterAddr, problem := parseMeet(args, cl.Node.Machine.Dialect())
+	if problem == "" && cl.Meet == nil {
+		problem = errs.ChangeJoin
 	}
 	var leave func()
-	if text == "" {
-		text = await(caller, 2*changeTimeout, func(ctx context.Context) (err error) {
+	if problem == "" {
+		problem = await(caller, 2*changeTimeout, func(ctx context.Context) (err error) {
 			leave, err = cl.Meet(credentials.NewContext(ctx, caller.Login()), addr, clusterAddr)
 			if err != nil {
 				return errors.New("ERR cannot meet " + addr + ": " + errs.OneLine(err.Error()))
@@ -35,15 +35,15 @@ func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.S
 			return nil
 		})
 	}
-	if text == "" && leave != nil {
+	if problem == "" && leave != nil {
 		caller.HandOver()
 		leave()
 	}
-	okOrError(out, text)
+	okOrError(out, problem)
 }
 
 // parseMeet returns the other node's client address and cluster address, or an error text.
-func parseMeet(args [][]byte, d *fsm.Dialect) (addr, clusterAddr, text string) {
+func parseMeet(args [][]byte, d *fsm.Dialect) (addr, clusterAddr, problem string) {
 	if len(args) > 5 {
 		return "", "", errs.SubcommandArgs("CLUSTER", args[1])
 	}

@@ -54,7 +54,7 @@ func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, erro
 // there, or after waiting long enough: a group has at most three members, and copying the data takes time.
 func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply.Sink) {
 	recorded := false
-	text := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
+	problem := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		g, err := cl.groupOfMaster(m, name)
 		if g == nil {
 			return nil, err
@@ -76,9 +76,9 @@ func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply
 		return nil, nil
 	})
 	if recorded {
-		text = ""
+		problem = ""
 	}
-	okOrError(out, text)
+	okOrError(out, problem)
 }
 
 // replicateWait is how long REPLICATE waits.
@@ -96,7 +96,7 @@ func (cl *Cluster) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Gr
 		return nil, errors.New(errs.ReplicateSelf)
 	case n.ID != shard.Leader:
 		return nil, errors.New(errs.ReplicateReplica)
-	case !m.IsSpread() || cl.Node.Config.Bool("replica"): // such a node replicates everything that it can
+	case !m.IsSpread() || cl.Node.Config.Bool("replica"): // the node already replicates all the data it can
 		return nil, nil
 	}
 	if home := m.HomeGroup(n.ID); home != nil {
@@ -105,10 +105,10 @@ func (cl *Cluster) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Gr
 	if len(shard.Slots) > 0 && m.Owner(shard.Slots[0].First).Number != 0 {
 		return m.Owner(shard.Slots[0].First), nil
 	}
-	return nil, errPending // it is about to get a home group
+	return nil, errPending // the master is about to get a home group
 }
 
-// replicateSteps makes this node a replica of a group. Its own replicas follow it.
+// replicateSteps returns the steps that make this node, and any replicas that it has, replicas of group g.
 func (cl *Cluster) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clustermap.Step, error) {
 	home := m.HomeGroup(cl.Node.ID)
 	if cl.ownsSlots(m) {
@@ -133,9 +133,9 @@ func (cl *Cluster) ownsSlots(m *clustermap.Map) bool {
 	return !set.IsEmpty()
 }
 
-// takeOverShard is the goal of FAILOVER in a sharded cluster: this node is the home and the leader of the group of which it is a replica.
-// The former home becomes a replica. The home node then asks for the leadership. So FAILOVER also gives a returning node its home group
-// back.
+// takeOverShard returns the goal of FAILOVER in a sharded cluster: this node, a replica of a group, becomes that group's home node and
+// leader. First the map makes this node the home node and the former home node a replica. Then this node asks for the leadership. Because
+// of that second step, FAILOVER also lets a returning node take back the leadership of its home group.
 func (cl *Cluster) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -189,7 +189,8 @@ func (cl *Cluster) clusterForget(caller session.Caller, args [][]byte, out reply
 	}))
 }
 
-// removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it leaves.
+// removeNode drains a node, and then has the leader of group 0 remove it. This order ensures that every group has replaced the node before
+// the node leaves.
 func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	c := cl.Node.Cluster()
 	isMember := func() bool {
@@ -210,8 +211,9 @@ func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*cl.Node.Settings.RequestTimeout())
 	defer cancel()
 	for isMember() {
-		if text := cl.Members.change(ctx, memberRequest{verb: forgetMember, node: id}); text != "" && (err == nil || ctx.Err() == nil) {
-			err = errors.New(strings.TrimPrefix(text, "ERR "))
+		problem := cl.Members.change(ctx, memberRequest{verb: forgetMember, node: id})
+		if problem != "" && (err == nil || ctx.Err() == nil) { // a timeout must not hide an earlier, more useful error
+			err = errors.New(strings.TrimPrefix(problem, "ERR "))
 		}
 		select {
 		case <-time.After(goalPause):
@@ -249,8 +251,8 @@ func isDrained(m *clustermap.Map, id string) bool {
 	return m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], hostsNode)
 }
 
-// clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not already been
-// removed, and shuts down: its directory still belongs to that cluster.
+// clusterReset implements RESET. A node that is alone forgets the slots that it was given with ADDSLOTS. Any other node leaves its cluster,
+// if it has not already been removed, and shuts down: its directory still belongs to that cluster.
 func (cl *Cluster) clusterReset(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
@@ -283,8 +285,8 @@ func (cl *Cluster) reset(ctx context.Context) error {
 	return cl.Shutdown(false, true)
 }
 
-// leave removes this node from its cluster. The node may have been removed a moment ago without knowing it. In that case no leader answers
-// it, so leave also returns when the node finds that out.
+// leave removes this node from its cluster. The node may have just been removed without knowing it yet. No leader answers a removed node,
+// so leave also returns as soon as the node learns of its removal.
 func (cl *Cluster) leave(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -312,24 +314,24 @@ func (cl *Cluster) leave(ctx context.Context) error {
 // clusterSetEpoch accepts an epoch in the cases where Redis does, and ignores it: the epochs of the masters differ anyway.
 func (cl *Cluster) clusterSetEpoch(caller session.Caller, args [][]byte, out reply.Sink) {
 	epoch, ok := fsm.ParseInt(args[2])
-	text := caller.Client().Untimed(caller.AwaitCluster)
+	problem := caller.Client().Untimed(caller.AwaitCluster)
 	switch {
-	case text != "":
+	case problem != "":
 	case !ok:
-		text = errs.NotInteger
+		problem = errs.NotInteger
 	case epoch < 0:
-		text = fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)
+		problem = fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)
 	case len(cl.Node.Cluster().Members(core.RootGroup)) > 1:
-		text = errs.EpochNotAlone
+		problem = errs.EpochNotAlone
 	}
-	okOrError(out, text)
+	okOrError(out, problem)
 }
 
 // clusterBumpEpoch raises the epochs of all masters, through a map change that has no other effect.
 func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply.Sink) {
 	var first *clustermap.Map
 	word := "BUMPED "
-	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+	problem := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		first = cmp.Or(first, m)
 		switch {
 		case cl.isAlone():
@@ -342,9 +344,9 @@ func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply
 		return nil, nil
 	})
 	t := cl.Leaders.Topology()
-	if shard := t.ShardOf(t.Self); text == "" && shard != nil {
+	if shard := t.ShardOf(t.Self); problem == "" && shard != nil {
 		out.Status(word + strconv.FormatUint(shard.Term, 10))
 		return
 	}
-	out.Error(cmp.Or(text, errs.Removed))
+	out.Error(cmp.Or(problem, errs.Removed))
 }

@@ -26,7 +26,7 @@ import (
 
 // parseSlotArgs reads slots or, if ranges is set, pairs of a first and a last slot. It returns an error text if a slot is invalid or
 // repeated.
-func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
+func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, problem string) {
 	numbers := make([]int, len(words))
 	for i, word := range words {
 		n, ok := fsm.ParseInt(word)
@@ -61,14 +61,14 @@ func withSlots(ranges bool, run func(caller session.Caller, set slots.Set) strin
 			out.Error(errs.Arity("cluster|" + string(bytes.ToLower(args[1]))))
 			return
 		}
-		set, text := parseSlotArgs(args[2:], ranges)
-		if text == "" {
-			text = caller.Client().Untimed(caller.AwaitCluster)
+		set, problem := parseSlotArgs(args[2:], ranges)
+		if problem == "" {
+			problem = caller.Client().Untimed(caller.AwaitCluster)
 		}
-		if text == "" {
-			text = run(caller, set)
+		if problem == "" {
+			problem = run(caller, set)
 		}
-		okOrError(out, text)
+		okOrError(out, problem)
 	}
 }
 
@@ -95,12 +95,12 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 		return ""
 	}
 	if home := cl.Node.ClusterMap().HomeGroup(cl.Node.ID); home != nil {
-		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it may be retried
+		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps allows these, so that it can be retried
 			return err.Error()
 		}
 	}
 	claimed := false
-	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+	problem := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if !claimed {
 			steps, err := cl.claimSteps(m, set)
 			claimed = len(steps) == 0 && err == nil
@@ -116,7 +116,7 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 	if claimed { // the slots move as soon as they can
 		return ""
 	}
-	return text
+	return problem
 }
 
 // seesNewNode reports whether CLUSTER NODES should list only the slots from ADDSLOTS, as a new Redis node does.
@@ -176,17 +176,17 @@ func (cl *Cluster) delSlots(_ session.Caller, set slots.Set) string {
 
 // clusterFlushSlots succeeds on a node that has no slots, and on one that is alone and empty.
 func (cl *Cluster) clusterFlushSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
-	text := caller.Client().Untimed(caller.AwaitCluster)
+	problem := caller.Client().Untimed(caller.AwaitCluster)
 	switch {
-	case text != "":
+	case problem != "":
 	case cl.isAlone() && cl.holdsKeys():
-		text = errs.FlushSlots
+		problem = errs.FlushSlots
 	case cl.isAlone():
 		cl.tools.claim(slots.Set{})
 	case !cl.slotsOf(cl.Node.ID).IsEmpty():
-		text = errs.NoOwner
+		problem = errs.NoOwner
 	}
-	okOrError(out, text)
+	okOrError(out, problem)
 }
 
 // slotsOf returns the slots of which a node is the master.
@@ -210,11 +210,11 @@ func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
 // the last two they would migrate the keys that GETKEYSINSLOT returns. Here the cluster moves the slot itself, and GETKEYSINSLOT returns no
 // keys.
 func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
-	set, text := parseSlotArgs(args[2:3], false)
-	args, limit, limitText := cutTimeout(args)
-	text = cmp.Or(text, limitText)
-	if text != "" {
-		out.Error(text)
+	set, problem := parseSlotArgs(args[2:3], false)
+	args, limit, limitProblem := cutTimeout(args)
+	problem = cmp.Or(problem, limitProblem)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	var g goal
@@ -235,7 +235,7 @@ func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out repl
 }
 
 // cutTimeout removes Valkey's TIMEOUT option from the arguments of SETSLOT. It returns how long the command may wait, or an error text.
-func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, text string) {
+func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, problem string) {
 	at := 5
 	if command.IsWord(args[3], "STABLE") {
 		at = 4
@@ -252,6 +252,7 @@ func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, text string)
 	case ms < 0:
 		return nil, 0, errs.TimeoutNegative
 	default:
+		// TIMEOUT 0 means the default, which is also the maximum.
 		return args[:at], cmp.Or(min(core.Milliseconds(ms), moveTimeout), moveTimeout), ""
 	}
 }
@@ -260,7 +261,7 @@ func errDontKnowNode(name []byte) error {
 	return errors.New("ERR I don't know about node " + commandinfo.CText(name, commandinfo.QuotedBytes))
 }
 
-// cancelMoves returns the goal that no slot in set is planned to move.
+// cancelMoves returns a goal that is reached when no slot in set is planned to move.
 func cancelMoves(set slots.Set) goal {
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if moving := m.Moving().Intersect(set); !moving.IsEmpty() {
@@ -283,7 +284,8 @@ func (cl *Cluster) importSlot(set slots.Set, source []byte) goal {
 	}
 }
 
-// migrateSlots returns the goal that slots of this node are on their way to another node, or have arrived.
+// migrateSlots returns a goal that is reached when the slots in set, which this node must own, are on their way to another node, or have
+// arrived.
 func (cl *Cluster) migrateSlots(set slots.Set, target []byte) goal {
 	checked := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -318,18 +320,19 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 	return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: home.Number}}}, nil
 }
 
-// assignSlot returns the goal that a node is the master of a slot. It fails if the move is abandoned or cancelled.
+// assignSlot returns a goal that is reached when the target node is the master of the slot in set. It fails if the move is abandoned or
+// cancelled.
 func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
 	var plannedAt uint64 // the first epoch that had the plan, or was meant to get it
-	seen := false        // the plan was in a map
+	seen := false        // a map has contained the plan
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		n, ok := cl.nodeNamed(target)
 		if !ok {
 			return nil, errors.New(errUnknownNode(target))
 		}
-		home, resting := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
+		home, notMoving := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
 		atHome := home != nil && set.Minus(home.Slots).IsEmpty()
-		if resting && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || atHome) {
+		if notMoving && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || atHome) {
 			return nil, nil
 		}
 		if f := &m.Failure; plannedAt != 0 && f.Epoch > plannedAt && !f.Slots.Intersect(set).IsEmpty() {

@@ -54,7 +54,7 @@ type slotFigures struct {
 // A slotMetric is a field of the reply for a slot.
 type slotMetric struct {
 	name string
-	kind string // the word of cluster-slot-stats-enabled that enables it; empty if it needs none
+	kind string // the word in cluster-slot-stats-enabled that enables the metric; empty if always on
 	of   func(f slotFigures) int64
 }
 
@@ -82,18 +82,18 @@ func slotStats(node *core.Node, caller session.Caller, args [][]byte, out reply.
 	setting := node.Config.Get("cluster-slot-stats-enabled")
 	metrics := slotMetrics(setting)
 	q := slotQuery{last: slots.Count - 1, memory: core.HasSlotStats(setting, "mem")}
-	text := errs.SubcommandArgs("CLUSTER", args[1])
+	problem := errs.SubcommandArgs("CLUSTER", args[1])
 	if command.IsWord(args[2], "SLOTSRANGE") && len(args) == 5 {
-		text = q.parseRange(args[3], args[4])
+		problem = q.parseRange(args[3], args[4])
 	} else if command.IsWord(args[2], "ORDERBY") {
-		text = q.parseOrder(metrics, args[3:])
+		problem = q.parseOrder(metrics, args[3:])
 	}
 	var list []slotFigures
-	if text == "" {
-		list, text = q.run(node, caller)
+	if problem == "" {
+		list, problem = q.run(node, caller)
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Array(len(list))
@@ -108,24 +108,24 @@ func slotStats(node *core.Node, caller session.Caller, args [][]byte, out reply.
 	}
 }
 
-func (q *slotQuery) parseRange(from, to []byte) (text string) {
-	first, firstText := integerIn(from, 0, slots.Count-1, errs.SlotRange)
-	last, lastText := integerIn(to, 0, slots.Count-1, errs.SlotRange)
+func (q *slotQuery) parseRange(from, to []byte) (problem string) {
+	first, firstProblem := integerIn(from, 0, slots.Count-1, errs.SlotRange)
+	last, lastProblem := integerIn(to, 0, slots.Count-1, errs.SlotRange)
 	q.first, q.last = int(first), int(last)
 	if first > last {
-		text = fmt.Sprintf(errs.SlotStatsRange, first, last)
+		problem = fmt.Sprintf(errs.SlotStatsRange, first, last)
 	}
-	return cmp.Or(firstText, lastText, text)
+	return cmp.Or(firstProblem, lastProblem, problem)
 }
 
 // parseOrder parses the arguments after ORDERBY.
-func (q *slotQuery) parseOrder(metrics []slotMetric, args [][]byte) (text string) {
+func (q *slotQuery) parseOrder(metrics []slotMetric, args [][]byte) (problem string) {
 	i := slices.IndexFunc(metrics, func(m slotMetric) bool { return command.IsWord(args[0], strings.ToUpper(m.name)) })
 	if i < 0 {
 		return errs.SlotStatsMetric
 	}
 	q.orderBy = metrics[i].of
-	for args = args[1:]; len(args) > 0 && text == ""; args = args[1:] {
+	for args = args[1:]; len(args) > 0 && problem == ""; args = args[1:] {
 		repeated := q.direction != 0
 		switch {
 		case command.IsWord(args[0], "ASC"):
@@ -134,22 +134,22 @@ func (q *slotQuery) parseOrder(metrics []slotMetric, args [][]byte) (text string
 			q.direction = -1
 		case command.IsWord(args[0], "LIMIT") && len(args) > 1:
 			repeated, args = q.limit != 0, args[1:]
-			q.limit, text = integerIn(args[0], 1, slots.Count, errs.SlotStatsLimit)
+			q.limit, problem = integerIn(args[0], 1, slots.Count, errs.SlotStatsLimit)
 		default:
-			text = errs.Syntax
+			problem = errs.Syntax
 		}
 		if repeated {
-			text = cmp.Or(text, errs.SlotStatsRepeated)
+			problem = cmp.Or(problem, errs.SlotStatsRepeated)
 		}
 	}
-	return text
+	return problem
 }
 
 // run returns the slots of the reply, or an error text.
-func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigures, text string) {
-	sizes, text := q.sizes(node, caller)
-	if text != "" {
-		return nil, text
+func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigures, problem string) {
+	sizes, problem := q.sizes(node, caller)
+	if problem != "" {
+		return nil, problem
 	}
 	for slot := range shardSlots(node, caller).Intersect(slots.Range(q.first, q.last)).Slots() {
 		list = append(list, slotFigures{slot, sizes[slot-q.first], node.Stats.Costs.Slots.Of(slot)})
@@ -161,29 +161,29 @@ func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigu
 }
 
 // sizes returns the size of each slot from first to last. In a sharded cluster it asks the groups of the caller's shard.
-func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSize, text string) {
+func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSize, problem string) {
 	caller.HandOff()
 	if !node.ClusterMap().IsSpread() {
 		caller.AwaitState()
 		return q.sizesIn(node.Machine), ""
 	}
-	if text := caller.AwaitCluster(); text != "" {
-		return nil, text
+	if problem := caller.AwaitCluster(); problem != "" {
+		return nil, problem
 	}
-	answers, text := caller.Client().Gather(caller.Command(), [][]byte{[]byte("cluster"), []byte("slot-stats"),
+	answers, problem := caller.Client().Gather(caller.Command(), [][]byte{[]byte("cluster"), []byte("slot-stats"),
 		[]byte(strconv.Itoa(q.first)), []byte(strconv.Itoa(q.last)), strconv.AppendBool(nil, q.memory)})
 	sum = make([]slotSize, q.last-q.first+1)
 	inGroup := make([]slotSize, q.last-q.first+1)
 	for _, answer := range answers {
 		encoded, _ := output.BulkIn(answer)
 		if _, err := binary.Decode(encoded, binary.BigEndian, inGroup); err != nil {
-			return nil, cmp.Or(text, errs.Uncertain)
+			return nil, cmp.Or(problem, errs.Uncertain)
 		}
 		for i, size := range inGroup {
 			sum[i] = slotSize{sum[i].Keys + size.Keys, sum[i].Bytes + size.Bytes}
 		}
 	}
-	return sum, text
+	return sum, problem
 }
 
 // slotSizesInCopy answers the request of slotQuery.sizes for one group.

@@ -23,7 +23,7 @@ type Catalog struct {
 // Commands declares COMMAND.
 func (ct *Catalog) Commands() []*command.Spec {
 	const flags = command.Loading | command.Stale
-	const each = "O(N) where N is the number of commands to look up"
+	const perCommand = "O(N) where N is the number of commands to look up"
 	withArgument := command.EarlierArity{Below: fsm.LevelRedis8, Arity: -4}
 	unordered := []string{"nondeterministic_output_order"}
 	return []*command.Spec{{Name: "command", Summary: "Describe all commands", Since: "2.8.13", Group: "server",
@@ -32,7 +32,7 @@ func (ct *Catalog) Commands() []*command.Spec {
 			{Name: "count", Summary: "Get the total number of commands", Since: "2.8.13", Complexity: "O(1)", Flags: flags,
 				Categories: command.CatConnection, Handler: session.Handler(ct.commandCount)},
 			{Name: "docs", Usage: "[command-name [command-name ...]]", Summary: "Get the documentation of commands", Since: "7.0.0",
-				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
+				Complexity: perCommand, Flags: flags, Categories: command.CatConnection, Tips: unordered,
 				Handler: session.Handler(ct.commandDocs)},
 			{Name: "getkeys", Usage: "command [arg [arg ...]]", Summary: "Return the keys of a full command", Since: "2.8.13",
 				Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
@@ -42,7 +42,7 @@ func (ct *Catalog) Commands() []*command.Spec {
 				Since:   "7.0.0", Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
 				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys), Earlier: withArgument},
 			{Name: "info", Usage: "[command-name [command-name ...]]", Summary: "Describe some commands, or all", Since: "2.8.13",
-				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
+				Complexity: perCommand, Flags: flags, Categories: command.CatConnection, Tips: unordered,
 				Handler: session.Handler(ct.writeCommandInfo)},
 			{Name: "list", Usage: "[FILTERBY filterby=<MODULE module-name | ACLCAT category | PATTERN pattern>]",
 				Summary: "List the names of commands", Since: "7.0.0", Complexity: "O(N) where N is the total number of Redis commands",

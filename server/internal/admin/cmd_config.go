@@ -84,28 +84,28 @@ func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink
 		out.Error("ERR " + err.Error())
 		return
 	}
-	text := ""
+	problem := ""
 	if err := cf.Node.Config.Apply(changes); err != nil {
-		text = "ERR " + err.Error()
+		problem = "ERR " + err.Error()
 	} else if settings := replicatedSettings(changes); len(settings) > 0 {
-		text = setReplicated(caller, settings...)
-		if err := cf.Node.Config.CheckLevel(changes); err != nil && strings.HasPrefix(text, "ERR CONFIG SET failed") {
-			text = "ERR " + err.Error()
+		problem = setReplicated(caller, settings...)
+		if err := cf.Node.Config.CheckLevel(changes); err != nil && strings.HasPrefix(problem, "ERR CONFIG SET failed") {
+			problem = "ERR " + err.Error()
 		}
 	}
-	if text != "" {
+	if problem != "" {
 		if err := cf.Node.Config.Revert(changes); err != nil {
 			cf.Node.Log.Error("parameters could not be changed back", "error", err)
 		}
-		out.Error(text)
+		out.Error(problem)
 		return
 	}
 	cf.Changed()
 	out.Status("OK")
 }
 
-// replicatedSettings returns the changes to replicated parameters. It leaves out immutable ones: they were compared with the value on this
-// node, which may be lagging.
+// replicatedSettings returns the changes to replicated parameters. It leaves out immutable parameters: their values were only checked
+// against this node's, which may be stale, so proposing them could change the cluster's values.
 func replicatedSettings(changes []config.Change) []fsm.Setting {
 	var settings []fsm.Setting
 	for _, c := range changes {
@@ -118,14 +118,14 @@ func replicatedSettings(changes []config.Change) []fsm.Setting {
 
 // setReplicated sets replicated parameters with one entry. It returns the error for the client, or "".
 func setReplicated(caller session.Caller, settings ...fsm.Setting) string {
-	answer, text := caller.ProposeItem(fsm.SetParameters(settings...))
-	if text == "" && len(answer) > 3 && answer[0] == '-' {
-		text = string(answer[1 : len(answer)-2])
+	answer, problem := caller.ProposeItem(fsm.SetParameters(settings...))
+	if problem == "" && len(answer) > 3 && answer[0] == '-' {
+		problem = string(answer[1 : len(answer)-2])
 	}
-	if text == "" {
-		_ = caller.AwaitOwnWrites() // for the other clients of this node. After an error the change is still committed
+	if problem == "" {
+		_ = caller.AwaitOwnWrites() // so that this node's other clients see the change; it is committed even if this fails
 	}
-	return text
+	return problem
 }
 
 func (cf *Config) configRewrite(caller session.Caller, _ [][]byte, out reply.Sink) {

@@ -47,10 +47,10 @@ type debugSubcommand struct {
 }
 
 func (dbg *Debug) debugVerbs() []debugSubcommand {
-	const any = 1<<31 - 1 // the maximum number of arguments of a request
+	const unlimited = 1<<31 - 1 // the maximum number of arguments of a request
 	return []debugSubcommand{
 		{"digest", "", 0, 0, dbg.debugDigest, "Return a digest of all data, including everything that was acknowledged before."},
-		{"digest-value", "<key> [<key> ...]", 0, any, debugDigestValue, "Return a digest of the value of each key."},
+		{"digest-value", "<key> [<key> ...]", 0, unlimited, debugDigestValue, "Return a digest of the value of each key."},
 		{"error", "<string>", 1, 1, debugError, "Return the given error."},
 		{"group", "<number> [DIGESTS]", 1, 2, dbg.debugGroup,
 			"Describe this node's copy of a group: its voters, its slots, and with DIGESTS a digest of each slot that has keys."},
@@ -64,7 +64,7 @@ func (dbg *Debug) debugVerbs() []debugSubcommand {
 		{"quicklist-packed-threshold", "<size>", 1, 1, debugListPacked,
 			"Set the size in bytes from which on an element of a list has a node of its own. " +
 				"It applies to all nodes of the cluster; 0 means the default."},
-		{"reload", "[NOFLUSH] [MERGE]", 0, any, dbg.debugReload, "Write a snapshot of this node's data to memory, and load it."},
+		{"reload", "[NOFLUSH] [MERGE]", 0, unlimited, dbg.debugReload, "Write a snapshot of this node's data to memory, and load it."},
 		{"reply-copy-avoidance", "0", 1, 1, debugCopyAvoidance, "Confirm that values are copied into reply buffers. This cannot be changed."},
 		{"replybuffer", "<PEAK-RESET-TIME <never|reset|ms> | RESIZING <0|1>>", 2, 2, dbg.debugReplyBuffer,
 			"Set how long a client must be idle before its reply buffer shrinks."},

@@ -20,8 +20,8 @@ import (
 
 // awaitLinearizable waits until this node's data is as recent as a linearizable read requires. If that fails, it returns the error text.
 func (dbg *Debug) awaitLinearizable(caller session.Caller) string {
-	if text := caller.AwaitCluster(); text != "" {
-		return text
+	if problem := caller.AwaitCluster(); problem != "" {
+		return problem
 	}
 	err := dbg.Node.Cluster().WaitLinearizable(caller.Client().Begin(), core.RootGroup, false)
 	caller.Client().Deadline.End()
@@ -32,10 +32,11 @@ func (dbg *Debug) awaitLinearizable(caller session.Caller) string {
 }
 
 func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Sink) {
-	text, spread := dbg.awaitLinearizable(caller), dbg.Node.ClusterMap().IsSpread()
+	problem := dbg.awaitLinearizable(caller)
+	spread := dbg.Node.ClusterMap().IsSpread()
 	var pieces [][]byte
-	if text == "" && spread {
-		pieces, text = caller.Client().Gather(caller.Command(), args)
+	if problem == "" && spread {
+		pieces, problem = caller.Client().Gather(caller.Command(), args)
 	}
 	for i := range pieces {
 		pieces[i], _ = output.BulkIn(pieces[i])
@@ -46,8 +47,8 @@ func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Si
 		sum = func() { digest = dbg.Node.Machine.DebugDigestWith(pieces) }
 	}
 	switch {
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 	case !dbg.Node.Machine.WithData(sum):
 		out.Error(errs.Installing)
 	default:
@@ -58,12 +59,12 @@ func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Si
 func debugDigestValue(caller session.Caller, args [][]byte, out reply.Sink) {
 	var digests []byte
 	for _, key := range args[2:] {
-		one := caller.RunAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key})
-		if !output.IsArray(one) {
-			caller.Out().WriteReply(one)
+		answer := caller.RunAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key})
+		if !output.IsArray(answer) {
+			caller.Out().WriteReply(answer)
 			return
 		}
-		digests = append(digests, one[output.ReplyHead(one):]...)
+		digests = append(digests, answer[output.ReplyHead(answer):]...)
 	}
 	out.Array(len(args) - 2)
 	caller.Out().WriteRaw(digests)
@@ -73,7 +74,8 @@ func debugObject(caller session.Caller, args [][]byte, _ reply.Sink) {
 	caller.Out().WriteReply(caller.RunAtSlot(int(command.Slot(args[2])), args))
 }
 
-// debugInCopy is the Task of DEBUG: DIGEST, or OBJECT or DIGEST-VALUE with one key.
+// debugInCopy is the part of DEBUG that runs on a node that stores the group (a router.Task). It handles DIGEST, and OBJECT or DIGEST-VALUE
+// with one key.
 func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 	if len(call.Args) < 3 {
 		router.WithOwnership(digestOfSlots)(c, g, call, out)
@@ -105,11 +107,11 @@ func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output
 // a bug. With NOFLUSH, the existing data is kept, so the command fails if there are any keys or libraries; MERGE allows them. Other nodes
 // are not affected.
 func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Sink) {
-	beside, merge := false, false
+	noFlush, merge := false, false
 	for _, word := range args[2:] {
 		switch {
 		case command.IsWord(word, "NOFLUSH"):
-			beside = true
+			noFlush = true
 		case command.IsWord(word, "MERGE"):
 			merge = true
 		case command.IsWord(word, "NOSAVE"):
@@ -120,15 +122,17 @@ func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Si
 			return
 		}
 	}
-	if text := dbg.awaitLinearizable(caller); text != "" {
-		out.Error(text)
+	if problem := dbg.awaitLinearizable(caller); problem != "" {
+		out.Error(problem)
 		return
 	}
 	for _, g := range dbg.Groups.HostedGroups() {
-		if err := reload(caller, g.Machine, beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
+		err := reload(caller, g.Machine, noFlush && !merge)
+		if errors.Is(err, fsm.ErrReloadTwice) {
 			out.Error(errs.Reload)
 			return
-		} else if err != nil {
+		}
+		if err != nil {
 			out.Error("ERR " + err.Error())
 			return
 		}
@@ -174,8 +178,8 @@ func debugSwitch(caller session.Caller, name string, word []byte, out reply.Sink
 	if err != nil || n == 0 { // like C's atoi, an invalid number is 0
 		value = "0"
 	}
-	if text := setReplicated(caller, fsm.Setting{Name: name, Value: value}); text != "" {
-		out.Error(text)
+	if problem := setReplicated(caller, fsm.Setting{Name: name, Value: value}); problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Status("OK")
@@ -198,9 +202,8 @@ const populateBatch = 256 // keys that one entry of DEBUG POPULATE stores
 // debugPopulate stores the requested number of strings. It uses several entries, so that other clients do not have to wait
 // for all of them.
 func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.Sink) {
-	count, prefix, size := int64(0), "key", int64(0)
-	var ok bool
-	count, ok = positive(args[2], out)
+	prefix, size := "key", int64(0)
+	count, ok := positive(args[2], out)
 	if !ok {
 		return
 	}
@@ -217,14 +220,14 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 		out.Error(errs.TooLong(fsm.ParamProtoMaxBulk, size, limit))
 		return
 	}
-	if text := caller.AwaitCluster(); text != "" {
-		out.Error(text)
+	if problem := caller.AwaitCluster(); problem != "" {
+		out.Error(problem)
 		return
 	}
 	step := min(populateBatch, max(1, core.BatchBytes/(size+1)))
 	for from := int64(0); from < count; from += step {
-		if text := dbg.populate(caller, prefix, size, from, min(count, from+step)); text != "" {
-			out.Error(text)
+		if problem := dbg.populate(caller, prefix, size, from, min(count, from+step)); problem != "" {
+			out.Error(problem)
 			return
 		}
 	}
@@ -245,10 +248,11 @@ func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to 
 		}
 		pieces = append(pieces, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value})
 	}
-	_, text := caller.Client().RunEach(setnx, caller.DB(), pieces, false)
-	return text
+	_, problem := caller.Client().RunEach(setnx, caller.DB(), pieces, false)
+	return problem
 }
 
+// positive parses an integer that is at least 0. For any other input, it writes an error to out and returns false.
 func positive(arg []byte, out reply.Sink) (int64, bool) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil || n < 0 {

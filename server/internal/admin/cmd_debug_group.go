@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// debugGroup describes this node's copy of a group by the group's own state, not by the cluster map.
+// debugGroup describes this node's copy of a group using the group's own state rather than the cluster map.
 func (dbg *Debug) debugGroup(caller session.Caller, args [][]byte, out reply.Sink) {
 	number, err := strconv.Atoi(string(args[2]))
 	withDigests := len(args) > 3
@@ -24,9 +24,9 @@ func (dbg *Debug) debugGroup(caller session.Caller, args [][]byte, out reply.Sin
 		out.Error(errs.Syntax)
 		return
 	}
-	g, text := dbg.awaitCopy(caller, number)
-	if text != "" {
-		out.Error(text)
+	g, problem := dbg.awaitCopy(caller, number)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	var voters []string
@@ -50,10 +50,10 @@ func (dbg *Debug) debugGroup(caller session.Caller, args [][]byte, out reply.Sin
 	}
 }
 
-// awaitCopy returns this node's copy of a group when a read of it is linearizable, or an error text.
-func (dbg *Debug) awaitCopy(caller session.Caller, number int) (g *groups.Copy, text string) {
-	if text := caller.AwaitCluster(); text != "" {
-		return nil, text
+// awaitCopy returns this node's copy of a group once it is current enough for a linearizable read, or an error text.
+func (dbg *Debug) awaitCopy(caller session.Caller, number int) (g *groups.Copy, problem string) {
+	if problem := caller.AwaitCluster(); problem != "" {
+		return nil, problem
 	}
 	g = dbg.Groups.Hosted(number)
 	if g == nil {

@@ -33,14 +33,14 @@ type failover struct {
 
 func (rf *Raft) failoverCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	id := ""
-	f, text := parseFailover(args[1:])
+	f, problem := parseFailover(args[1:])
 	if caller.Client().Options.Clustered {
-		text = errs.ClusterFailover
-	} else if text == "" {
-		id, text = f.target(rf.Node)
+		problem = errs.ClusterFailover
+	} else if problem == "" {
+		id, problem = f.target(rf.Node)
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	timeout := rf.Node.Settings.RequestTimeout()
@@ -53,7 +53,7 @@ func (rf *Raft) failoverCommand(caller session.Caller, args [][]byte, out reply.
 	okOrError(out, changeError(rf.Node, rf.Node.Cluster().TransferLeadership(ctx, core.RootGroup, id)))
 }
 
-func parseFailover(args [][]byte) (f failover, text string) {
+func parseFailover(args [][]byte) (f failover, problem string) {
 	if len(args) == 1 && command.IsWord(args[0], "ABORT") {
 		return f, errs.NoFailover
 	}
@@ -87,7 +87,7 @@ func parseFailover(args [][]byte) (f failover, text string) {
 }
 
 // target returns the ID of the node that should lead, or an error text. The ID is empty if any node will do.
-func (f *failover) target(node *core.Node) (id, text string) {
+func (f *failover) target(node *core.Node) (id, problem string) {
 	if node.ClusterMap().IsSpread() {
 		return "", errs.FailoverSpread
 	}

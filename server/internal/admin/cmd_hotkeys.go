@@ -43,34 +43,35 @@ func (hk *HotKeys) Commands() []*command.Spec {
 }
 
 func (hk *HotKeys) start(caller session.Caller, args [][]byte, out reply.Sink) {
-	keys, o := &hk.Node.Stats.Costs.HotKeys, hotspots.Options{Count: 10, Sample: 1}
-	rest, text := parseHotMetrics(&o, args[2:])
-	for text == "" && len(rest) > 0 {
-		rest, text = hk.parseOption(caller, &o, rest)
+	keys := &hk.Node.Stats.Costs.HotKeys
+	o := hotspots.Options{Count: 10, Sample: 1}
+	rest, problem := parseHotMetrics(&o, args[2:])
+	for problem == "" && len(rest) > 0 {
+		rest, problem = hk.parseOption(caller, &o, rest)
 	}
-	if keys.Active() || text == "" && !keys.Start(o) {
-		text = errs.HotActive
+	if keys.Active() || problem == "" && !keys.Start(o) {
+		problem = errs.HotActive
 	}
-	okOrError(out, text)
+	okOrError(out, problem)
 }
 
-// integerIn parses an integer from least to most. For anything else it returns the error text invalid.
-func integerIn(arg []byte, least, most int64, invalid string) (n int64, text string) {
+// integerIn parses an integer in the range [lowest, highest]. For any other input, it returns invalid as the error text.
+func integerIn(arg []byte, lowest, highest int64, invalid string) (n int64, problem string) {
 	n, ok := fsm.ParseInt(arg)
-	if !ok || n < least || n > most {
+	if !ok || n < lowest || n > highest {
 		return 0, invalid
 	}
 	return n, ""
 }
 
 // parseHotMetrics reads the METRICS option, and returns the arguments after it. Like Redis, it skips an unknown metric.
-func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text string) {
+func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, problem string) {
 	if len(args) < 2 || !command.IsWord(args[0], "METRICS") {
 		return nil, errs.HotNoMetrics
 	}
-	n, text := integerIn(args[1], 1, 2, errs.HotMetricsCount)
-	if text != "" {
-		return nil, text
+	n, problem := integerIn(args[1], 1, 2, errs.HotMetricsCount)
+	if problem != "" {
+		return nil, problem
 	}
 	args = args[2:]
 	if len(args) < int(n) {
@@ -90,46 +91,47 @@ func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text st
 }
 
 // parseOption reads one option of HOTKEYS START, and returns the arguments after it.
-func (hk *HotKeys) parseOption(caller session.Caller, o *hotspots.Options, args [][]byte) (rest [][]byte, text string) {
+func (hk *HotKeys) parseOption(caller session.Caller, o *hotspots.Options, args [][]byte) (rest [][]byte, problem string) {
 	switch option := args[0]; {
 	case len(args) < 2:
 		return nil, errs.Syntax
 	case command.IsWord(option, "COUNT"):
-		o.Count, text = integerIn(args[1], 1, 64, errs.HotCount)
+		o.Count, problem = integerIn(args[1], 1, 64, errs.HotCount)
 	case command.IsWord(option, "SAMPLE"):
-		o.Sample, text = integerIn(args[1], 1, math.MaxInt32, errs.HotSample)
+		o.Sample, problem = integerIn(args[1], 1, math.MaxInt32, errs.HotSample)
 	case command.IsWord(option, "DURATION"):
 		var seconds int64
-		seconds, text = integerIn(args[1], 1, 1_000_000, errs.HotDuration)
+		seconds, problem = integerIn(args[1], 1, 1_000_000, errs.HotDuration)
 		o.Duration = time.Duration(seconds) * time.Second
 	case !command.IsWord(option, "SLOTS"):
-		text = errs.Syntax
+		problem = errs.Syntax
 	case !caller.Client().Options.Clustered:
-		text = errs.HotNoCluster
+		problem = errs.HotNoCluster
 	case o.Slots != nil:
-		text = errs.HotSlotsRepeated
+		problem = errs.HotSlotsRepeated
 	default:
 		o.Slots = new(slots.Set)
 		return parseHotSlots(o.Slots, shardSlots(hk.Node, caller), args[1:])
 	}
-	return args[2:], text
+	return args[2:], problem
 }
 
-// parseHotSlots reads a count and that many of the allowed slots into chosen, and returns the arguments after them.
-func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest [][]byte, text string) {
-	n, text := integerIn(args[0], 1, slots.Count, errs.HotSlotsCount)
-	if text != "" {
-		return nil, text
+// parseHotSlots reads a count followed by that many slots, which must be in allowed. It adds the slots to chosen, and returns the remaining
+// arguments.
+func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest [][]byte, problem string) {
+	n, problem := integerIn(args[0], 1, slots.Count, errs.HotSlotsCount)
+	if problem != "" {
+		return nil, problem
 	}
 	args = args[1:]
 	if len(args) < int(n) {
 		return nil, errs.HotSlotsMissing
 	}
 	for _, arg := range args[:n] {
-		slot, text := integerIn(arg, 0, slots.Count-1, errs.SlotRange)
+		slot, problem := integerIn(arg, 0, slots.Count-1, errs.SlotRange)
 		switch {
-		case text != "":
-			return nil, text
+		case problem != "":
+			return nil, problem
 		case !allowed.Has(int(slot)):
 			return nil, fmt.Sprintf(errs.HotSlotElsewhere, slot)
 		case chosen.Has(int(slot)):
@@ -225,7 +227,7 @@ func writeRanks(out reply.Sink, ranks []hotspots.Rank, convert func(int64) int64
 	}
 }
 
-// writeSlotRanges writes an array for each range: with its only slot, or with its first and its last.
+// writeSlotRanges writes an array for each range: [slot] for a single slot, and [first, last] otherwise.
 func writeSlotRanges(out reply.Sink, set slots.Set) {
 	n := 0
 	for range set.Ranges() {

@@ -34,7 +34,7 @@ import (
 type Migrate struct {
 	Node       *core.Node
 	Dialer     dial.Dialer                       // nil means TCP
-	ClusterTLS func() (accept, dial *tls.Config) // returns nil without tls-cluster
+	ClusterTLS func() (accept, dial *tls.Config) // returns nil if tls-cluster is disabled
 }
 
 // Commands declares MIGRATE.
@@ -53,7 +53,8 @@ func (mg *Migrate) Commands() []*command.Spec {
 }
 
 func migrateSecrets(args [][]byte) []int {
-	return session.AppendSecretsAfter(session.AppendSecretsAfter(nil, args, "AUTH", 1), args, "AUTH2", 2)
+	secrets := session.AppendSecretsAfter(nil, args, "AUTH", 1)
+	return session.AppendSecretsAfter(secrets, args, "AUTH2", 2)
 }
 
 const (
@@ -81,7 +82,7 @@ type migration struct {
 	auth          [][]byte // the AUTH command to send first, if any
 	keys          []*migratingKey
 
-	family *Migrate
+	cmd    *Migrate // the node-wide state of the command
 	client *router.Client
 	from   *groups.Copy
 	fromDB int
@@ -99,31 +100,32 @@ type migratingKey struct {
 func migrateCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	e := caller.Command()
 	_, problem := parseMigration(args)
-	if text := cmp.Or(caller.Client().RefusesWrite(e, args), problem); text != "" {
-		out.Error(text)
+	problem = cmp.Or(caller.Client().RefusesWrite(e, args), problem)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	caller.Out().WriteReply(caller.RunAtSlot(router.SlotOf(e.Spec, args), args))
 }
 
-// migrateInCopy is the Task of MIGRATE.
+// migrateInCopy is the part of MIGRATE that runs on a node that stores the keys' group. It is a router.Task.
 func (mg *Migrate) migrateInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
-	m, text := parseMigration(call.Args)
+	m, problem := parseMigration(call.Args)
 	status := ""
-	if text == "" {
-		m.family = mg
+	if problem == "" {
+		m.cmd = mg
 		m.client = c
 		m.from = g
 		m.fromDB = call.DB
-		status, text = m.migrate()
+		status, problem = m.migrate()
 	}
-	switch text {
+	switch problem {
 	case "":
 		out.Status(status)
 	case errs.SlotMoving:
 		out.RefuseSlot()
 	default:
-		out.Error(text)
+		out.Error(problem)
 	}
 }
 
@@ -156,9 +158,9 @@ options:
 		}
 		rest = rest[n:]
 	}
-	timeout, ok := fsm.ParseInt(args[5])
-	_, okay := fsm.ParseInt(m.db)
-	if !ok || !okay {
+	timeout, timeoutOK := fsm.ParseInt(args[5])
+	_, dbOK := fsm.ParseInt(m.db)
+	if !timeoutOK || !dbOK {
 		return nil, errs.NotInteger
 	}
 	if timeout > 0 {
@@ -166,8 +168,10 @@ options:
 	}
 	named := map[string]bool{}
 	for _, key := range keys {
+		// Skip a key that is listed twice: deleting it once would look like a concurrent change to the duplicate. Without REPLACE,
+		// keep the duplicate, which the target rejects.
 		if m.replace && named[string(key)] {
-			continue // deleting the first one would look like a change of the second; without REPLACE the target rejects it
+			continue
 		}
 		named[string(key)] = true
 		m.keys = append(m.keys, &migratingKey{key: key})
@@ -176,10 +180,11 @@ options:
 }
 
 // migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that changed is sent
-// again. problem is errs.SlotMoving if the copy does not have the keys, and nothing was sent.
+// again. problem is errs.SlotMoving if this node's group no longer owns the keys' slot and nothing has been sent.
 func (m *migration) migrate() (status, problem string) {
-	if text := m.from.ReplicasError(); text != "" { // the keys could not be deleted afterwards
-		return "", text
+	problem = m.from.ReplicasError()
+	if problem != "" { // the keys could not be deleted afterwards
+		return "", problem
 	}
 	defer func() {
 		for _, k := range m.keys {
@@ -188,10 +193,13 @@ func (m *migration) migrate() (status, problem string) {
 	}()
 	moving := m.keys
 	for attempt := range migrateAttempts {
-		if text := m.dumpKeys(moving, !m.copy); text == errs.SlotMoving && attempt > 0 {
+		watchKeys := !m.copy
+		problem = m.dumpKeys(moving, watchKeys)
+		if problem == errs.SlotMoving && attempt > 0 {
 			return "", errMigrateMoved
-		} else if text != "" {
-			return "", text
+		}
+		if problem != "" {
+			return "", problem
 		}
 		moving = slices.DeleteFunc(slices.Clone(moving), func(k *migratingKey) bool { return k.payload == nil && !k.sent })
 		if len(moving) == 0 {
@@ -200,13 +208,13 @@ func (m *migration) migrate() (status, problem string) {
 		if m.client.Delays.DropsWrite() {
 			return "", errs.NoLeader
 		}
-		arrived, text := m.send(m.client.Deadline, moving)
-		changed, fault := m.deleteMigrated(arrived)
+		arrived, sendProblem := m.send(m.client.Deadline, moving)
+		changed, deleteProblem := m.deleteMigrated(arrived)
 		switch {
-		case text != "":
-			return "", text
-		case fault != "":
-			return "", fault
+		case sendProblem != "":
+			return "", sendProblem
+		case deleteProblem != "":
+			return "", deleteProblem
 		case len(changed) == 0:
 			return "OK", ""
 		}
@@ -217,10 +225,11 @@ func (m *migration) migrate() (status, problem string) {
 
 // dumpKeys reads the current values of keys. If watch is set, it also watches them for changes from now on.
 func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
-	if text := m.client.AwaitWatch(m.from); text != "" {
-		return text
+	problem = m.client.AwaitWatch(m.from)
+	if problem != "" {
+		return problem
 	}
-	machine, table := m.from.Machine, m.family.Node.Commands.Specs
+	machine, table := m.from.Machine, m.cmd.Node.Commands.Specs
 	out := output.New(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {
@@ -250,11 +259,13 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 		}
 		left, _ := fsm.ParseInt(ttl[1 : len(ttl)-2])
 		k.ttl = max(0, left)
-		if k.ttl == 0 && ttl[1] != '-' {
+		hasTTL := ttl[1] != '-' // PTTL replies with -1 or -2 otherwise
+		if k.ttl == 0 && hasTTL {
 			k.ttl = 1 // it has less than a ms left
 		}
 		k.payload = nil
-		if dump[1] != '-' {
+		exists := dump[1] != '-' // DUMP replies with $-1 for a missing key
+		if exists {
 			k.payload = dump[output.ReplyHead(dump) : len(dump)-2]
 		}
 	}
@@ -264,6 +275,7 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 // deleteMigrated deletes the keys that the target has received, unless the command copies them. It returns those that have
 // changed since they were sent.
 func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratingKey, problem string) {
+	const deletedOneKey = "*1\r\n:1\r\n" // EXEC's reply when the DEL succeeded
 	if m.copy {
 		return nil, ""
 	}
@@ -271,9 +283,9 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 		var items [][]byte
 		var asked []*migratingKey
 		for _, k := range keys {
-			watched, same := m.from.Machine.Vouch(&k.watcher)
+			watched, unchanged := m.from.Machine.Vouch(&k.watcher)
 			switch {
-			case !same:
+			case !unchanged:
 				changed = append(changed, k)
 			case k.payload != nil:
 				item := logitem.Append(nil, m.fromDB, [][]byte{[]byte("DEL"), k.key})
@@ -290,7 +302,7 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 				return nil, errMigrateMoved
 			case result.Failure != "":
 				return nil, string(result.Failure)
-			case string(result.Reply) != "*1\r\n:1\r\n":
+			case string(result.Reply) != deletedOneKey:
 				changed = append(changed, asked[i])
 			}
 		}
@@ -316,12 +328,12 @@ const (
 	migrateLine  = 4 << 10  // longest line of a reply, in bytes
 )
 
-// send sends keys to the other server, with TLS under tls-cluster. It returns the keys that were accepted, and an error text if any were
-// not.
+// send sends keys to the other server, using TLS if tls-cluster is enabled. It returns the keys that were accepted, and an error text if
+// any were not.
 func (m *migration) send(requests *deadline.Context, keys []*migratingKey) (arrived []*migratingKey, problem string) {
-	_, secure := m.family.ClusterTLS()
+	_, secure := m.cmd.ClusterTLS()
 	ctx := requests.Begin(m.timeout)
-	conn, err := dial.TCP(ctx, m.family.Dialer, m.addr, secure)
+	conn, err := dial.TCP(ctx, m.cmd.Dialer, m.addr, secure)
 	requests.End()
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -340,26 +352,28 @@ func (m *migration) send(requests *deadline.Context, keys []*migratingKey) (arri
 		greeting = [][][]byte{m.auth, greeting[0]}
 	}
 	for _, words := range greeting {
-		if refused, fault := l.ask(resp.AppendCommand(nil, words)); refused != "" || fault != "" {
-			return nil, refused + fault
+		replyProblem, ioProblem := l.ask(resp.AppendCommand(nil, words))
+		if replyProblem != "" || ioProblem != "" {
+			return nil, replyProblem + ioProblem
 		}
 	}
 	var request []byte
 	for _, k := range keys {
 		request = k.request(request, m.replace)
 	}
-	if fault := l.send(request); fault != "" {
-		return nil, fault
+	if ioProblem := l.send(request); ioProblem != "" {
+		return nil, ioProblem
 	}
 	for _, k := range keys {
-		switch refused, fault := l.answer(); {
-		case fault != "":
-			return arrived, fault
-		case refused == "":
+		replyProblem, ioProblem := l.answer()
+		switch {
+		case ioProblem != "":
+			return arrived, ioProblem
+		case replyProblem == "":
 			k.sent = true
 			arrived = append(arrived, k)
 		case problem == "":
-			problem = refused
+			problem = replyProblem
 		}
 	}
 	return arrived, problem
@@ -372,14 +386,14 @@ type migrationLink struct {
 	timeout time.Duration
 }
 
-func (l *migrationLink) ask(request []byte) (refused, fault string) {
-	if fault := l.send(request); fault != "" {
-		return "", fault
+func (l *migrationLink) ask(request []byte) (replyProblem, ioProblem string) {
+	if ioProblem := l.send(request); ioProblem != "" {
+		return "", ioProblem
 	}
 	return l.answer()
 }
 
-func (l *migrationLink) send(request []byte) (fault string) {
+func (l *migrationLink) send(request []byte) (ioProblem string) {
 	for len(request) > 0 {
 		_ = l.conn.SetDeadline(time.Now().Add(l.timeout))
 		n, err := l.conn.Write(request[:min(len(request), migrateChunk)])
@@ -392,7 +406,7 @@ func (l *migrationLink) send(request []byte) (fault string) {
 }
 
 // answer reads the reply to one request. The reply is a single line: OK, a number, or an error.
-func (l *migrationLink) answer() (refused, fault string) {
+func (l *migrationLink) answer() (replyProblem, ioProblem string) {
 	_ = l.conn.SetDeadline(time.Now().Add(l.timeout))
 	line, err := l.in.ReadSlice('\n')
 	switch {

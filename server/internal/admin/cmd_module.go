@@ -11,9 +11,9 @@ import (
 // ModuleCommands returns the commands for modules. The modules that they list are built in, and no others can be loaded.
 func (ct *Catalog) ModuleCommands() []*command.Spec {
 	const (
-		flags  = command.Admin | command.NoScript
-		change = flags | command.NoAsyncLoading
-		none   = "Always returns an error: modules cannot be loaded or unloaded."
+		flags       = command.Admin | command.NoScript
+		change      = flags | command.NoAsyncLoading
+		unsupported = "Always returns an error: modules cannot be loaded or unloaded."
 	)
 	return []*command.Spec{{Name: "module", Group: "server", Since: "4.0.0", Summary: "A container for commands about modules",
 		Complexity: "Depends on subcommand.", Level: fsm.LevelFailover, Sub: []*command.Spec{
@@ -22,12 +22,12 @@ func (ct *Catalog) ModuleCommands() []*command.Spec {
 				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(ct.moduleList),
 				Differs: "Lists the built-in features under the names of the corresponding Redis modules."},
 			{Name: "load", Usage: "path [arg [arg ...]]", Summary: "Load a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
-				Handler: session.Handler(moduleChange), Differs: none},
+				Handler: session.Handler(moduleChange), Differs: unsupported},
 			{Name: "loadex", Usage: "path [CONFIG name value [CONFIG name value ...]] [ARGS arg [arg ...]]",
 				Summary: "Load a module with its own configuration",
-				Since:   "7.0.0", Complexity: "O(1)", Flags: change, Handler: session.Handler(moduleChange), Differs: none},
+				Since:   "7.0.0", Complexity: "O(1)", Flags: change, Handler: session.Handler(moduleChange), Differs: unsupported},
 			{Name: "unload", Usage: "name", Summary: "Unload a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
-				Handler: session.Handler(moduleChange), Differs: none},
+				Handler: session.Handler(moduleChange), Differs: unsupported},
 			command.HelpSub("5.0.0", session.Handler(session.Help)),
 		}}}
 }

@@ -42,19 +42,19 @@ type Raft struct {
 // Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of the
 // subcommands that do the same as INFO raft and SAVE. others are the subcommands that other packages declare.
 func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Spec) []*command.Spec {
-	const look = command.NoScript | command.Loading | command.Stale
+	const query = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
 	return []*command.Spec{{Name: RaftName, Summary: "A container for commands that administer the cluster",
 		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: slices.Concat([]*command.Spec{
 			{Name: "status", Summary: "Return the state of this node and its group", Complexity: "O(1)",
-				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: status},
+				Flags: query, Tips: []string{"nondeterministic_output"}, Handler: status},
 			{Name: "members", Summary: "List the nodes of the group", Complexity: "O(N) where N is the number of nodes",
-				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: session.Handler(rf.raftMembers)},
+				Flags: query, Tips: []string{"nondeterministic_output"}, Handler: session.Handler(rf.raftMembers)},
 			{Name: "ready", Summary: "Return OK if this node can serve clients: it has caught up and can reach a leader that has a " +
 				"majority",
-				Complexity: "O(1)", Flags: look | command.NoAuth, Level: fsm.LevelFailover, Handler: session.Handler(rf.raftReady)},
+				Complexity: "O(1)", Flags: query | command.NoAuth, Level: fsm.LevelFailover, Handler: session.Handler(rf.raftReady)},
 			{Name: "safetostop", Summary: "Return OK if this node can be stopped now without any group losing its majority",
-				Complexity: "O(N) where N is the number of groups", Flags: look | command.NoAuth | command.NoMulti,
+				Complexity: "O(N) where N is the number of groups", Flags: query | command.NoAuth | command.NoMulti,
 				Level: fsm.LevelSafeguards, Handler: session.Handler(rf.raftSafeToStop)},
 			{Name: "add", Usage: "id host:port", Summary: "Add a node, given its ID and the address that other nodes connect to",
 				Complexity: "O(1)", Flags: change, Handler: rf.changeMembers(addMember)},
@@ -76,7 +76,7 @@ func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Sp
 				Handler: session.Handler(rf.raftDigest)},
 			session.OnceCommand(),
 			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for this connection's reads",
-				Complexity: "O(1)", Flags: look, Handler: session.Handler(rf.raftConsistency)},
+				Complexity: "O(1)", Flags: query, Handler: session.Handler(rf.raftConsistency)},
 		}, rf.raftGroupCommands(), others, []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
 }
 
@@ -110,9 +110,9 @@ func (rf *Raft) changeMembers(verb memberVerb) session.Handler {
 // In a sharded cluster each group records its own digest. The reply is group 0's, followed by an array for each data group: its number, the
 // index and the digest.
 func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
-	answer, text := caller.ProposeItem(fsm.TakeDigest())
-	if text != "" {
-		out.Error(text)
+	answer, problem := caller.ProposeItem(fsm.TakeDigest())
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	elements, m := output.ElementsOf(answer), rf.Node.ClusterMap()
@@ -171,10 +171,11 @@ func (rf *Raft) raftReady(caller session.Caller, _ [][]byte, out reply.Sink) {
 		out.Error(errs.CatchingUp)
 		return
 	}
-	err := c.WaitLinearizable(caller.Client().Deadline.Begin(min(readyTimeout, rf.Node.Settings.RequestTimeout())), core.RootGroup, false)
+	timeout := min(readyTimeout, rf.Node.Settings.RequestTimeout())
+	err := c.WaitLinearizable(caller.Client().Deadline.Begin(timeout), core.RootGroup, false)
 	caller.Client().Deadline.End()
-	if text := errs.ReadError(err); text != "" {
-		out.Error(text)
+	if problem := errs.ReadError(err); problem != "" {
+		out.Error(problem)
 		return
 	}
 	if err := rf.Health.CheckSourceLoaded(); err != nil {
@@ -237,7 +238,7 @@ func (rf *Raft) raftMembers(caller session.Caller, _ [][]byte, out reply.Sink) {
 
 // lagOf returns how many entries a member is behind the most advanced member; -1 if that is unknown.
 //
-// Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag is
+// Members report at different times, so lagOf compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag is
 // derived from the index that it reported last.
 func lagOf(m core.Member, all []core.Member) int64 {
 	if !m.Known {

@@ -26,7 +26,7 @@ import (
 // raftGroupCommands returns the subcommands of RAFT that show and change the cluster map. They work on any node. Those that change the map
 // reply once the plan is in the map. The controllers carry the plan out afterwards.
 func (rf *Raft) raftGroupCommands() []*command.Spec {
-	const look = command.NoScript | command.Loading | command.Stale
+	const query = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin | command.NoMulti
 	const perGroup = "O(N) where N is the number of groups"
 	varies := []string{"nondeterministic_output"}
@@ -35,12 +35,12 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 			Flags: change, Handler: session.Handler(rf.raftSpread)},
 		{Name: "gather", Summary: "Move all slots back to group 0, and drop the other groups", Flags: change,
 			Handler: session.Handler(rf.raftGather)},
-		{Name: "groups", Summary: "List the groups with their slots and members", Flags: look, Tips: varies,
+		{Name: "groups", Summary: "List the groups with their slots and members", Flags: query, Tips: varies,
 			Handler: session.Handler(rf.raftGroups)},
 		{Name: "move", Usage: "slots TO target", Summary: "Move slots such as 0-99,200 to a group, or to the home group of a node",
 			Flags: change, Handler: session.Handler(rf.raftMove)},
 		{Name: "moves", Summary: "Return the planned moves, their progress on this node, and the last failure",
-			Flags: look, Tips: varies, Handler: session.Handler(rf.raftMoves)},
+			Flags: query, Tips: varies, Handler: session.Handler(rf.raftMoves)},
 		{Name: "cancelmove", Usage: "[slots]", Summary: "Cancel the planned moves of the given slots, or of all slots",
 			Flags: change, Handler: session.Handler(rf.raftCancelMove)},
 		{Name: "drain", Usage: "node", Summary: "Make a node hand over its slots and leave all data groups",
@@ -64,10 +64,10 @@ func (rf *Raft) replan(caller session.Caller, out reply.Sink, plan func(m *clust
 // replanAttempts is how many times replan tries to change a map that others are changing too.
 const replanAttempts = 100
 
-func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([]clustermap.Step, string)) (text string) {
+func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([]clustermap.Step, string)) (problem string) {
 	for range replanAttempts {
-		if text := awaitCurrentMap(caller); text != "" {
-			return text
+		if problem := awaitCurrentMap(caller); problem != "" {
+			return problem
 		}
 		m := rf.Node.ClusterMap()
 		steps, refusal := plan(m)
@@ -76,20 +76,20 @@ func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([
 		}
 		steps = placement.Request(m, steps...)
 		var answer []byte
-		answer, text = caller.ProposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps}))
-		if text != "" {
-			return text
+		answer, problem = caller.ProposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps}))
+		if problem != "" {
+			return problem
 		}
 		if answer[0] != '-' {
 			awaitCurrentMap(caller) // the change was made, even if this fails
 			return ""
 		}
-		text = output.FirstLine(answer)
-		if text != "ERR "+clustermap.ErrEpoch.Error() {
+		problem = output.FirstLine(answer)
+		if problem != "ERR "+clustermap.ErrEpoch.Error() {
 			break
 		}
 	}
-	return text
+	return problem
 }
 
 // awaitCurrentMap waits until this node has started, and knows the newest cluster map. It returns an error text if that fails.
@@ -119,7 +119,7 @@ func (rf *Raft) raftGather(caller session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 // parseSlots reads slots and ranges of slots, which are separated by commas, in any order. It returns an error text if there are none.
-func parseSlots(arg []byte) (set slots.Set, text string) {
+func parseSlots(arg []byte) (set slots.Set, problem string) {
 	for slotRange := range strings.SplitSeq(string(arg), ",") {
 		some, err := slots.Parse(slotRange)
 		if err != nil || some.IsEmpty() {
@@ -142,37 +142,37 @@ func refuseUnlessSpread(m *clustermap.Map) string {
 }
 
 func (rf *Raft) raftMove(caller session.Caller, args [][]byte, out reply.Sink) {
-	set, text := parseSlots(args[2])
+	set, problem := parseSlots(args[2])
 	if !strings.EqualFold(string(args[3]), "to") {
-		text = errs.Syntax
+		problem = errs.Syntax
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	rf.replan(caller, out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := refuseUnlessSpread(m); text != "" {
-			return nil, text
+		if problem := refuseUnlessSpread(m); problem != "" {
+			return nil, problem
 		}
-		g, text := rf.findTarget(m, string(args[4]))
-		if text != "" {
-			return nil, text
+		g, problem := rf.findTarget(m, string(args[4]))
+		if problem != "" {
+			return nil, problem
 		}
 		return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: g.Number}}}, ""
 	})
 }
 
 // findTarget returns a group that can take slots, or an error text. target is the group's number, or names its home node.
-func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Group, text string) {
+func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Group, problem string) {
 	if number, err := strconv.Atoi(target); err == nil {
 		g = m.Group(number)
 		if g == nil {
 			return nil, "ERR " + clustermap.ErrNoGroup.Error() + "; RAFT GROUPS lists them"
 		}
 	} else {
-		id, text := rf.findNode(target)
-		if text != "" {
-			return nil, text
+		id, problem := rf.findNode(target)
+		if problem != "" {
+			return nil, problem
 		}
 		g = m.HomeGroup(id)
 		if g == nil {
@@ -186,10 +186,10 @@ func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Grou
 }
 
 // findNode is like findMember, but also returns an error text for an ID that no member has.
-func (rf *Raft) findNode(node string) (id, text string) {
-	id, text = findMember(rf.Node, node)
-	if text != "" {
-		return "", text
+func (rf *Raft) findNode(node string) (id, problem string) {
+	id, problem = findMember(rf.Node, node)
+	if problem != "" {
+		return "", problem
 	}
 	var names []string
 	for _, m := range rf.Node.Cluster().Members(core.RootGroup) {
@@ -202,17 +202,17 @@ func (rf *Raft) findNode(node string) (id, text string) {
 }
 
 func (rf *Raft) raftCancelMove(caller session.Caller, args [][]byte, out reply.Sink) {
-	set, text := slots.All(), ""
+	set, problem := slots.All(), ""
 	if len(args) > 2 {
-		set, text = parseSlots(args[2])
+		set, problem = parseSlots(args[2])
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	rf.replan(caller, out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := refuseUnlessSpread(m); text != "" {
-			return nil, text
+		if problem := refuseUnlessSpread(m); problem != "" {
+			return nil, problem
 		}
 		return []clustermap.Step{{CancelMove: &clustermap.CancelMove{Slots: set}}, {SetBalancing: new(false)}}, ""
 	})
@@ -228,12 +228,12 @@ func (rf *Raft) raftUndrain(caller session.Caller, args [][]byte, out reply.Sink
 
 func (rf *Raft) setDraining(caller session.Caller, out reply.Sink, node string, draining bool) {
 	rf.replan(caller, out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := refuseUnlessSpread(m); text != "" {
-			return nil, text
+		if problem := refuseUnlessSpread(m); problem != "" {
+			return nil, problem
 		}
-		id, text := rf.findNode(node)
-		if text != "" {
-			return nil, text
+		id, problem := rf.findNode(node)
+		if problem != "" {
+			return nil, problem
 		}
 		isOtherHome := func(n core.Member) bool { return n.ID != id && m.HomeGroup(n.ID) != nil && !m.Role(n.ID).Draining }
 		if draining && !slices.ContainsFunc(rf.Node.Cluster().Members(core.RootGroup), isOtherHome) {
@@ -259,7 +259,7 @@ func (rf *Raft) raftGroups(caller session.Caller, _ [][]byte, out reply.Sink) {
 	m := rf.Node.ClusterMap()
 	out.Array(len(m.Groups))
 	for _, g := range m.Groups {
-		if g.Number == core.RootGroup { // the map has neither its members nor its status
+		if g.Number == core.RootGroup { // the map does not store group 0's members or status
 			status := c.Status(core.RootGroup)
 			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: rf.Node.Machine.Used()}
 			for _, n := range c.Members(core.RootGroup) {
@@ -270,7 +270,7 @@ func (rf *Raft) raftGroups(caller session.Caller, _ [][]byte, out reply.Sink) {
 			}
 		} else if rf.Leaders.IsLost(&g) {
 			g.Status.Leader = ""
-		} else if c.Status(core.RootGroup).LeaderID == "" { // the map gets no reports
+		} else if c.Status(core.RootGroup).LeaderID == "" { // without a leader in group 0, the status in the map is stale
 			g.Status.Leader, _ = rf.Leaders.LeaderID(&g)
 		}
 		rf.writeGroup(out, &g, waiting[g.Number])

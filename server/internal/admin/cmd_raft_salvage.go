@@ -49,23 +49,28 @@ func (rf *Raft) raftAbandon(caller session.Caller, args [][]byte, out reply.Sink
 		}
 		steps = append(steps, clustermap.Step{Abandon: &number})
 	}
-	text := awaitCurrentMap(caller)
-	if text == "" {
-		text = caller.Client().Untimed(func() string { caller.HandOff(); return rf.checkLost(steps) })
+	problem := awaitCurrentMap(caller)
+	if problem == "" {
+		problem = caller.Client().Untimed(func() string {
+			caller.HandOff()
+			return rf.checkLost(steps)
+		})
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	rf.replan(caller, out, func(*clustermap.Map) ([]clustermap.Step, string) { return steps, "" })
 }
 
-// checkLost returns an error text if the groups of the steps cannot be abandoned, or if one of them applies an item within request-timeout.
+// checkLost returns an error text if the groups named in steps cannot be abandoned, or if one of them is still alive, meaning that it
+// applies a probe item within request-timeout.
 func (rf *Raft) checkLost(steps []clustermap.Step) string {
 	m := rf.Node.ClusterMap()
 	if len(steps) > len(m.Groups) {
 		return "ERR " + clustermap.ErrNoGroup.Error()
-	} else if _, err := m.Apply(clustermap.Do(steps...)); err != nil {
+	}
+	if _, err := m.Apply(clustermap.Do(steps...)); err != nil {
 		return "ERR " + err.Error()
 	}
 	ctx, cancel := context.WithTimeout(rf.Node.Ctx, rf.Node.Settings.RequestTimeout())
@@ -100,20 +105,20 @@ func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink
 	number, err := strconv.Atoi(string(args[2]))
 	withCopy := len(args) == 4 && command.IsWord(args[3], "COPY")
 	var empty slots.Set
-	text := ""
+	problem := ""
 	switch {
 	case err != nil:
-		text = errs.NotInteger
+		problem = errs.NotInteger
 	case len(args) == 5 && command.IsWord(args[3], "EMPTY"):
-		empty, text = parseSlots(args[4])
+		empty, problem = parseSlots(args[4])
 	case len(args) > 3 && !withCopy:
-		text = errs.Syntax
+		problem = errs.Syntax
 	}
-	if text == "" {
-		text = awaitCurrentMap(caller)
+	if problem == "" {
+		problem = awaitCurrentMap(caller)
 	}
-	if text == "" {
-		text = caller.Client().Untimed(func() string {
+	if problem == "" {
+		problem = caller.Client().Untimed(func() string {
 			caller.HandOff() // it reads a whole group
 			if err := rf.salvage(out, number, withCopy, empty); err != nil {
 				return "ERR " + errs.OneLine(err.Error())
@@ -121,8 +126,8 @@ func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink
 			return ""
 		})
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 	}
 }
 
@@ -152,9 +157,11 @@ func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, empty slots.S
 	case !withCopy && empty.IsEmpty():
 		return rf.describeKeptCopy(out, g)
 	case withCopy && !g.Slots.IsEmpty():
-		if kept, err := rf.readKeptCopy(number, machine); err != nil {
+		kept, err := rf.readKeptCopy(number, machine)
+		if err != nil {
 			return err
-		} else if kept.Path == "" {
+		}
+		if kept.Path == "" {
 			return errNoKeptCopy
 		}
 		available = machine.Ownership().Complete()
@@ -188,7 +195,7 @@ func (rf *Raft) describeKeptCopy(out reply.Sink, g *clustermap.Group) error {
 // setAsideTimeout is how long readKeptCopy waits for the controller.
 const setAsideTimeout = 30 * time.Second
 
-// readKeptCopy is core.Cluster.ReadKeptCopy, after the controller has set this node's copy aside.
+// readKeptCopy waits until the controller has closed this node's copy of the group and set it aside, and then reads that copy.
 func (rf *Raft) readKeptCopy(number int, into *fsm.Machine) (core.KeptCopy, error) {
 	ctx, cancel := context.WithTimeout(rf.Node.Ctx, setAsideTimeout)
 	defer cancel()

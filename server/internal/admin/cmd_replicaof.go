@@ -41,7 +41,7 @@ const identifyTimeout = 2 * time.Second
 
 // ReplicaofCommands declares REPLICAOF and SLAVEOF.
 func (rp *Replication) ReplicaofCommands() []*command.Spec {
-	const own = "The whole cluster replicates from a Redis or Valkey server, which is allowed only while the cluster holds no keys " +
+	const differs = "The whole cluster replicates from a Redis or Valkey server, which is allowed only while the cluster holds no keys " +
 		"([migration](../migration.md)). Given the address of a member, the command does nothing. Given the address of another " +
 		"redraft node, it acts like `--join`. EXEC rejects a transaction that contains it, which is how [Redis " +
 		"Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
@@ -49,7 +49,7 @@ func (rp *Replication) ReplicaofCommands() []*command.Spec {
 		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>",
 			Summary: "Make the server a replica of another one, or a master", Since: since, Group: "server", Complexity: "O(1)",
 			Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
-			Level: fsm.LevelFailover, Handler: session.Handler(rp.replicaofCommand), Differs: own,
+			Level: fsm.LevelFailover, Handler: session.Handler(rp.replicaofCommand), Differs: differs,
 			Hooks: session.Hooks{AbortsExec: errs.ReplicaofMulti}}
 	}
 	slaveof := replicaof("slaveof", "1.0.0")
@@ -67,14 +67,14 @@ func (rp *Replication) replicaofCommand(caller session.Caller, args [][]byte, ou
 		out.Error(errs.MasterPort)
 		return
 	}
-	const longest = 255 // bytes of a host name
+	const maxHostLen = 255 // bytes of a host name
 	host := strings.ToLower(string(args[1]))
-	if host == "" || len(host) > longest || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
+	if host == "" || len(host) > maxHostLen || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
 		out.Error(errs.MasterHost)
 		return
 	}
-	if text := caller.AwaitCluster(); text != "" {
-		out.Error(text)
+	if problem := caller.AwaitCluster(); problem != "" {
+		out.Error(problem)
 		return
 	}
 	rp.followServer(caller, net.JoinHostPort(host, strconv.FormatInt(port, 10)), out)
@@ -87,7 +87,8 @@ func (rp *Replication) leaveSource(caller session.Caller, out reply.Sink) {
 		return
 	}
 	addr := rp.Node.Machine.Source().Addr
-	if changeSource(caller, fsm.LeaveSource(), out) && addr != "" {
+	left := changeSource(caller, fsm.LeaveSource(), out)
+	if left && addr != "" {
 		rp.Node.Log.Info("the migration has ended: a client has sent REPLICAOF NO ONE", "source", addr, "client", caller.Client().Addr)
 	}
 }
@@ -118,12 +119,12 @@ func (rp *Replication) followServer(caller session.Caller, addr string, out repl
 
 // changeSource proposes an item that answers with a status or an error, and passes the reply on. It reports whether the reply was a status.
 func changeSource(caller session.Caller, item []byte, out reply.Sink) bool {
-	answer, text := caller.ProposeItem(item)
-	if text == "" && answer[0] == '-' {
-		text = output.FirstLine(answer)
+	answer, problem := caller.ProposeItem(item)
+	if problem == "" && answer[0] == '-' {
+		problem = output.FirstLine(answer)
 	}
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return false
 	}
 	status := output.FirstLine(answer)
@@ -160,7 +161,8 @@ func (rp *Replication) clusterAt(addr string) (string, error) {
 	return migrator.Identify(ctx, addr, rp.SourceSettings())
 }
 
-// resolve returns host:port, and the same with each address that the host has. The system's resolver knows nothing about a Network.
+// resolve returns addr, followed by ip:port for each IP address of its host. With a custom Dialer it returns only addr, because the
+// system's resolver does not know the dialer's network.
 func (rp *Replication) resolve(ctx context.Context, addr string) []string {
 	if rp.Dialer != nil {
 		return []string{addr}
@@ -178,15 +180,20 @@ func (rp *Replication) resolve(ctx context.Context, addr string) []string {
 // The cluster ends the migration if it has everything up to the position at. cutOver reports whether the migration has ended and this node
 // is ready to serve q.
 //
-// The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has refused.
-// Otherwise both might accept writes. After any other failure cutOver tries again, for as long as the source waits.
+// The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has definitely
+// refused; otherwise the source and the cluster might both accept writes. After any other failure cutOver tries again, for as long as the
+// source waits.
 func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q replicas.Request, out reply.Sink) bool {
 	if !rp.Node.Machine.HasLevel(fsm.LevelMigration) || caller.IsReplicaOrMonitor() {
 		out.Error(errs.FailoverToMaster)
 		return false
 	}
 	var answer []byte
-	if !rp.keepTrying(caller, func() (text string) { answer, text = rp.tryCutOver(caller, at); return text }) {
+	answered := rp.keepTrying(caller, func() (problem string) {
+		answer, problem = rp.tryCutOver(caller, at)
+		return problem
+	})
+	if !answered {
 		return false
 	}
 	if answer[0] == '-' {
@@ -200,9 +207,9 @@ func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q re
 
 // tryCutOver makes one attempt to propose the cut-over, unless the source has disconnected. In that case the source has abandoned its
 // FAILOVER, and accepts writes again.
-func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (answer []byte, text string) {
-	if text := caller.AwaitCluster(); text != "" {
-		return nil, text
+func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (answer []byte, problem string) {
+	if problem := caller.AwaitCluster(); problem != "" {
+		return nil, problem
 	}
 	if caller.InputEnded() {
 		return nil, errs.NoLeader // nobody receives this, because keepTrying ends the session

@@ -31,7 +31,7 @@ type Persistence struct {
 	saving atomic.Bool // see InProgress
 
 	mu        sync.Mutex
-	cancelled *atomic.Bool // for the background snapshot; nil if there is none
+	cancelled *atomic.Bool // set to cancel the background snapshot; nil if none is running
 }
 
 // Commands declares the snapshot commands, and SHUTDOWN.
@@ -63,7 +63,7 @@ func (ps *Persistence) Commands() []*command.Spec {
 	}
 }
 
-// inBackground starts a snapshot and replies with started, the text that Redis uses.
+// inBackground starts a snapshot. On success it replies with the status text in started.
 func (ps *Persistence) inBackground(out reply.Sink, started string) {
 	c := ps.Node.Cluster()
 	switch {
@@ -132,7 +132,8 @@ func (ps *Persistence) Save(_ session.Caller, _ [][]byte, out reply.Sink) {
 // saveGroups takes a snapshot of each group of which this node has a copy. Group 0 comes last, so that LASTSAVE changes at the end.
 func (ps *Persistence) saveGroups(take func(ctx context.Context, group int) error) (err error) {
 	for _, g := range slices.Backward(ps.Groups.HostedGroups()) {
-		if failure := take(ps.Node.Ctx, g.Number); g.Number == core.RootGroup {
+		failure := take(ps.Node.Ctx, g.Number)
+		if g.Number == core.RootGroup {
 			err = cmp.Or(err, failure)
 		} else if failure != nil && g.Ctx.Err() == nil { // otherwise the node dropped the copy in the meantime
 			err = fmt.Errorf("group %d: %w", g.Number, failure)
@@ -160,13 +161,13 @@ func (ps *Persistence) LastSave() time.Time {
 func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	var save, nosave, now, force, abort, safe, failover bool
 	for _, a := range args[1:] {
-		word, ok := map[string]*bool{"save": &save, "nosave": &nosave, "now": &now, "force": &force,
+		option, ok := map[string]*bool{"save": &save, "nosave": &nosave, "now": &now, "force": &force,
 			"abort": &abort, "safe": &safe, "failover": &failover}[strings.ToLower(string(a))]
 		if !ok {
 			out.Error(errs.Syntax)
 			return
 		}
-		*word = true
+		*option = true
 	}
 	if save && nosave || abort && len(args) > 2 {
 		out.Error(errs.Syntax)
@@ -227,7 +228,8 @@ func (ps *Persistence) startSave(c core.Cluster) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	started := ps.Node.StartTask(&ps.saving, func() {
-		if err := ps.saveGroups(take); err != nil && cancelled.Load() {
+		err := ps.saveGroups(take)
+		if err != nil && cancelled.Load() {
 			ps.Node.Log.Info("a client has cancelled the snapshot")
 		} else if err != nil {
 			ps.Node.Log.Error("snapshot failed", "error", err)

@@ -27,8 +27,8 @@ func (sc *Scripts) Handlers() map[string]session.Handler {
 }
 
 func (sc *Scripts) scriptKillCommand(_ session.Caller, args [][]byte, out reply.Sink) {
-	if text := sc.Node.KillScripts(command.IsWord(args[0], "FUNCTION")); text != "" {
-		out.Error(text)
+	if problem := sc.Node.KillScripts(command.IsWord(args[0], "FUNCTION")); problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Status("OK")

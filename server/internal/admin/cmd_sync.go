@@ -39,17 +39,18 @@ func (rp *Replication) SyncCommands() []*command.Spec {
 
 // syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again. After any
 // other error except LOADING it forgets its offset, and sends SYNC.
-func syncRefusal(text string) string {
-	kind, reason, _ := strings.Cut(text, " ")
+func syncRefusal(problem string) string {
+	kind, reason, _ := strings.Cut(problem, " ")
 	switch kind {
 	case "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "BUSY":
 		return errs.NoSync + reason
 	}
-	return text
+	return problem
 }
 
 // syncCommand implements SYNC. A master of a sharded cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli
-// --cluster backup. A Redis server, which has named its port, is refused: it would replace its data with that snapshot over and over.
+// --cluster backup. A Redis server, recognized by the listening port that it has announced, is refused: it would replace its data with that
+// snapshot over and over.
 func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
 	q := *caller.Handshake()
 	shard := rp.Leaders.OwnShard(caller.Client().Options.Clustered)
@@ -83,8 +84,9 @@ func (rp *Replication) synchronize(caller session.Caller, q replicas.Request, ou
 	if caller.IsReplicaOrMonitor() {
 		return
 	}
-	if text := caller.Client().Untimed(func() string { return rp.prepareSync(caller, q) }); text != "" {
-		out.Error(syncRefusal(text))
+	problem := caller.Client().Untimed(func() string { return rp.prepareSync(caller, q) })
+	if problem != "" {
+		out.Error(syncRefusal(problem))
 		return
 	}
 	rp.attachReplica(caller, q)
@@ -109,8 +111,8 @@ func (rp *Replication) prepareSync(caller session.Caller, q replicas.Request) st
 	if !q.OnlySnapshot {
 		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}
 	}
-	if text := caller.Client().AwaitLevel(rp.Groups.Root, level, rp.Node.Settings.RequestTimeout()); text != "" {
-		return text
+	if problem := caller.Client().AwaitLevel(rp.Groups.Root, level, rp.Node.Settings.RequestTimeout()); problem != "" {
+		return problem
 	}
 	switch {
 	case !rp.Node.Machine.HasLevel(fsm.LevelMigration):
@@ -122,15 +124,18 @@ func (rp *Replication) prepareSync(caller session.Caller, q replicas.Request) st
 	case q.OnlySnapshot || rp.Feed.CanContinue(q):
 		return ""
 	}
-	if answer, text := caller.ProposeItem(fsm.StartReplication()); text != "" {
-		return text
-	} else if answer[0] == '-' {
+	answer, problem := caller.ProposeItem(fsm.StartReplication())
+	if problem != "" {
+		return problem
+	}
+	if answer[0] == '-' {
 		return output.FirstLine(answer)
 	}
 	return caller.AwaitOwnWrites()
 }
 
-// replconfCommand implements REPLCONF. ACK and GETACK get no reply, except in a transaction, whose reply needs an element.
+// replconfCommand implements REPLCONF. ACK and GETACK get no reply, except in a transaction, where EXEC's reply needs an element for each
+// command.
 func replconfCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	if len(args)%2 == 0 {
 		out.Error(errs.Syntax)
@@ -147,8 +152,8 @@ func replconfCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 			}
 			break
 		}
-		if text := setReplicaOption(caller.Handshake(), args[0], args[1]); text != "" {
-			out.Error(text)
+		if problem := setReplicaOption(caller.Handshake(), args[0], args[1]); problem != "" {
+			out.Error(problem)
 			return
 		}
 	}

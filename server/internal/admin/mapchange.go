@@ -24,29 +24,30 @@ const (
 	// changeTimeout is how long a command waits for a change of roles or members. moveTimeout is how long it waits for slots to move.
 	changeTimeout = time.Minute
 	moveTimeout   = 10 * time.Minute
-	// goalPause is the time after which a goal is checked again although the map has not changed.
+	// goalPause is how often a goal is checked while the map does not change.
 	goalPause = 50 * time.Millisecond
 )
 
-// A goal compares a map with the desired state. It returns steps that lead there, or errPending if there is only something to wait for.
-// Without steps and without an error the goal is reached. The text of any other error is the reply to the client.
+// A goal compares a map with the desired state. It returns the steps that lead to that state, or errPending if it can only wait. If it
+// returns no steps and no error, the goal is reached. The text of any other error is the reply to the client.
 type goal func(m *clustermap.Map) ([]clustermap.Step, error)
 
 var errPending = errors.New(errs.StillChanging)
 
-// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so it
-// does not matter what becomes of a proposal. The goal never gets a map that is older than the call.
+// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so a
+// lost or late proposal does no harm. Every map that the goal sees includes the changes that were made before reach was called.
 func (cl *Cluster) reach(ctx context.Context, g goal) error {
 	for stale := true; ; {
 		if stale {
-			read, cancel := context.WithTimeout(ctx, cl.Node.Settings.RequestTimeout())
-			text := errs.ReadError(cl.Node.Cluster().WaitLinearizable(read, core.RootGroup, false))
+			readCtx, cancel := context.WithTimeout(ctx, cl.Node.Settings.RequestTimeout())
+			problem := errs.ReadError(cl.Node.Cluster().WaitLinearizable(readCtx, core.RootGroup, false))
 			cancel()
-			if text != "" {
-				return errors.New(text)
+			if problem != "" {
+				return errors.New(problem)
 			}
 		}
-		changed, m := cl.Groups.MapChanged(), cl.Node.ClusterMap()
+		changed := cl.Groups.MapChanged()
+		m := cl.Node.ClusterMap()
 		steps, err := g(m)
 		stale = len(steps) > 0
 		if stale {
@@ -93,8 +94,8 @@ func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(cl
 // await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
 func await(caller session.Caller, limit time.Duration, work func(ctx context.Context) error) string {
 	return caller.Client().Untimed(func() string {
-		if text := caller.AwaitCluster(); text != "" {
-			return text
+		if problem := caller.AwaitCluster(); problem != "" {
+			return problem
 		}
 		caller.HandOff()
 		ctx, cancel := context.WithCancel(caller.Client().Deadline.Begin(limit))
@@ -107,7 +108,7 @@ func await(caller session.Caller, limit time.Duration, work func(ctx context.Con
 	})
 }
 
-// awaitGoal is await for Cluster.reach.
+// awaitGoal drives the cluster towards goal g for at most limit. It returns an error text if the goal is not reached.
 func (cl *Cluster) awaitGoal(caller session.Caller, limit time.Duration, g goal) string {
 	return await(caller, limit, func(ctx context.Context) error { return cl.reach(ctx, g) })
 }
@@ -136,7 +137,7 @@ func (t *toolState) claimed() slots.Set {
 	return t.slots
 }
 
-// list notes the nodes of a map.
+// list records the names of the nodes in m, for wasListed.
 func (t *toolState) list(m topology.Map) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -171,10 +172,11 @@ func (cl *Cluster) ProposeClaim() {
 		defer cancel()
 		claim := cl.tools.claimed()
 		var refusal error
-		if err := cl.reach(ctx, func(m *clustermap.Map) (steps []clustermap.Step, _ error) {
+		err := cl.reach(ctx, func(m *clustermap.Map) (steps []clustermap.Step, _ error) {
 			steps, refusal = cl.claimSteps(m, claim)
 			return steps, nil
-		}); err != nil {
+		})
+		if err != nil {
 			return // the next tick tries again
 		}
 		if refusal != nil {
@@ -186,7 +188,7 @@ func (cl *Cluster) ProposeClaim() {
 }
 
 // AwaitMasterRole waits until a node that joined through MEET is what the tools expect: a master with the slots that it has claimed. It
-// gives up after changeTimeout, and the work continues without it.
+// gives up after changeTimeout, and the change then continues in the background.
 func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
 	ctx, cancel := context.WithTimeout(cl.Node.Ctx, changeTimeout)
 	defer cancel()
@@ -221,5 +223,5 @@ func claimsDone(m *clustermap.Map) bool {
 // Claim returns the slots from ADDSLOTS that are not in the cluster map yet.
 func (cl *Cluster) Claim() slots.Set { return cl.tools.claimed() }
 
-// SetClaim takes over the Claim of the previous server in the process.
+// SetClaim restores the slots that Claim returned on the server that this one replaces in the same process.
 func (cl *Cluster) SetClaim(set slots.Set) { cl.tools.claim(set) }

@@ -30,7 +30,7 @@ func (ms *Members) change(ctx context.Context, request memberRequest) string {
 		return errs.MemberName
 	}
 	c := ms.Node.Cluster()
-	search, cancel := context.WithTimeout(ctx, ms.Node.Settings.RequestTimeout())
+	searchCtx, cancel := context.WithTimeout(ctx, ms.Node.Settings.RequestTimeout())
 	defer cancel()
 	for attempts := 0; !c.Removed(core.RootGroup); attempts++ {
 		status := c.Status(core.RootGroup)
@@ -44,7 +44,7 @@ func (ms *Members) change(ctx context.Context, request memberRequest) string {
 		if !answer.repeat {
 			return answer.refusal
 		}
-		if c.AwaitRetry(search, core.RootGroup, attempts) != nil {
+		if c.AwaitRetry(searchCtx, core.RootGroup, attempts) != nil {
 			return cmp.Or(answer.refusal, notLeaderError(ms.Node))
 		}
 	}
@@ -102,7 +102,7 @@ func (ms *Members) awaitChange(ctx context.Context, request memberRequest, answe
 	}
 }
 
-// Answer answers the request AskMembers. body follows its first byte.
+// Answer serves an AskMembers request. body is the request without its first byte.
 func (ms *Members) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	request, ok := decodeMemberRequest(body)
 	if !ok {
@@ -177,7 +177,7 @@ func (ms *Members) apply(ctx context.Context, verb memberVerb, id, addr string) 
 
 // findMember returns the ID of a member, or an error text. name is the member's client address, its cluster address, or its ID. A word
 // without a colon counts as an ID, and is not checked.
-func findMember(node *core.Node, name string) (id, text string) {
+func findMember(node *core.Node, name string) (id, problem string) {
 	members := node.Cluster().Members(core.RootGroup)
 	if !strings.Contains(name, ":") || slices.ContainsFunc(members, func(m core.Member) bool { return m.ID == name }) {
 		return name, ""

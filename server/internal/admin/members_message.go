@@ -48,7 +48,8 @@ type memberAnswer struct {
 
 func (q memberRequest) encode() []byte {
 	b := binary.AppendUvarint([]byte{AskMembers, byte(q.verb)}, q.term)
-	return wire.AppendBytes(wire.AppendBytes(b, q.node), q.addr)
+	b = wire.AppendBytes(b, q.node)
+	return wire.AppendBytes(b, q.addr)
 }
 
 // decodeMemberRequest reads what follows AskMembers. It ignores fields that later versions append.
@@ -63,7 +64,9 @@ func (a memberAnswer) encode() []byte {
 	if a.repeat {
 		b[0] = 1
 	}
-	return binary.AppendUvarint(wire.AppendBytes(wire.AppendBytes(b, a.refusal), a.id), a.index)
+	b = wire.AppendBytes(b, a.refusal)
+	b = wire.AppendBytes(b, a.id)
+	return binary.AppendUvarint(b, a.index)
 }
 
 func decodeMemberAnswer(b []byte) (a memberAnswer, ok bool) {

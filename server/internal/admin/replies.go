@@ -6,9 +6,9 @@ import (
 )
 
 // okOrError replies with an error text, or with OK if the text is empty.
-func okOrError(out reply.Sink, text string) {
-	if text != "" {
-		out.Error(text)
+func okOrError(out reply.Sink, problem string) {
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Status("OK")

@@ -64,11 +64,15 @@ func FreeBefore(b, rest []byte) []byte {
 	return rest
 }
 
-// freePages frees the pages that lie within b. It works in steps, because the process cannot map memory during a step.
+// freePages frees the pages that lie within b. It makes several short system calls, because the process cannot map memory while such a call
+// runs.
 func freePages(b []byte) {
 	b = b[min(len(b), toPage(b)):]
-	for b = b[:len(b)-len(b)%os.Getpagesize()]; len(b) > 0; b = b[min(len(b), step):] {
-		discard(b[:min(len(b), step)])
+	b = b[:len(b)-len(b)%os.Getpagesize()]
+	for len(b) > 0 {
+		n := min(len(b), step)
+		discard(b[:n])
+		b = b[n:]
 	}
 }
 

@@ -45,7 +45,7 @@ func date(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // expiries returns the expiries for the results of identity.Identity.Certificates, the earliest first.
 //
 // Bundles often contain CAs that have expired and that nobody uses. So only the CAs that issued the node's own certificates count;
-// the other nodes watch theirs. If there is no such CA, the bundle works until its last CA expires.
+// the other nodes monitor their own CAs. If there is no such CA, the bundle works until its last CA expires.
 func expiries(own, client, trusted []*x509.Certificate) (list []Expiry) {
 	var anchors []*x509.Certificate
 	add := func(parameter string, chain []*x509.Certificate) {
@@ -71,8 +71,9 @@ func expiries(own, client, trusted []*x509.Certificate) (list []Expiry) {
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// trustPath returns a chain up to its first certificate that trusted CAs issued, and those CAs. If there is no such certificate, it returns
-// the whole chain. Unlike x509.Certificate.Verify, it also works for expired certificates.
+// trustPath finds the first certificate in chain that a trusted CA issued. It returns the chain up to and including that certificate, and
+// the trusted CAs that match its issuer. If there is no such certificate, it returns the whole chain. Unlike x509.Certificate.Verify, it
+// also works for expired certificates.
 func trustPath(chain, trusted []*x509.Certificate) (needed, issuers []*x509.Certificate) {
 	for i, c := range chain {
 		for _, ca := range trusted {

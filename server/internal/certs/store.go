@@ -59,8 +59,8 @@ func (s *Store) Current() *config.TLS { return s.state.Load().tls }
 // Expiries returns when the certificates in use expire, the earliest first. The caller must not change the result.
 func (s *Store) Expiries() []Expiry { return s.state.Load().expiries }
 
-// Defect returns why peers would reject the certificates in use, or an empty string. It is also empty while a certificate has expired,
-// because Expiries reports that.
+// Defect returns why peers would reject the certificates in use, or an empty string. The result is also empty if a certificate has expired,
+// because Expiries reports that case.
 func (s *Store) Defect(now time.Time) string {
 	current := s.state.Load()
 	if current.tls == nil || current.expiries[0].Stage(now) == Expired {
@@ -86,7 +86,7 @@ func (s *Store) interval() time.Duration {
 }
 
 // Load reads the files that the parameters name. If it fails, nothing changes. It is called at startup, and by CONFIG SET. Like Redis, it
-// accepts certificates that peers would reject. Check logs those.
+// accepts certificates that peers would reject. Check logs such certificates.
 func (s *Store) Load() error {
 	next, err := s.config.TLS()
 	if err != nil {

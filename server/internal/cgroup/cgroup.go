@@ -70,9 +70,9 @@ func Find(root fs.FS) Group {
 	return g
 }
 
-// ownName returns the cgroup in the text of /proc/self/cgroup that controls memory, or an empty string.
-func ownName(text string) (name string, isV1 bool) {
-	for line := range strings.Lines(text) {
+// ownName parses the content of /proc/self/cgroup. It returns the cgroup that controls this process's memory, or an empty string.
+func ownName(content string) (name string, isV1 bool) {
+	for line := range strings.Lines(content) {
 		f := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3)
 		switch {
 		case len(f) < 3:
@@ -107,7 +107,7 @@ func parseMount(line string, isV1 bool) (top, point string, ok bool) {
 
 // Read returns the current state. Limits may change while a process runs.
 func (g Group) Read() Memory {
-	least, free := int64(unlimited), int64(math.MaxInt64)
+	smallest, free := int64(unlimited), int64(math.MaxInt64)
 	for i, dir := range g.dirs {
 		limit := int64(unlimited)
 		for _, name := range g.limitFiles {
@@ -118,13 +118,13 @@ func (g Group) Read() Memory {
 		}
 		used, inherited := g.readStat(dir)
 		limit = min(limit, inherited)
-		least = min(least, limit)
+		smallest = min(smallest, limit)
 		free = min(free, limit-used)
 	}
-	if least == unlimited {
+	if smallest == unlimited {
 		return Memory{}
 	}
-	return Memory{Limit: least, Used: least - free}
+	return Memory{Limit: smallest, Used: smallest - free}
 }
 
 // readStat returns how much a cgroup uses and, in version 1, the smallest limit of it and all its parents.

@@ -48,14 +48,14 @@ func (s *Service) freeBatch(b *batch) {
 
 func (b *batch) clear() { b.count, b.changes.Buf = 0, b.changes.Buf[:0] }
 
-// nextChunk returns room for frames. It grows with each call, so that a short reply does not read much.
+// nextChunk returns a buffer to read frames into. The buffer grows with each call, so that a short reply does not read much.
 func (b *batch) nextChunk() []byte {
 	size := min(max(2*len(b.chunk), changefeed.MaxFrame), chunkBytes)
 	b.chunk = slices.Grow(b.chunk[:0], size)[:size]
 	return b.chunk
 }
 
-// add implements reader.Reader.Emit.
+// add encodes a change and appends it to the batch. It is used as reader.Reader.Emit.
 func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	const fields, maxFields = 6, 256 // maxFields is in bytes, without the key and the commands
 	var room [48]byte
@@ -68,7 +68,10 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 		name = append(name, "copy-"...)
 	}
 	w.Array(fields)
-	w.Bulk(strconv.AppendUint(append(strconv.AppendInt(name, int64(id.Group), 10), '-'), id.Offset, 10))
+	name = strconv.AppendInt(name, int64(id.Group), 10)
+	name = append(name, '-')
+	name = strconv.AppendUint(name, id.Offset, 10)
+	w.Bulk(name)
 	if change.Time != b.time || b.encodedTime.Buf == nil {
 		b.time = change.Time
 		b.encodedTime.Buf = b.encodedTime.Buf[:0]
@@ -90,7 +93,8 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	}
 	for r := wire.NewReader(change.Commands); n > 0; n-- {
 		words := int(r.Uvarint())
-		for w.Array(words); words > 0; words-- {
+		w.Array(words)
+		for ; words > 0; words-- {
 			w.Bulk(r.Bytes())
 		}
 	}
@@ -102,7 +106,8 @@ func (b *batch) moveCommands(commands changefeed.Commands, n int) {
 	w.Buf = bigbuf.Grow(w.Buf, len(commands)+reader.Framing(commands))
 	for r := wire.NewReader(commands); n > 0; n-- {
 		words := int(r.Uvarint())
-		for w.Array(words); words > 0; words-- {
+		w.Array(words)
+		for ; words > 0; words-- {
 			word := r.Bytes()
 			w.Buf = strconv.AppendInt(append(w.Buf, '$'), int64(len(word)), 10)
 			w.Buf = bigbuf.Move(append(w.Buf, "\r\n"...), word)

@@ -63,7 +63,7 @@ func (s *Service) Open(disk fileutil.Disk, dataDir, clusterID string) {
 	s.dir.Store(store.OpenDir(disk, filepath.Join(dataDir, "changes"), clusterID, s.node.Log))
 }
 
-// addSink implements groups.Set.OnCopy.
+// addSink starts recording the feed of a copy, and returns a function to call when the copy is removed. It is used as groups.Set.OnCopy.
 func (s *Service) addSink(g *groups.Copy) (removed func()) {
 	k := &sink{service: s, group: g.Number}
 	fsm.ChangeFeedOf(g.Machine).SetSink(k)
@@ -131,13 +131,14 @@ type sink struct {
 	service *Service
 	group   int
 	head    changefeed.Head // guarded by the service's lock
-	// checked says that the files are known to be from the machine's history, up to its head. The machine's lock guards it.
+	// checked is set once the files are known to match the machine's history up to its head. It is guarded by the machine's lock.
 	checked bool
 }
 
 // Append implements changefeed.Sink.
 func (k *sink) Append(segment, offset uint64, frames []byte) {
-	k.checked = true // if the files were not checked yet, the machine has no earlier record. The store compares everything that it gets from here on
+	// If the files were not checked yet, the machine has no earlier record. From here on, the store compares every frame with its files.
+	k.checked = true
 	if d := k.service.dir.Load(); d != nil {
 		d.Of(k.group).Append(segment, offset, frames)
 	}
@@ -160,8 +161,8 @@ func (k *sink) Publish(h changefeed.Head) {
 //  2. It stores the leader's snapshot, and crashes before SkipFrom.
 //  3. It starts with that snapshot, so it never applies the entries that would contradict the files.
 //
-// The files are synced before a node completes a snapshot of its own, so they usually lead to the head. If they end before it, nothing
-// shows where they come from, and they are fetched again from other nodes too.
+// The files are synced before a node completes a snapshot of its own, so they usually lead to the head. If they end before the head, their
+// history cannot be verified, so they too are discarded and fetched again from other nodes.
 func (k *sink) checkFiles(st *store.Store, h changefeed.Head) {
 	if k.checked || h.Start == h.End {
 		return

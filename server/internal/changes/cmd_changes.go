@@ -28,7 +28,7 @@ func (s *Service) Command() *command.Spec {
 const (
 	cursorArg    = 2
 	defaultCount = 1000
-	forEver      = time.Duration(math.MaxInt64)
+	forever      = time.Duration(math.MaxInt64)
 
 	// confirmEvery is how often a waiting command makes sure that its node still hears from the leaders.
 	confirmEvery = time.Second
@@ -65,8 +65,8 @@ func parseOptions(args [][]byte, databases int) (o options, problem string) {
 			return o, errs.Syntax
 		case !isInt || n < 0:
 			return o, errs.ChangesBlock
-		case n == 0 || n > forEver.Milliseconds():
-			o.block = forEver
+		case n == 0 || n > forever.Milliseconds():
+			o.block = forever
 		default:
 			o.block = time.Duration(n) * time.Millisecond
 		}
@@ -119,16 +119,18 @@ func (s *source) begin(arg []byte) (*reader.Cursor, error) {
 
 // collect fills the batch, and moves the cursor. With BLOCK it waits until there is something to return.
 func (s *source) collect(cursor *reader.Cursor, o options) error {
-	began, was := time.Now(), cursor.Status()
-	for confirmed, last := began, o.block == 0; ; {
+	began, initialStatus := time.Now(), cursor.Status()
+	for confirmedAt, isLastRead := began, o.block == 0; ; {
 		changed := s.nextChange()
-		confirm := last || time.Since(confirmed) >= confirmEvery
-		if waits, err := s.read(cursor, o, confirm); err != nil || !waits || s.batch.count > 0 || last || cursor.Status() != was {
+		confirm := isLastRead || time.Since(confirmedAt) >= confirmEvery
+		waits, err := s.read(cursor, o, confirm)
+		if err != nil || !waits || s.batch.count > 0 || isLastRead || cursor.Status() != initialStatus {
 			return err
-		} else if confirm {
-			confirmed = time.Now()
 		}
-		limit := min(o.block-time.Since(began), confirmEvery-time.Since(confirmed))
+		if confirm {
+			confirmedAt = time.Now()
+		}
+		limit := min(o.block-time.Since(began), confirmEvery-time.Since(confirmedAt))
 		start := time.Now()
 		why := s.wait(max(limit, 1), changed)
 		switch {
@@ -137,12 +139,14 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 		case why == groups.EndGone || why == groups.EndLost || s.node.Stopping.Load():
 			return nil
 		default:
-			last = time.Since(began) >= o.block || why == groups.EndTimeout && time.Since(start) < limit // CLIENT UNBLOCK
+			// Stop when BLOCK has expired, or after CLIENT UNBLOCK, which shows up as a timeout that came early.
+			isLastRead = time.Since(began) >= o.block || why == groups.EndTimeout && time.Since(start) < limit
 		}
 	}
 }
 
-// wait blocks the client until a head has changed. It releases the buffers of the empty batch while it waits, because no limit counts them.
+// wait blocks the client until a head has changed. It releases the buffers of the empty batch while it waits, because they would not count
+// against any memory limit.
 func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Ending {
 	status := s.batch.status
 	s.freeBatch(s.batch)
@@ -154,8 +158,8 @@ func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Endin
 	return s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, changed, nil)
 }
 
-// read is reader.Reader.Read for an empty batch. It starts over if the user's permissions change in the meantime. Otherwise the batch could
-// contain changes that were made after the user lost access to their keys.
+// read fills the empty batch by calling reader.Reader.Read, whose waits result it returns. It starts over if the user's permissions change
+// in the meantime. Otherwise the batch could contain changes that were made after the user lost access to their keys.
 func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits bool, err error) {
 	for {
 		root, _ := s.localHead(core.RootGroup)
@@ -191,7 +195,7 @@ func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spe
 	return nil
 }
 
-// hasSameRights reports whether the client's user is as it was in an earlier state.
+// hasSameRights reports whether the client's user still has the permissions that it had in earlier.
 func (s *source) hasSameRights(earlier *fsm.Access) bool {
 	name := s.caller.Client().Rights.User
 	was, now := earlier.Users.Named(name), s.node.Access().Users.Named(name)

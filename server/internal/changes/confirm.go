@@ -16,8 +16,9 @@ import (
 // awaitAcknowledged waits until a copy has applied everything that was acknowledged, with the client's timeout and errors.
 func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
-	if text := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) }); text != "" {
-		return reader.Error(text)
+	problem := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) })
+	if problem != "" {
+		return reader.Error(problem)
 	}
 	return nil
 }
@@ -44,7 +45,8 @@ func (s *Service) localPosition(ctx context.Context, group int) (p changefeed.Po
 	if g == nil || c == nil {
 		return p, errNoCopy
 	}
-	if err = c.WaitLinearizable(ctx, group, false); err == nil {
+	err = c.WaitLinearizable(ctx, group, false)
+	if err == nil {
 		p = fsm.ChangeFeedOf(g.Machine).Position()
 	}
 	return p, err

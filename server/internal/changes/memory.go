@@ -14,7 +14,7 @@ import (
 // make one node after another run out of memory, at the same large change.
 //
 //  1. A reply reserves memory before it grows.
-//  2. It ends early once it has a small share of the room that is left. So each further consumer that stalls holds less.
+//  2. A reply ends early once it uses a small share of the remaining room. So each additional stalled consumer holds less memory.
 //  3. The reservation lasts until the server's next tick. By then the reply has been sent, or counts as the memory of its client.
 //  4. A change that finds no room gets TRYAGAIN if garbage or other replies were in its way, and otherwise OOM; see explain.
 type budget struct {
@@ -51,8 +51,8 @@ func (b *budget) tick() { b.reserved.Add(-b.finished.Swap(0)) }
 // A reservation is the reader.Memory of one reply or page. Its sizes are in bytes.
 type reservation struct {
 	budget         *budget
-	share          int64 // see step 2
-	ceiling        int64 // for the reservations of all replies; see measure
+	share          int64 // the size at which the reply ends early; see step 2 at budget
+	ceiling        int64 // limit on the total reservations of all replies; see measure
 	measured       bool
 	used, reserved int64
 }
@@ -95,8 +95,8 @@ func (r *reservation) measure() {
 	}
 }
 
-// explain returns the error for a consumer. For a reader.NoRoom that is TRYAGAIN if the change would fit on its own, and otherwise OOM, so
-// that the consumer does not retry forever. Other errors stay as they are.
+// explain converts err into the error for a consumer. A reader.NoRoom becomes TRYAGAIN if the change would fit on its own, and otherwise
+// OOM, so that the consumer does not retry forever. Other errors stay as they are.
 func (r *reservation) explain(err error) error {
 	change, ok := errors.AsType[*reader.NoRoom](err)
 	if !ok {

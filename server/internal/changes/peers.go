@@ -56,7 +56,8 @@ func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	return nil, errNoCopy
 }
 
-// answerFrames returns the first offset at or after the given one that this node has, and the frames if the two are equal.
+// answerFrames serves askFrames. If this node has frames at offset, the answer is offset followed by those frames. Otherwise it is the next
+// offset at which this node has frames, or math.MaxUint64 if there is no such offset.
 func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
 	const offsetSize = 8
 	if s.mayStillGet(group, offset) {
@@ -66,7 +67,8 @@ func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
 	if st := s.storeOf(group); st != nil {
 		answer := make([]byte, offsetSize+chunkBytes)
 		binary.LittleEndian.PutUint64(answer, offset)
-		if frames, err := s.readApplied(st, group, offset, answer[offsetSize:]); err != nil || len(frames) > 0 {
+		frames, err := s.readApplied(st, group, offset, answer[offsetSize:])
+		if err != nil || len(frames) > 0 {
 			return answer[:offsetSize+len(frames)], err
 		}
 		_, next = st.Gap(offset)
@@ -109,11 +111,13 @@ func (s *Service) ask(ctx context.Context, id string, kind byte, group int, offs
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	return c.AskSlow(ctx, id, binary.AppendUvarint(binary.AppendUvarint([]byte{Ask, kind}, uint64(group)), offset))
+	request := binary.AppendUvarint([]byte{Ask, kind}, uint64(group))
+	request = binary.AppendUvarint(request, offset)
+	return c.AskSlow(ctx, id, request)
 }
 
-// peers returns the other members of a data group or the leader of group 0, and also the remaining nodes if all is set. The nodes most
-// likely to answer come first.
+// peers returns the other nodes to ask about a group: the members of a data group, or the leader for group 0. If all is set, it includes
+// all remaining nodes. The nodes most likely to answer come first.
 func (s *Service) peers(group int, all bool) (ids []string) {
 	var members, down []string
 	if group == core.RootGroup {
@@ -122,7 +126,7 @@ func (s *Service) peers(group int, all bool) (ids []string) {
 		members = slices.Concat([]string{g.Status.Leader}, g.Members, g.Leaving)
 	}
 	nodes := s.node.Cluster().Members(core.RootGroup)
-	rank := func(m core.Member) uint { return uint(slices.Index(members, m.ID)) } // the highest for -1
+	rank := func(m core.Member) uint { return uint(slices.Index(members, m.ID)) } // -1 wraps around, so non-members sort last
 	slices.SortStableFunc(nodes, func(a, b core.Member) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, m := range nodes {
 		switch {
@@ -161,7 +165,8 @@ func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (fr
 func (s *Service) askMembers(ctx context.Context, kind byte, group int, offset uint64) (changefeed.Position, error) {
 	for _, id := range s.peers(group, false) {
 		var p changefeed.Position
-		if answer, err := s.ask(ctx, id, kind, group, offset); err == nil && json.Unmarshal(answer, &p) == nil {
+		answer, err := s.ask(ctx, id, kind, group, offset)
+		if err == nil && json.Unmarshal(answer, &p) == nil {
 			return p, nil
 		}
 	}

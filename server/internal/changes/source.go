@@ -98,10 +98,11 @@ func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err 
 	c, memory := s.caller.Client(), &pageMemory{reply: s.batch.memory}
 	memory.reply.measure()
 	s.paging.Store(c, memory)
-	reply := c.RunTask(s.caller.Command(), from.DB, int(from.Cursor>>32), args)
+	slot := int(from.Cursor >> 32) // the upper half of a SCAN cursor
+	reply := c.RunTask(s.caller.Command(), from.DB, slot, args)
 	s.paging.Delete(c)
-	if text := output.ErrorText(reply); text != "" {
-		return p, reader.Error(text)
+	if problem := output.ErrorText(reply); problem != "" {
+		return p, reader.Error(problem)
 	}
 	b, _ := output.BulkIn(reply)
 	r := wire.NewReader(b)
@@ -138,7 +139,7 @@ func (m *pageMemory) growTo(bytes int64) bool {
 	return true
 }
 
-// readPage is the router.Task of the command.
+// readPage builds one page of a COPY, on a node that stores the group. It is the router.Task of RAFT CHANGES.
 func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 	r := wire.NewReader(call.Args[cursorArg])
 	from := changefeed.Place{DB: int(r.Uvarint()), Cursor: r.Uvarint()}
@@ -167,8 +168,8 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 	}
 }
 
-// copyKeys is fsm.ChangeFeed.Page within the memory that is left. A key that does not fit ends the page, and causes an error only if it is
-// the first key.
+// copyKeys builds a page as fsm.ChangeFeed.Page does, but stays within the memory that is left. A key that does not fit ends the page, and
+// causes an error only if it is the first key.
 func (s *Service) copyKeys(c *router.Client, g *groups.Copy, from changefeed.Place, count int,
 	filter *reader.Filter) (page changefeed.Page, ok bool, err error) {
 	shared, _ := s.paging.Load(c)

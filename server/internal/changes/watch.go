@@ -18,7 +18,8 @@ const (
 	retryPause = 50 * time.Millisecond // after a failed request
 )
 
-// watchedHead returns what this node has heard about the head of another group. That is the zero value at first.
+// watchedHead returns the last known head of a group that another node leads, and starts watching the group if necessary. At first the head
+// is the zero value.
 func (s *Service) watchedHead(group int) changefeed.Head {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +73,7 @@ func (s *Service) updateWatched(group int, w *watched, h changefeed.Head) (neede
 	return needed
 }
 
-// pause waits for retryPause, and reports whether ctx has not ended.
+// pause waits for retryPause and returns true. It returns false if ctx ends first.
 func pause(ctx context.Context) bool {
 	select {
 	case <-time.After(retryPause):

@@ -33,7 +33,8 @@ func New(c *resp.Conn) *Conn {
 	return cc
 }
 
-// address formats an address as Redis does. The client of a Unix socket has no address; the result is then the address of socket.
+// address formats an address as Redis does. The client of a Unix socket has no address; the socket parameter, which is the listening
+// address, is used instead.
 func address(a, socket net.Addr) string {
 	if a.Network() != "unix" {
 		return a.String()
@@ -81,7 +82,7 @@ func (c *Conn) withSocket(f func(fd int)) {
 	}
 }
 
-// peek reports whether the socket has unread bytes, or else the end of the input. Without a socket both are false.
+// peek reports whether the socket has unread bytes and, if it has none, whether the input has ended. Without a socket both are false.
 func (c *Conn) peek() (unread, ended bool) {
 	c.withSocket(func(fd int) {
 		n, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
@@ -99,7 +100,8 @@ func (c *Conn) Received() bool {
 }
 
 // HasEnded reports whether the client has closed the connection, or its sending side. It reads ahead, because the end may come after
-// commands that are still in the socket buffers. If there are more of these than ReadAhead takes, the kernel may still know.
+// commands that are still in the socket buffers. If there are more commands than ReadAhead can buffer, the kernel may still report that the
+// peer has closed.
 func (c *Conn) HasEnded() bool {
 	ended := c.HasLeft()
 	c.withSocket(func(fd int) { ended = ended || peerHasClosed(fd) })

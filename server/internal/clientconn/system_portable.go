@@ -2,5 +2,5 @@
 
 package clientconn
 
-// peerHasClosed returns false: without POLLRDHUP, only reading up to the end of the input finds it.
+// peerHasClosed returns false: without POLLRDHUP, a close can only be detected by reading to the end of the input.
 func peerHasClosed(int) bool { return false }

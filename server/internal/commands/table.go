@@ -21,7 +21,7 @@ type Table struct {
 	Unlisted *command.Table
 }
 
-// NewTable joins the commands of the machine, data, with those of the server, own. hasHandler reports whether the server has a handler
+// NewTable combines the machine's commands (data) with the server's commands (own). hasHandler reports whether the server has a handler
 // for a command. Such a command gets the route OnSession.
 func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*Table, error) {
 	var specs []*command.Spec

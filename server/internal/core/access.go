@@ -25,7 +25,7 @@ func (n *Node) Access() *fsm.Access {
 
 func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNoAuth() }
 
-// Denial describes a negative decision about a command.
+// Denial returns the ACL LOG record for a command that decision v has denied.
 func Denial(name string, args [][]byte, v acl.Decision, context, user string) stats.Denial {
 	d := stats.Denial{Reason: v.Reason.Noun(), Context: context, Object: name, User: user}
 	if v.Index > 0 {

@@ -54,7 +54,7 @@ func SplitAddr(addr string) (host, port string) {
 
 // HostAndPort is SplitAddr with the port as a number.
 func HostAndPort(addr string) (host string, port int) {
-	host, text := SplitAddr(addr)
-	port, _ = strconv.Atoi(text)
+	host, digits := SplitAddr(addr)
+	port, _ = strconv.Atoi(digits)
 	return host, port
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 )
 
-// AskLogFlush is the first byte of a request for HandleAsk. A sentence follows, which the other node logs as an event.
+// AskLogFlush is the first byte of a request for HandleAsk. The rest of the request is a sentence, which the other node logs as an event.
 const AskLogFlush = 'E'
 
 // maxAnnouncements is how many such requests of a node may be in flight.
 const maxAnnouncements = 64
 
-// AnnounceFlush logs an event about a flush on this node and on all others that answer. Only this node knows the client, because the log
-// does not name it. AnnounceFlush does not block.
+// AnnounceFlush logs an event about a flush on this node and on all others that answer. Only this node knows the client, because the Raft
+// log does not name it. AnnounceFlush does not block.
 func (n *Node) AnnounceFlush(sentence string) {
 	n.LogFlush(sentence)
 	c := n.Cluster()

@@ -27,7 +27,7 @@ func (n *Node) StartTask(running *atomic.Bool, f func()) bool {
 	return true
 }
 
-// Wait waits until no goroutine of Go or StartTask is running.
+// Wait waits until all goroutines started by Go or StartTask have returned.
 func (n *Node) Wait() { n.done.Wait() }
 
 // goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, even while Wait is returning. The machines need

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// Start holds what a node needs for the stages of its startup.
+// Start holds the state that a node uses while it is starting.
 type Start struct {
 	ConfiguredAccess  *fsm.Access      // the users from the configuration; see Node.Access
 	ConfiguredRenames *command.Renames // the rename-command lines from the configuration; see Node.Renames
@@ -40,7 +40,7 @@ type attachment struct{ cluster Cluster }
 // ErrNotReady is the error of a request that a node cannot serve yet, because it is starting.
 var ErrNotReady = errors.New("this node is still loading")
 
-// StateTimeout is how long a command waits for recent state if it can manage without it.
+// StateTimeout is how long a command that can tolerate stale data waits for the node to catch up.
 const StateTimeout = 500 * time.Millisecond
 
 // Attach gives the node its cluster. ID and Incarnation must be set.
@@ -54,7 +54,7 @@ func (n *Node) Cluster() Cluster {
 	return nil
 }
 
-// ServesClients implements controller.Config.Ready.
+// ServesClients reports whether the node has caught up and is not shutting down. It is used as controller.Config.Ready.
 func (n *Node) ServesClients() bool { return n.Ready.Load() && !n.Stopping.Load() }
 
 // Leads reports whether this node leads group 0, as far as it knows.
@@ -79,7 +79,7 @@ func (n *Node) Origin(session, request uint64) logitem.Origin {
 	return logitem.Origin{Node: n.ID, Incarnation: n.Incarnation, Session: session, Request: request}
 }
 
-// LocalAuthor returns the ID of the session of this node that is the author of an item, or 0.
+// LocalAuthor returns author's session ID if that session belongs to this process, and 0 otherwise.
 func (n *Node) LocalAuthor(author *logitem.Origin) uint64 {
 	if author == nil || n.Cluster() == nil || author.Incarnation != n.Incarnation || author.Node != n.ID {
 		return 0

@@ -33,9 +33,9 @@ func (n *Node) Interrupted(r *running.Script) func() bool {
 }
 
 // CountCall counts a command that a script has called.
-func (n *Node) CountCall(spec *command.Spec, rejected bool, failed string) {
-	if failed != "" {
-		n.Stats.Errors.Add(failed)
+func (n *Node) CountCall(spec *command.Spec, rejected bool, problem string) {
+	if problem != "" {
+		n.Stats.Errors.Add(problem)
 	}
 	e := n.Commands.Of(spec)
 	switch {
@@ -44,7 +44,7 @@ func (n *Node) CountCall(spec *command.Spec, rejected bool, failed string) {
 		e.Stats.Rejected.Add(1)
 	default:
 		e.Stats.Calls.Add(1)
-		if failed != "" {
+		if problem != "" {
 			e.Stats.Failed.Add(1)
 		}
 	}

@@ -30,7 +30,7 @@ type Settings struct {
 // RequestTimeout returns how long a request may wait for the cluster.
 func (s *Settings) RequestTimeout() time.Duration { return time.Duration(s.timeout.Load()) }
 
-// ElectionLimit returns how long a write may wait before it is dropped if its connection has ended.
+// ElectionLimit returns how long an election is expected to take. A write that has waited longer is dropped if its connection has ended.
 func (s *Settings) ElectionLimit() time.Duration { return time.Duration(s.Election.Load()) }
 
 // busyLimit returns how long a script may run before it makes the node busy; 0 for no limit.

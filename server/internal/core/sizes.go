@@ -12,13 +12,13 @@ import (
 const (
 	// SmallItem is the size up to which no item needs parts, in bytes.
 	SmallItem = 1 << 20
-	// wholeItem is the usual ItemLimit. It leaves room for the key of a value of 1 MiB.
+	// wholeItem is the usual ItemLimit. It leaves room for a 1 MiB value plus its key.
 	wholeItem = SmallItem + 64<<10
 	// LargestProposal is what the cluster must accept in one proposal, in bytes. It is the highest value of max-item-bytes, plus room for the
 	// limits that the leader adds to the items. The server checks that parameter itself, before it adds them.
 	LargestProposal = 48<<20 + 64<<10
-	// slowBytes is how many bytes of a large write a slow node handles per second.
-	slowBytes = 2 << 20
+	// slowBytesPerSecond is how many bytes of a large write a slow node handles per second.
+	slowBytesPerSecond = 2 << 20
 )
 
 // ItemLimit returns the size above which an item goes through the log in parts, in bytes.
@@ -35,9 +35,11 @@ func (n *Node) NeedsParts(size int) bool { return size > SmallItem && size > n.I
 
 // SizeError returns the error for a write of size bytes that is too long, or "". e is nil for a transaction or an internal item.
 func (n *Node) SizeError(e *commands.Info, size int) string {
-	switch m := n.Machine; {
+	m := n.Machine
+	switch {
 	case size <= n.Settings.MaxItem:
 	case !m.HasLevel(fsm.LevelSizes) && !(e != nil && e.Spec.Is(command.Large) && m.HasLevel(fsm.LevelMigration)):
+		// Before LevelSizes, only commands with the Large flag can be sent in parts, and only from LevelMigration on.
 		return errs.ItemLength
 	case int64(size) > m.MaxUpload():
 		return errs.TooLong("max-upload-bytes", int64(size), m.MaxUpload())
@@ -46,4 +48,4 @@ func (n *Node) SizeError(e *commands.Info, size int) string {
 }
 
 // TimeFor returns the time that is added to request-timeout for a write of size bytes.
-func TimeFor(size int) time.Duration { return time.Duration(size/slowBytes) * time.Second }
+func TimeFor(size int) time.Duration { return time.Duration(size/slowBytesPerSecond) * time.Second }

@@ -43,9 +43,9 @@ type Stats struct {
 }
 
 // CountRejected counts a client that was refused with an error.
-func (c *Stats) CountRejected(text string) {
+func (c *Stats) CountRejected(problem string) {
 	c.Rejected.Add(1)
-	c.Errors.Add(text)
+	c.Errors.Add(problem)
 }
 
 // Peak records the node's highest memory usage.
@@ -63,7 +63,7 @@ func (c *Peak) Raise(used int64) {
 	}
 }
 
-// SinceReset subtracts the values at the start or the last reset from the machine's counters.
+// SinceReset returns how much the machine's counters have grown since startup or the last CONFIG RESETSTAT.
 func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
 	if then := c.MachineThen.Load(); then != nil {
 		before := CountersOf(then)

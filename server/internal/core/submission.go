@@ -28,7 +28,7 @@ func (n *Node) NewSubmission(ready func()) Submission {
 	return &lateSubmission{node: n, ready: ready}
 }
 
-// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. A frame from another node needs that: the
+// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. It is needed for frames from other nodes: the
 // context identifies the request, so that it is applied only once.
 func (n *Node) NewBlockingSubmission() Submission { return &lateSubmission{node: n} }
 

@@ -23,11 +23,11 @@ func (n *Node) ReplicaWrites() int32 {
 
 // MinReplicas reports whether min-replicas-to-write is set.
 func (n *Node) MinReplicas() bool {
-	least, _ := n.Machine.MinReplicas()
-	return least > 0
+	required, _ := n.Machine.MinReplicas()
+	return required > 0
 }
 
-// AsksReplicas reports whether min-replicas-to-write applies to one of the items, because it is a write.
+// AsksReplicas reports whether any of the items is a write, and so is subject to min-replicas-to-write.
 func (n *Node) AsksReplicas(items [][]byte) bool {
 	return slices.ContainsFunc(items, func(item []byte) bool { return n.Machine.HasFlag(item, command.Write) })
 }

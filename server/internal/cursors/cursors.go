@@ -49,7 +49,8 @@ type cursor struct {
 func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int, idleMS int64, out *output.Buffer) {
 	c := &cursor{result: parseResult(reply), owner: owner, permitted: permitted, protocol: out.Protocol(), count: count, bytes: cap(reply),
 		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
-	first, id := c.cut(count), int64(0)
+	first := c.cut(count)
+	id := int64(0)
 	if c.left > 0 {
 		id = s.add(c)
 		if id == 0 {
@@ -81,15 +82,15 @@ func (s *Store) add(c *cursor) (id int64) {
 
 // Read answers with the next rows of a cursor. If count is not 0, it is the size of this page and the following ones.
 func (s *Store) Read(owner Owner, id int64, count int, out *output.Buffer) {
-	page, next, text := s.next(owner, id, count, out.Protocol())
-	if text != "" {
-		out.Error(text)
+	page, next, problem := s.next(owner, id, count, out.Protocol())
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	page.write(out, next)
 }
 
-func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, next int64, text string) {
+func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, next int64, problem string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.byID[id]

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// A result is an encoded reply to FT.AGGREGATE, cut around its rows. In RESP2 the reply is an array of a count and the rows. In RESP3 it is
-// a map, in which the rows are the array "results".
+// A result is an encoded reply to FT.AGGREGATE, split into its rows and the bytes before and after them. In RESP2 the reply is an array of
+// a count and the rows. In RESP3 it is a map, in which the rows are the array "results".
 type result struct {
 	before, rows, after []byte // without the head of the array
 	left                int    // number of rows

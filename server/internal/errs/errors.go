@@ -272,6 +272,6 @@ const (
 // ScriptKilled is the reply to a script that was killed, but ended for another reason before it noticed the kill.
 const ScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
 
-// Installing replaces Loading for a read that did not run because the node is loading the leader's snapshot. The texts differ because
-// Loading may also be the reply of a command that has run; see IsOutcome.
+// Installing is used instead of Loading for a read that did not run because the node is loading the leader's snapshot. The texts differ
+// because Loading may also be the reply of a command that has run; see IsOutcome.
 const Installing = Loading + " from the leader's snapshot"

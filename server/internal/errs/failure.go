@@ -51,7 +51,8 @@ func (f Failure) IsUnavailable() bool {
 	return f.hasPrefix(NotJoined)
 }
 
-// NotApplied returns the error text for a failure that invites a retry, with a code that no client library retries.
+// NotApplied returns the error text for a failure that invites a retry, but with the error code NOTAPPLIED, which no client library
+// retries.
 func (f Failure) NotApplied() string {
 	_, reason, _ := strings.Cut(string(f), " ")
 	return "NOTAPPLIED " + reason + ". Later commands of the pipeline may have been applied"

@@ -25,15 +25,16 @@ func OutcomeOf(err error) forward.Outcome {
 	return failure(err)
 }
 
-// failure is separate from OutcomeOf because its variables are allocated on the heap, even if there is no error.
+// failure returns the outcome for a non-nil error. It is separate from OutcomeOf because its variables are allocated on the heap, even if
+// there is no error.
 func failure(err error) forward.Outcome {
 	var lead notLeader
 	var full queueFull
 	var large tooLarge
-	var open unknown
+	var uncertain unknown
 	var disks disksFull
 	switch {
-	case errors.As(err, &open) && open.Unknown():
+	case errors.As(err, &uncertain) && uncertain.Unknown():
 		return forward.Uncertain
 	case errors.As(err, &large) && large.TooLarge():
 		return forward.RefusedLarge

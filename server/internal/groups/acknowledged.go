@@ -16,7 +16,11 @@ type Acknowledged struct {
 
 // Add records a write. It must be called before the client gets the reply.
 func (a *Acknowledged) Add(index uint64) {
-	for old := a.index.Load(); index > old && !a.index.CompareAndSwap(old, index); old = a.index.Load() {
+	for {
+		old := a.index.Load()
+		if index <= old || a.index.CompareAndSwap(old, index) {
+			return
+		}
 	}
 }
 

@@ -68,19 +68,20 @@ func (c *Capacity) OOM() string {
 // growthLimit returns the size to which a write that is admitted now may grow the data, for fsm.Limited. The limit is slightly above
 // capacity, so that ordinary scripts and transactions are either refused as a whole or not at all.
 func (c *Capacity) growthLimit() int64 {
-	for g := c.copy; ; {
+	g := c.copy
+	for {
 		used := g.Machine.Used()
 		limit := used + min(g.Machine.Room(), g.node.Memory.LastRoom())
 		if voter := c.voters.Load(); voter != nil {
 			limit = min(limit, voter.bytes)
 		}
 		if used == g.Machine.Used() { // otherwise the room was measured for a different state
-			return max(limit, used)/32*33 + 1<<20
+			return max(limit, used)/32*33 + 1<<20 // about 3% plus 1 MiB above capacity
 		}
 	}
 }
 
-// Limit returns an item in the form for the log. It is for the leader's own items that bypass Proposal.Admit.
+// Limit attaches the current growth limit to an item, if the item needs it. It is for the leader's own items that bypass Proposal.Admit.
 func (c *Capacity) Limit(item []byte) []byte {
 	if !c.copy.Machine.NeedsLimit(item) {
 		return item
@@ -88,9 +89,9 @@ func (c *Capacity) Limit(item []byte) []byte {
 	return fsm.Limited(item, c.growthLimit(), "")
 }
 
-// tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. They may
-// use the room below maxmemory, and a margin, because a cache that evicts keys never has room. The groups of a node share both, since they
-// admit writes at the same time.
+// tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. Tokens
+// may use the room below maxmemory plus a margin; the margin is needed because a cache that evicts keys never has room. The room and the
+// margin are divided among the node's groups, which admit writes concurrently.
 func (c *Capacity) tokenLimit() int64 {
 	g := c.copy
 	limit := g.Machine.MaxMemory()
@@ -108,7 +109,13 @@ func (c *Capacity) tokenLimit() int64 {
 // remaining room, this limit does not depend on how far the copy lags.
 func (s *Set) DataLimit(number int) (bytes int64) {
 	g := s.CopyOf(number)
-	if g == nil || !g.Machine.WithData(func() { bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.node.Memory.Room())) }) {
+	if g == nil {
+		return 0
+	}
+	measured := g.Machine.WithData(func() {
+		bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.node.Memory.Room()))
+	})
+	if !measured {
 		return 0
 	}
 	return bytes

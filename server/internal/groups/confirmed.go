@@ -14,9 +14,10 @@ import (
 //  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that Moment in the copy when it succeeds.
 //  3. A read needs no confirmation of its own if the recorded Moment is later than its own.
 //
-// A later Moment was taken after step 1, so its confirmation began after the read arrived. When it succeeded, the machine had every write
-// that was acknowledged before it began, and a machine never goes back. It does not matter how much later the read runs, or whether this
-// node still leads then. An equal Moment proves nothing: another leader may have acknowledged a write between the check and the arrival.
+// A later Moment was taken after step 1, so its confirmation began after the read arrived. On success, the machine had every write that was
+// acknowledged before the confirmation began, and a machine never goes back. It does not matter how much later the read runs, or whether
+// this node still leads then. An equal Moment proves nothing: another leader may have acknowledged a write between the check and the
+// arrival.
 
 // A Moment orders events on this node without a clock.
 type Moment uint64

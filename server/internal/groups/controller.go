@@ -12,7 +12,7 @@ import (
 
 // This file connects the server to its controller, which opens and drops the data groups that the cluster map gives to this node.
 
-// NewController returns the controller of the copies. AnyClusterMode is controller.Config.ClusterMode.
+// NewController returns the controller of the copies. anyClusterMode is passed on as controller.Config.ClusterMode.
 func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context) bool) *controller.Controller {
 	return controller.New(controller.Config{
 		NodeID:          s.node.ID,
@@ -37,8 +37,8 @@ func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context)
 // AskUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
 const AskUnready = 'U'
 
-// peerUnready implements controller.Config.PeerUnready. A node that does not answer in time, or does not understand the request, counts as
-// ready.
+// peerUnready reports whether the node id says that it does not serve clients. It is used as controller.Config.PeerUnready. A node that
+// does not answer in time, or does not understand the request, counts as ready.
 func (s *Set) peerUnready(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
 	defer cancel()
@@ -69,8 +69,11 @@ func (g *Copy) ownershipChanged(o *fsm.Ownership) {
 func (s *Set) newCopy(number int) controller.Copy {
 	g := s.NewGroup(number, fsm.NewDataMachine(number))
 	withdrawn := s.OnCopy(g)
-	return controller.Copy{Machine: g.Machine, Serve: func() { s.AddGroup(g) }, Withdraw: func() { s.RemoveGroup(g); withdrawn() },
-		Vacate: g.vacate, Resume: g.resume}
+	withdraw := func() {
+		s.RemoveGroup(g)
+		withdrawn()
+	}
+	return controller.Copy{Machine: g.Machine, Serve: func() { s.AddGroup(g) }, Withdraw: withdraw, Vacate: g.vacate, Resume: g.resume}
 }
 
 const (

@@ -25,7 +25,7 @@ type Copy struct {
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
 	replicas      replicaCount
-	tallied       core.MachineCounters // the machine's counters, as far as the tally includes them
+	tallied       core.MachineCounters // the values of the machine's counters that are already in the tally
 	groupMessages                      // messages.go
 	Use           copyUse              // leaving.go
 	leader        leaderCache

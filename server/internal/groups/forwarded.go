@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// forwardedMost is the maximum size of the replies to a frame, in bytes. The connection between nodes cannot carry more.
-const forwardedMost = 64 << 20
+// maxForwardedReplies is the maximum size of the replies to a frame, in bytes. The connection between nodes cannot carry more.
+const maxForwardedReplies = 64 << 20
 
-func overForwardedMost(bytes int64) bool { return bytes > forwardedMost }
+func overForwardedLimit(bytes int64) bool { return bytes > maxForwardedReplies }
 
 // proposalForFrame returns an empty Proposal for a frame from another node.
 func (s *Set) proposalForFrame() *Proposal {
@@ -21,7 +21,7 @@ func (s *Set) proposalForFrame() *Proposal {
 	if !ok {
 		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewBlockingSubmission()}
 	}
-	p.Out.OverLimit = overForwardedMost
+	p.Out.OverLimit = overForwardedLimit
 	return p
 }
 

@@ -11,12 +11,12 @@ import (
 func TestForwardedRepliesOverLimit(t *testing.T) {
 	t.Parallel()
 	f := (&Set{node: new(core.Node)}).proposalForFrame()
-	part := make([]byte, forwardedMost/4)
+	part := make([]byte, maxForwardedReplies/4)
 	for range 10 {
 		f.Out.Bulk(part)
 	}
-	if !f.Out.Overflowed || len(f.Out.Buf) > forwardedMost {
+	if !f.Out.Overflowed || len(f.Out.Buf) > maxForwardedReplies {
 		t.Errorf("the answer has %d bytes, and overflowed is %v, want at most %d bytes and true",
-			len(f.Out.Buf), f.Out.Overflowed, forwardedMost)
+			len(f.Out.Buf), f.Out.Overflowed, maxForwardedReplies)
 	}
 }

@@ -48,8 +48,9 @@ func (s *Set) Serving(number int) *Copy {
 	return nil
 }
 
-// vacate implements controller.Copy.Vacate. Waiting commands are refused, so that their sessions retry them on a member of the group. For a
-// command such as BLPOP the refusal is a log item, so the command gets either an element or the refusal.
+// vacate closes the copy to new commands, and reports whether all its commands have ended. It is used as controller.Copy.Vacate. Waiting
+// commands are refused, so that their sessions retry them on a member of the group. For a command such as BLPOP the refusal is a log item,
+// so the command gets either an element or the refusal.
 func (g *Copy) vacate() (done bool) {
 	g.Use.Closed.Store(true)
 	g.Machine.RefuseTails()
@@ -69,7 +70,7 @@ func (g *Copy) vacate() (done bool) {
 	return g.Use.running.Load() == 0 && !g.Machine.Waits(g.node.ID, 0)
 }
 
-// resume implements controller.Copy.Resume.
+// resume undoes vacate. It is used as controller.Copy.Resume.
 func (g *Copy) resume() {
 	g.Use.Closed.Store(false)
 	g.source.reset()
@@ -83,7 +84,7 @@ type messageSource struct {
 	passedFrom uint64 // the index of the first entry whose messages came through group 0; 0 if there is none
 }
 
-// takesOwn reports whether to deliver a message of the entry at index that the copy applies.
+// takesOwn reports whether to deliver a message that the copy itself produces while applying the entry at index.
 func (m *messageSource) takesOwn(index uint64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -65,8 +65,8 @@ func (g *Copy) OverMemory() bool {
 	return free < 0
 }
 
-// LacksRoomFor reports whether the data plus the given number of bytes exceeds maxmemory while keys may not be evicted. It ignores client
-// memory, which differs between nodes and is known only as of the last tick.
+// LacksRoomFor reports whether the data plus the given number of bytes exceeds maxmemory while keys may not be evicted. It ignores the
+// memory of clients, which differs between nodes and is known only as of the last tick.
 func (s *Set) LacksRoomFor(bytes int64) bool {
 	limit := s.node.Machine.MaxMemory()
 	return limit > 0 && s.usedWithoutClients()+bytes > limit && s.node.Machine.EvictionPolicy() == eviction.NoEviction
@@ -101,8 +101,8 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 }
 
 // Tidy frees the memory of deleted values that later entries have not freed, and stops at the time until. It reports whether there is more
-// to free. An entry that is waiting for the machine's lock gets the lock before the next step; otherwise entries would take eight times as
-// long while Tidy runs.
+// to free. It yields between steps, so that an entry that is waiting for the machine's lock gets it; otherwise entries would take eight
+// times as long while Tidy runs.
 func (g *Copy) Tidy(until time.Time) (more bool) {
 	for g.Machine.Tidy(TidyCells) {
 		if !time.Now().Before(until) {

@@ -184,14 +184,14 @@ func (q *passQueue) add(item []byte) {
 
 // stayingVoters returns the voters of a group that are members in the map. The caller must not change the slice.
 func stayingVoters(g *clustermap.Group) []string {
-	leaves := func(id string) bool { return !slices.Contains(g.Members, id) }
-	if !slices.ContainsFunc(g.Status.Voters, leaves) {
+	isLeaving := func(id string) bool { return !slices.Contains(g.Members, id) }
+	if !slices.ContainsFunc(g.Status.Voters, isLeaving) {
 		return g.Status.Voters
 	}
-	return slices.DeleteFunc(slices.Clone(g.Status.Voters), leaves)
+	return slices.DeleteFunc(slices.Clone(g.Status.Voters), isLeaving)
 }
 
-// take removes the items of a proposal from the queue. dropped is how many messages were dropped since the last call.
+// take removes and returns as many queued items as fit into one proposal. dropped is how many messages were dropped since the last call.
 func (q *passQueue) take() (items [][]byte, dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -27,7 +27,7 @@ type Proposal struct {
 	sinks      []any
 	encoded    []byte // the encoded Frame, if it was forwarded
 	forwarded  bool
-	rejection  *forward.Answer // says why nothing is submitted, or is nil
+	rejection  *forward.Answer // why the items are not submitted; nil if they are
 	admitted   [][]byte        // the items as they go into the log
 	leftOut    Refusals        // below fsm.LevelFailover: the items that are not in the entry
 }
@@ -42,7 +42,10 @@ func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
 	if ready == nil {
 		p.submission = s.node.NewBlockingSubmission()
 	} else {
-		p.submission = s.node.NewSubmission(func() { p.ready.Store(true); ready() })
+		p.submission = s.node.NewSubmission(func() {
+			p.ready.Store(true)
+			ready()
+		})
 	}
 	return p
 }

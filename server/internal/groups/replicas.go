@@ -38,22 +38,22 @@ func (g *Copy) WatchReplicas() {
 	if cluster == nil {
 		return
 	}
-	least, seconds := g.node.Machine.MinReplicas()
-	counts := least > 0 && g.Leads()
-	g.replicas.addSecond(cluster.Status(g.Number).Applied, counts)
-	if counts {
+	required, seconds := g.node.Machine.MinReplicas()
+	enforced := required > 0 && g.Leads()
+	g.replicas.addSecond(cluster.Status(g.Number).Applied, enforced)
+	if enforced {
 		g.GoodReplicas(seconds)
 	}
 }
 
-// addSecond records this node's applied index. counts is set if the node leads and min-replicas-to-write is set. If not, addSecond forgets
-// which followers have caught up.
-func (c *replicaCount) addSecond(applied uint64, counts bool) {
+// addSecond records this node's applied index. enforced is true if the node leads and min-replicas-to-write is set. If it is false,
+// addSecond forgets which followers have caught up.
+func (c *replicaCount) addSecond(applied uint64, enforced bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	copy(c.applied[:], c.applied[1:])
 	c.applied[len(c.applied)-1] = applied
-	if !counts {
+	if !enforced {
 		c.caughtUp = nil
 	}
 }
@@ -120,5 +120,5 @@ func (g *Copy) ReplicasWith(index uint64) int64 {
 			known++
 		}
 	}
-	return max(known, voters/2)
+	return max(known, voters/2) // a committed entry is on a majority of the voters, so at least voters/2 other nodes have it
 }

@@ -37,7 +37,7 @@ type Set struct {
 	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
 	forwards      sync.Pool                             // of *Proposal, for HandleForward
 	moment        atomic.Uint64                         // see Moment
-	sharedVersion atomic.Uint64                         // the last version of the shared state that Share proposed to all data groups, successfully or not
+	sharedVersion atomic.Uint64                         // the last version that Share proposed to all data groups, successfully or not
 	tally         tally
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events

@@ -20,8 +20,8 @@ func (g *Copy) ReplicasError() string {
 
 // TooFewReplicas reports whether this node, as the leader, must refuse writes because of min-replicas-to-write.
 func (g *Copy) TooFewReplicas() bool {
-	least, seconds := g.node.Machine.MinReplicas()
-	return least > 0 && g.GoodReplicas(seconds) < least
+	required, seconds := g.node.Machine.MinReplicas()
+	return required > 0 && g.GoodReplicas(seconds) < required
 }
 
 // Refusals has one element for each item of a proposal: the error text if the item is kept out of the log, otherwise an empty string. It is
@@ -30,9 +30,9 @@ type Refusals []string
 
 // First returns the error of the first refused item, or an empty string.
 func (r Refusals) First() string {
-	for _, text := range r {
-		if text != "" {
-			return text
+	for _, problem := range r {
+		if problem != "" {
+			return problem
 		}
 	}
 	return ""
@@ -41,31 +41,32 @@ func (r Refusals) First() string {
 // admitItems returns the items that may go into the log, in their log form, and the errors for the others. It runs on the leader, and
 // refuses items if memory or disk space has run out. The result may exceed max-item-bytes; see core.LargestProposal.
 func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
-	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
-	text := ""
+	disksFull := g.DisksFull()
+	memoryFull := g.OverMemory() && !g.MakeRoom(ctx)
+	problem := ""
 	switch {
-	case full:
-		text = errs.DisksFull
-	case poor:
-		text = g.Capacity.OOM()
+	case disksFull:
+		problem = errs.DisksFull
+	case memoryFull:
+		problem = g.Capacity.OOM()
 	case !slices.ContainsFunc(items, g.Machine.NeedsLimit):
 		return items, nil
 	}
 	taken = make([][]byte, 0, len(items))
 	limit, tokenLimit := g.Capacity.growthLimit(), g.Capacity.tokenLimit()
 	for i, item := range items {
-		if text != "" {
-			item = g.Machine.AdmitShort(item, full)
+		if problem != "" {
+			item = g.Machine.AdmitShort(item, disksFull)
 		}
 		if item == nil {
 			if refused == nil {
 				refused = make(Refusals, len(items))
 			}
-			refused[i] = text
+			refused[i] = problem
 			continue
 		}
 		if g.Machine.NeedsLimit(items[i]) {
-			item = fsm.LimitedWithTokens(item, limit, tokenLimit, text)
+			item = fsm.LimitedWithTokens(item, limit, tokenLimit, problem)
 		}
 		taken = append(taken, item)
 	}
@@ -78,9 +79,9 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 		return replies
 	}
 	var all []byte
-	for _, text := range refused {
-		if text != "" {
-			all = append(all, "-"+text+"\r\n"...)
+	for _, problem := range refused {
+		if problem != "" {
+			all = append(all, "-"+problem+"\r\n"...)
 			continue
 		}
 		n := resp.ReplyLen(replies)
@@ -94,9 +95,9 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 // node that forwarded them can take the replies from there.
 func withRefusalItems(items [][]byte, refused Refusals) [][]byte {
 	all := make([][]byte, len(refused))
-	for i, text := range refused {
-		if text != "" {
-			all[i] = fsm.RefusalWith(text)
+	for i, problem := range refused {
+		if problem != "" {
+			all[i] = fsm.RefusalWith(problem)
 			continue
 		}
 		all[i], items = items[0], items[1:]

@@ -42,15 +42,15 @@ func (s *Set) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser,
 	return nil, 0, problem
 }
 
-// OpenOwnSnapshot is OpenGroupSnapshot for this node's copy.
+// OpenOwnSnapshot is like OpenGroupSnapshot, but uses only this node's copy.
 func (s *Set) OpenOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 	c := s.node.Cluster()
 	if c == nil || s.Hosted(number) == nil {
 		return nil, 0, errNotServed
 	}
-	soon, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
+	waitCtx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	if err := c.WaitLinearizable(soon, number, false); err != nil {
+	if err := c.WaitLinearizable(waitCtx, number, false); err != nil {
 		return nil, 0, fmt.Errorf("check that a majority of its members runs: %w", err)
 	}
 	return c.OpenSnapshot(ctx, number)
@@ -58,14 +58,17 @@ func (s *Set) OpenOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, i
 
 // openSnapshotAt is like OpenGroupSnapshot, but for the copy of another node.
 func (s *Set) openSnapshotAt(ctx context.Context, id string, number int) (io.ReadCloser, int64, error) {
-	soon, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
+	dialCtx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	conn, err := s.node.Cluster().DialSession(soon, id)
+	conn, err := s.node.Cluster().DialSession(dialCtx, id)
 	if err != nil {
 		return nil, 0, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	file := &remoteSnapshot{close: func() error { stop(); return conn.Close() }}
+	file := &remoteSnapshot{close: func() error {
+		stop()
+		return conn.Close()
+	}}
 	var size int64
 	file.Reader, size, err = relay.OpenSnapshot(conn, number)
 	if err != nil {

@@ -18,7 +18,7 @@ type tally struct {
 	sums core.MachineCounters
 }
 
-// beginTally is called before sessions use a data group.
+// beginTally records the starting values of a data group's counters. It is called before sessions use the group.
 func (g *Copy) beginTally() {
 	now := g.Machine.Stats()
 	for i, n := range core.CountersOf(&now) {
@@ -53,9 +53,9 @@ func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
 			total.Memory.Data += g.Machine.Used() // Stats would wait while the copy loads a snapshot
 			continue
 		}
-		one := g.stats()
-		keys[g.Number] = KeysOf(one.Databases)
-		addSizes(&total, &one)
+		groupStats := g.stats()
+		keys[g.Number] = KeysOf(groupStats.Databases)
+		addSizes(&total, &groupStats)
 	}
 	t := &s.tally
 	t.mu.Lock()
@@ -67,19 +67,19 @@ func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
 }
 
 // addSizes adds the figures of a data group that are not counters.
-func addSizes(total, one *fsm.Stats) {
-	total.Indexes.Bytes += one.Indexes.Bytes
-	total.Indexes.Building = total.Indexes.Building || one.Indexes.Building
-	total.LazyPending += one.LazyPending
-	total.Changes += one.Changes
-	total.Loaded += one.Loaded
-	total.ExpiredStale += one.ExpiredStale
-	total.KeysToSave += one.KeysToSave
-	total.KeysSaved += one.KeysSaved
-	total.Mapped += one.Mapped
-	total.Live += one.Live
-	total.Memory.Add(one.Memory)
-	total.Databases = AddDatabase(total.Databases, FirstDatabase(one.Databases))
+func addSizes(total, group *fsm.Stats) {
+	total.Indexes.Bytes += group.Indexes.Bytes
+	total.Indexes.Building = total.Indexes.Building || group.Indexes.Building
+	total.LazyPending += group.LazyPending
+	total.Changes += group.Changes
+	total.Loaded += group.Loaded
+	total.ExpiredStale += group.ExpiredStale
+	total.KeysToSave += group.KeysToSave
+	total.KeysSaved += group.KeysSaved
+	total.Mapped += group.Mapped
+	total.Live += group.Live
+	total.Memory.Add(group.Memory)
+	total.Databases = AddDatabase(total.Databases, FirstDatabase(group.Databases))
 }
 
 // KeysOf returns the number of keys in all databases.
@@ -135,7 +135,8 @@ func (s *Set) Storage(c core.Cluster, root core.Status) Storage {
 		all.add(c, g.Number, c.Status(g.Number))
 		disk := c.Disk(g.Number)
 		all.Disk.MaxLog += disk.MaxLog
-		all.Disk.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all.Disk.Short, disk.Short))))
+		short := slices.Concat(all.Disk.Short, disk.Short)
+		all.Disk.Short = slices.Compact(slices.Sorted(slices.Values(short)))
 	}
 	return all
 }

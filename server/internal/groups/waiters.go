@@ -53,8 +53,8 @@ func (d *abandonedCommands) items() [][]byte {
 	return items
 }
 
-// EndInLog ends a blocked command that nobody is waiting for anymore. It keeps proposing that in the background until it is applied, and
-// makes at least one attempt even if the server is closing.
+// EndInLog ends a blocked command that nobody is waiting for anymore. It keeps proposing the unblock item in the background until the item
+// is applied, and makes at least one attempt even if the server is closing.
 func (g *Copy) EndInLog(o logitem.Origin) {
 	g.waiters.abandoned.add(o)
 	g.node.Go(func() {

@@ -21,10 +21,10 @@ type Tags struct {
 func (t *Tags) Of(slot int) string {
 	t.once.Do(func() {
 		t.numbers = make([]uint32, command.Slots)
-		var text []byte
+		var tag []byte
 		for n, missing := uint32(1), command.Slots; missing > 0; n++ {
-			text = strconv.AppendUint(text[:0], uint64(n), tagBase)
-			if number := &t.numbers[command.Slot(text)]; *number == 0 {
+			tag = strconv.AppendUint(tag[:0], uint64(n), tagBase)
+			if number := &t.numbers[command.Slot(tag)]; *number == 0 {
 				*number = n
 				missing--
 			}

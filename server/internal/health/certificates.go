@@ -30,7 +30,8 @@ func (ch *Checker) CertificateProblem() string {
 // connections still work, but this node could not open them again after a restart. It also returns an error if the automatic reload rejects
 // this node's files, because a restart would read them.
 //
-// It skips members that do not answer: an earlier version cannot tell, and a node that is down is left to the majority check.
+// It skips members that do not answer: a node on an earlier version does not support the request, and the majority check covers a node that
+// is down.
 func (ch *Checker) checkCertificates(ctx context.Context) error {
 	if problem := ch.CertificateProblem(); problem != "" {
 		return certificateError{"this node", problem}

@@ -53,8 +53,8 @@ func (ch *Checker) checkSafeToStop() error {
 	})
 }
 
-// checkGroupsOf returns an error unless every data group that has slots, and of which the node has a copy, has a majority without that
-// node.
+// checkGroupsOf returns an error if a data group would lose its majority without the node id. It checks only the groups that have slots and
+// a copy on that node.
 func (ch *Checker) checkGroupsOf(id string) error {
 	poller, ok := ch.Node.Cluster().(core.Poller)
 	if !ok {

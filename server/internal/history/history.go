@@ -65,7 +65,8 @@ func (r *Ring) NoteCommit(took time.Duration) {
 }
 
 // Advance adds a point for each step that has ended. It calls measure only if a step has ended. measure returns the current figures, with
-// sums as totals since any earlier time; the Ring fills in those about commits. After a stall, the steps that were missed share the sums.
+// running totals for the figures that are sums. The Ring fills in the commit figures itself. After a stall, the sums are divided evenly
+// among the missed steps.
 func (r *Ring) Advance(now time.Time, measure func() Point) {
 	if now.Sub(r.end) < Step {
 		return
@@ -106,7 +107,7 @@ func (r *Ring) Points(now time.Time) []Point {
 	return aged(list, now.Sub(r.end)-Step/2) // Advance may be a little late
 }
 
-// aged returns points as they appear after the time passed has gone by without measurements.
+// aged appends an Unknown point for each full step in passed, a period without measurements, and keeps the newest Length points.
 func aged(points []Point, passed time.Duration) []Point {
 	missed := int(max(0, passed) / Step)
 	if missed >= Length || len(points) == 0 {

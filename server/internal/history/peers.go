@@ -23,8 +23,8 @@ type received struct {
 	at     time.Time
 }
 
-// Store records what Encode returned on a node. After an error, the node's earlier points are kept. So are its points from before its
-// restart.
+// Store records what Encode returned on a node. After an error, the node's earlier points are kept. Its points from before a restart are
+// kept too.
 func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
 	var points []Point
 	if err := json.Unmarshal(encoded, &points); err != nil {

@@ -15,7 +15,7 @@ const (
 // A ranking finds the keys with the largest sums of weights in bounded memory, using the Space-Saving algorithm.
 //
 // When all counters are in use, a new key takes over the lowest one, and continues from its value. So a key with more than 1/rankingSize of
-// all weight always has a counter. The results leave the inherited part out: they are exact or too low.
+// all weight always has a counter. The results exclude the inherited value, so they are exact or too low.
 type ranking struct {
 	seed   maphash.Seed
 	byHash map[uint64]*counter // by a hash of the whole key, which may be very long

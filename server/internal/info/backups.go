@@ -23,7 +23,7 @@ func (rep *Reporter) backupsOn() bool {
 // backupFields returns the fields of INFO persistence about backups and the archive.
 func backupFields() []field {
 	unix := func(t time.Time) string { return decimalOf(max(0, t.Unix())) }
-	text := func(err error) string {
+	errorText := func(err error) string {
 		if err == nil {
 			return ""
 		}
@@ -35,13 +35,13 @@ func backupFields() []field {
 		{"backup_in_progress", func(v *view) string { return yesNo(v.backups.BackupRunning) }},
 		{"backup_last_time", func(v *view) string { return unix(v.backups.LastBackup) }},
 		{"backup_last_status", func(v *view) string { return okErr(v.backups.BackupErr != nil) }},
-		{"backup_last_error", func(v *view) string { return text(v.backups.BackupErr) }},
+		{"backup_last_error", func(v *view) string { return errorText(v.backups.BackupErr) }},
 		{"archive_enabled", func(v *view) string { return yesNo(v.reporter.Node.Config.Get("archive-dir") != "") }},
 		{"archive_last_index", func(v *view) string { return decimalOf(v.backups.Archived) }},
 		{"archive_last_base_time", func(v *view) string { return unix(v.backups.LastBase) }},
 		{"archive_gaps", func(v *view) string { return decimalOf(v.backups.ArchiveGaps) }},
 		{"archive_last_status", func(v *view) string { return okErr(v.backups.ArchiveErr != nil) }},
-		{"archive_last_error", func(v *view) string { return text(v.backups.ArchiveErr) }},
+		{"archive_last_error", func(v *view) string { return errorText(v.backups.ArchiveErr) }},
 		{"undo_flushes", func(v *view) string { return decimalOf(v.backups.UndoFlushes) }},
 		{"undo_bytes", func(v *view) string { return decimalOf(v.backups.UndoBytes) }},
 	}

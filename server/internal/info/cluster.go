@@ -31,7 +31,7 @@ func replicationLines(v *view, line func(name, value string)) {
 		line("replica_announced", "1")
 	}
 	line("connected_slaves", decimalOf(r.waitable))
-	if least, seconds := v.reporter.Node.Machine.MinReplicas(); least > 0 && r.leads {
+	if required, seconds := v.reporter.Node.Machine.MinReplicas(); required > 0 && r.leads {
 		line("min_slaves_good_slaves", decimalOf(v.reporter.Groups.Root.GoodReplicas(seconds)))
 	}
 	for i, p := range slices.Concat(r.members, r.feed.Replicas) {
@@ -102,12 +102,12 @@ func commandstatsLines(v *view, line func(name, value string)) {
 			continue
 		}
 		usec := e.Stats.Nanos.Load() / 1000
-		each := 0.0
+		perCall := 0.0
 		if calls > 0 {
-			each = float64(usec) / float64(calls)
+			perCall = float64(usec) / float64(calls)
 		}
 		line("cmdstat_"+e.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			calls, usec, each, rejected, failed))
+			calls, usec, perCall, rejected, failed))
 	}
 }
 

@@ -36,7 +36,7 @@ type section struct {
 	costly bool // shown only if the client names it
 	// later, if not nil, adds the lines that Redis 7.0 lacks, if redis-version asks for them.
 	later func(v *view, line func(name, value string))
-	// prepare, if not nil, adds to the view what only this section needs. present, if not nil, reports whether there is such a section.
+	// prepare, if not nil, collects the data that only this section needs. present, if not nil, reports whether to show the section.
 	prepare func(caller session.Caller, v *view)
 	present func(v *view) bool
 }
@@ -70,8 +70,8 @@ func (rep *Reporter) sections() []section {
 	}
 }
 
-// wantedSections parses the arguments of INFO: the sections given by name, and whether "default" (usual) or "all"
-// was among them.
+// wantedSections parses the arguments of INFO: the sections given by name, and whether "default" or "all" was among them. No arguments
+// means "default".
 func wantedSections(args [][]byte) (names []string, defaults, all bool) {
 	for _, a := range args {
 		name := strings.ToLower(string(a))
@@ -91,15 +91,15 @@ func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply
 	if len(args) == 1 {
 		caller.NoteInfo()
 	}
-	names, usual, all := wantedSections(args[1:])
+	names, defaults, all := wantedSections(args[1:])
 	v := &view{reporter: rep, caller: caller}
-	if usual || all || !slices.Equal(names, []string{"overview"}) { // that section alone must not wait for a leader or a machine
+	if defaults || all || !slices.Equal(names, []string{"overview"}) { // that section alone must not wait for a leader or a machine
 		caller.AwaitState()
 		v = rep.viewFor(caller)
 	}
 	var b strings.Builder
 	for _, section := range rep.sections() {
-		byDefault := usual && !section.extra
+		byDefault := defaults && !section.extra
 		implied := !section.costly && (all || byDefault)
 		if !implied && !slices.Contains(names, strings.ToLower(section.title)) {
 			continue

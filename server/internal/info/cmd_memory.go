@@ -44,46 +44,46 @@ func (rep *Reporter) memoryStats(caller session.Caller, _ [][]byte, out reply.Si
 	if keys > 0 {
 		perKey = (m.used - m.startup) / keys
 	}
-	ints := func(name string, n int64) {
+	writeInt := func(name string, n int64) {
 		out.Text(name)
 		out.Int(n)
 	}
-	doubles := func(name string, f float64) {
+	writeDouble := func(name string, f float64) {
 		out.Text(name)
 		out.Double(f)
 	}
 	const figures = 27 // plus one per database
 	out.Map(figures + len(v.machine.Databases))
-	ints("peak.allocated", m.peak)
-	ints("total.allocated", m.used)
-	ints("startup.allocated", m.startup)
-	ints("replication.backlog", v.replication.feed.Backlog)
-	ints("clients.slaves", v.replication.feed.Memory-v.replication.feed.Backlog)
-	ints("clients.normal", m.clients)
-	ints("cluster.links", 0)
-	ints("aof.buffer", 0)
-	ints("lua.caches", 0)
-	ints("functions.caches", 0)
+	writeInt("peak.allocated", m.peak)
+	writeInt("total.allocated", m.used)
+	writeInt("startup.allocated", m.startup)
+	writeInt("replication.backlog", v.replication.feed.Backlog)
+	writeInt("clients.slaves", v.replication.feed.Memory-v.replication.feed.Backlog)
+	writeInt("clients.normal", m.clients)
+	writeInt("cluster.links", 0)
+	writeInt("aof.buffer", 0)
+	writeInt("lua.caches", 0)
+	writeInt("functions.caches", 0)
 	for _, db := range v.machine.Databases {
 		writeDatabaseOverhead(out, db, rep.Node.Machine.Dialect().Server.SlotToKeys)
 	}
-	ints("overhead.total", m.overhead())
-	ints("keys.count", keys)
-	ints("keys.bytes-per-key", perKey)
-	ints("dataset.bytes", m.dataset())
-	doubles("dataset.percentage", m.datasetShare())
-	doubles("peak.percentage", 100*core.Fraction(m.used, m.peak))
-	ints("allocator.allocated", m.allocated)
-	ints("allocator.active", m.active)
-	ints("allocator.resident", m.mapped)
-	doubles("allocator-fragmentation.ratio", core.Fraction(m.active, m.allocated))
-	ints("allocator-fragmentation.bytes", m.active-m.allocated)
-	doubles("allocator-rss.ratio", core.Fraction(m.mapped, m.active))
-	ints("allocator-rss.bytes", m.mapped-m.active)
-	doubles("rss-overhead.ratio", core.Fraction(m.resident, m.mapped))
-	ints("rss-overhead.bytes", m.resident-m.mapped)
-	doubles("fragmentation", core.Fraction(m.resident, m.used))
-	ints("fragmentation.bytes", m.resident-m.used)
+	writeInt("overhead.total", m.overhead())
+	writeInt("keys.count", keys)
+	writeInt("keys.bytes-per-key", perKey)
+	writeInt("dataset.bytes", m.dataset())
+	writeDouble("dataset.percentage", m.datasetShare())
+	writeDouble("peak.percentage", 100*core.Fraction(m.used, m.peak))
+	writeInt("allocator.allocated", m.allocated)
+	writeInt("allocator.active", m.active)
+	writeInt("allocator.resident", m.mapped)
+	writeDouble("allocator-fragmentation.ratio", core.Fraction(m.active, m.allocated))
+	writeInt("allocator-fragmentation.bytes", m.active-m.allocated)
+	writeDouble("allocator-rss.ratio", core.Fraction(m.mapped, m.active))
+	writeInt("allocator-rss.bytes", m.mapped-m.active)
+	writeDouble("rss-overhead.ratio", core.Fraction(m.resident, m.mapped))
+	writeInt("rss-overhead.bytes", m.resident-m.mapped)
+	writeDouble("fragmentation", core.Fraction(m.resident, m.used))
+	writeInt("fragmentation.bytes", m.resident-m.used)
 }
 
 // memoryPurge frees deleted data, runs the garbage collector, and returns as much memory as possible to the system.
@@ -145,7 +145,7 @@ func findings() []finding {
 
 // memoryDoctor reports the findings that apply. While little memory is in use, the ratios mean nothing.
 func (rep *Reporter) memoryDoctor(caller session.Caller, _ [][]byte, out reply.Sink) {
-	const little = 5 << 20
+	const minUsed = 5 << 20
 	v := rep.viewFor(caller)
 	var found []string
 	for _, f := range findings() {
@@ -155,7 +155,7 @@ func (rep *Reporter) memoryDoctor(caller session.Caller, _ [][]byte, out reply.S
 	}
 	text := "Nothing is striking about this node's memory.\n"
 	switch {
-	case v.memory.used-v.memory.startup < little:
+	case v.memory.used-v.memory.startup < minUsed:
 		text = "This node holds so little that nothing can be said of its memory.\n"
 	case len(found) > 0:
 		text = "Of this node's memory this is striking:\n\n" + strings.Join(found, "\n\n") + "\n"

@@ -101,7 +101,8 @@ func (h *History) askOthers(c core.Cluster, now time.Time) (ids []string) {
 		}
 		ids = append(ids, m.ID)
 		asking.Go(panics.Guard(h.Node.Fatal, func() {
-			if answer, err := c.Ask(ctx, core.RootGroup, m.ID, []byte{AskHistory}); err == nil {
+			answer, err := c.Ask(ctx, core.RootGroup, m.ID, []byte{AskHistory})
+			if err == nil {
 				_ = h.peers.Store(m.ID, answer, now)
 			}
 		}))

@@ -54,8 +54,11 @@ func (rep *Reporter) measureDatabase(db int) map[string]*sizeHistogram {
 		h[bits.Len(uint(length))]++
 	}
 	for _, g := range rep.Groups.HostedGroups() {
-		for cursor, more := uint64(0), db == 0 || g.Number == core.RootGroup; more && g.Ctx.Err() == nil; more = cursor != 0 {
+		cursor := uint64(0)
+		more := db == 0 || g.Number == core.RootGroup // data groups have only database 0
+		for more && g.Ctx.Err() == nil {
 			cursor = g.Machine.ScanLengths(db, cursor, count)
+			more = cursor != 0
 		}
 	}
 	return byType

@@ -29,7 +29,8 @@ func keyspaceLines(v *view, line func(name, value string)) {
 	}
 }
 
-// expiringHashes returns the end of a database's line, which gives the number n under both Redis' and Valkey's field names.
+// expiringHashes returns the end of a database's line. It shows n, the number of hashes with expiring fields, under both Redis' and
+// Valkey's field names.
 func expiringHashes(v *view, n int) string {
 	switch {
 	case !v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace:
@@ -73,7 +74,7 @@ func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats 
 			continue
 		}
 		if rep.Node.Cluster().Status(g.Number).LeaderID != "" {
-			// After an error, the figures are merely older.
+			// An error only means that the figures may be stale.
 			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(until))
 		}
 		shares[i] = groups.FirstDatabase(g.Machine.Stats().Databases)

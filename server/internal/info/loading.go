@@ -30,7 +30,7 @@ func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
 	return func() { slot.CompareAndSwap(m, nil) }
 }
 
-// MeasureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need that, because only
+// MeasureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need the copy, because only
 // the leader has the migrator's meter. The server's tick calls it.
 func (rep *Reporter) MeasureMigration() {
 	source, m := rep.Node.Machine.Source(), rep.LongWork.migration.Load()

@@ -43,7 +43,7 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	m.active = at(0) + at(1)
 	m.mapped = at(2) - at(3)
 	resident, total := systemMemory()
-	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
+	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // estimated if the system reports no RSS
 	m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage()
 	if m.cgroupLimit > 0 {
 		m.total = min(m.cgroupLimit, cmp.Or(total, m.cgroupLimit))

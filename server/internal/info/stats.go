@@ -10,21 +10,21 @@ import (
 )
 
 func (rep *Reporter) persistenceFields() []field {
-	status := func(v *view) *groups.Storage { return &v.storage }
-	took := func(v *view) string {
-		if d := status(v).SnapshotTook; v.attached && d >= 0 {
+	storage := func(v *view) *groups.Storage { return &v.storage }
+	lastDuration := func(v *view) string {
+		if d := storage(v).SnapshotTook; v.attached && d >= 0 {
 			return decimalOf(int64(d.Seconds()))
 		}
 		return "-1"
 	}
-	takes := func(v *view) string {
-		if began := status(v).SnapshotBegan; !began.IsZero() {
+	currentDuration := func(v *view) string {
+		if began := storage(v).SnapshotBegan; !began.IsZero() {
 			return decimalOf(int64(v.now.Sub(began).Seconds()))
 		}
 		return "-1"
 	}
-	failed := func(v *view) string { return okErr(status(v).SnapshotFailed) }
-	running := func(v *view) string { return yesNo(v.saving || !status(v).SnapshotBegan.IsZero()) }
+	failed := func(v *view) string { return okErr(storage(v).SnapshotFailed) }
+	running := func(v *view) string { return yesNo(v.saving || !storage(v).SnapshotBegan.IsZero()) }
 	return append([]field{
 		{"loading", func(v *view) string { return yesNo(v.load.loading) }},
 		{"async_loading", func(v *view) string { return yesNo(v.load.async) }},
@@ -38,26 +38,26 @@ func (rep *Reporter) persistenceFields() []field {
 		{"rdb_bgsave_in_progress", running},
 		{"rdb_last_save_time", func(v *view) string { return decimalOf(v.reporter.Snapshots.LastSave().Unix()) }},
 		{"rdb_last_bgsave_status", failed},
-		{"rdb_last_bgsave_time_sec", took},
-		{"rdb_current_bgsave_time_sec", takes},
-		{"rdb_saves", func(v *view) string { return decimalOf(status(v).Snapshots) }},
+		{"rdb_last_bgsave_time_sec", lastDuration},
+		{"rdb_current_bgsave_time_sec", currentDuration},
+		{"rdb_saves", func(v *view) string { return decimalOf(storage(v).Snapshots) }},
 		{"rdb_last_cow_size", func(*view) string { return "0" }},
 		{"rdb_last_load_keys_expired", func(*view) string { return "0" }},
 		{"rdb_last_load_keys_loaded", func(v *view) string { return decimalOf(v.machine.Loaded) }},
 		{"aof_enabled", func(*view) string { return "1" }},
 		{"aof_rewrite_in_progress", running},
 		{"aof_rewrite_scheduled", func(*view) string { return "0" }},
-		{"aof_last_rewrite_time_sec", took},
-		{"aof_current_rewrite_time_sec", takes},
+		{"aof_last_rewrite_time_sec", lastDuration},
+		{"aof_current_rewrite_time_sec", currentDuration},
 		{"aof_last_bgrewrite_status", failed},
-		{"aof_rewrites", func(v *view) string { return decimalOf(status(v).Snapshots) }},
-		{"aof_rewrites_consecutive_failures", func(v *view) string { return decimalOf(status(v).SnapshotFailures) }},
+		{"aof_rewrites", func(v *view) string { return decimalOf(storage(v).Snapshots) }},
+		{"aof_rewrites_consecutive_failures", func(v *view) string { return decimalOf(storage(v).SnapshotFailures) }},
 		{"aof_last_write_status", func(*view) string { return "ok" }},
 		{"aof_last_cow_size", func(*view) string { return "0" }},
 		{"module_fork_in_progress", func(*view) string { return "0" }},
 		{"module_fork_last_cow_size", func(*view) string { return "0" }},
 		{"aof_current_size", func(v *view) string { return decimalOf(v.storage.LogBytes) }},
-		{"aof_base_size", func(v *view) string { return decimalOf(status(v).SnapshotBytes) }},
+		{"aof_base_size", func(v *view) string { return decimalOf(storage(v).SnapshotBytes) }},
 		{"aof_pending_rewrite", func(*view) string { return "0" }},
 		{"aof_buffer_length", func(*view) string { return "0" }},
 		{"aof_pending_bio_fsync", func(*view) string { return "0" }},

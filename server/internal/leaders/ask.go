@@ -11,8 +11,8 @@ import (
 // AskClusterMode is a request for HandleAsk. The answer is not empty if the node has cluster-enabled.
 const AskClusterMode = 'C'
 
-// AnyClusterMode implements controller.Config.ClusterMode. A node that does not answer in time, or does not understand the request, counts
-// as one without cluster-enabled.
+// AnyClusterMode reports whether any node has cluster-enabled set. It is used as controller.Config.ClusterMode. A node that does not answer
+// in time, or does not understand the request, is assumed not to have it set.
 func (v *View) AnyClusterMode(ctx context.Context) bool {
 	if v.node.ClusterMode != nil {
 		return true

@@ -76,8 +76,8 @@ func (v *View) OwnShard(clustered bool) *topology.Group {
 	return t.ShardOf(t.Self)
 }
 
-// OwnShardGroup returns the number of a Raft group that stands for this node's shard, and for no other. If the master leads several
-// groups, that is its home group.
+// OwnShardGroup returns the number of a Raft group that uniquely identifies this node's shard. If the shard's master leads several groups,
+// the result is its home group.
 func (v *View) OwnShardGroup() int {
 	shard, m := v.OwnShard(true), v.node.ClusterMap()
 	if shard == nil {
@@ -94,8 +94,8 @@ func (v *View) OwnShardGroup() int {
 	return m.Owner(shard.Slots[0].First).Number
 }
 
-// AlwaysSaysMaster reports whether replica-role makes this node call itself a master even if it is not one. That is for clients that refuse
-// to write to a replica, so it applies only if the node accepts their writes.
+// AlwaysSaysMaster reports whether replica-role makes this node call itself a master even if it is not one. The setting is for clients that
+// refuse to write to a replica, so it applies only if the node accepts their writes.
 func (v *View) AlwaysSaysMaster(clustered bool) bool {
 	return !clustered && v.node.Config.Get("replica-role") == "master" && v.node.ReplicaWrites() == core.WritesForward &&
 		!v.node.Removed.Load()

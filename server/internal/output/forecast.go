@@ -9,14 +9,14 @@ type forecast struct {
 }
 
 const (
-	forecastFrom   = 1 << 10 // elements
-	forecastFactor = 32      // limits the estimate to this many times the bytes that it is based on
-	forecastMost   = 1 << 30 // bytes
+	minForecastElements = 1 << 10 // elements
+	forecastFactor      = 32      // limits the estimate to this many times the bytes that it is based on
+	maxForecast         = 1 << 30 // bytes
 )
 
 // begin records the header of an aggregate, which ends at an offset.
 func (f *forecast) begin(elements, offset int) {
-	if elements >= forecastFrom {
+	if elements >= minForecastElements {
 		*f = forecast{elements: elements, start: offset}
 	}
 }
@@ -27,5 +27,5 @@ func (f *forecast) rest(offset int) int {
 		return 0
 	}
 	factor := min(1.125*float64(f.elements-f.written)/float64(f.written), forecastFactor)
-	return int(min(factor*float64(offset-f.start), forecastMost))
+	return int(min(factor*float64(offset-f.start), maxForecast))
 }

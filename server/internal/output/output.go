@@ -59,10 +59,10 @@ type Flush struct {
 	Index   uint64 // of its entry
 }
 
-// Flushed adds to Flushes, within a limit, since a script may flush in a loop. The machine calls it.
+// Flushed records a flush in Flushes. The list is limited, because a script may flush in a loop. The machine calls Flushed.
 func (o *Buffer) Flushed(command string, index uint64) {
-	const most = 16
-	if f := (Flush{command, index}); len(o.Flushes) < most && !slices.Contains(o.Flushes, f) {
+	const maxFlushes = 16
+	if f := (Flush{command, index}); len(o.Flushes) < maxFlushes && !slices.Contains(o.Flushes, f) {
 		o.Flushes = append(o.Flushes, f)
 	}
 }

@@ -70,12 +70,12 @@ func FirstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1
 // IsArray reports whether a reply is an array, and not a null.
 func IsArray(reply []byte) bool { return len(reply) > 1 && reply[0] == '*' && reply[1] != '-' }
 
-// MissingBytes returns how many bytes are missing from a bulk string that begins with b, or from its first GiB. For other replies it
-// returns 0.
+// MissingBytes returns how many more bytes are needed to complete the bulk string that begins with b. A length above 1 GiB counts as 1 GiB.
+// For other replies it returns 0.
 func MissingBytes(b []byte) int {
 	if len(b) == 0 || b[0] != '$' {
 		return 0
 	}
-	length := int(min(max(IntegerIn(b), 0), forecastMost))
+	length := int(min(max(IntegerIn(b), 0), maxForecast))
 	return max(0, ReplyHead(b)+length+len("\r\n")-len(b))
 }

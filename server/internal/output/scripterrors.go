@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// scriptErrorMark replaces the "-" of a script's error on its way from a member to the client's node, which must not mistake it for a
-// cluster failure. No command can produce the mark, because errors never contain a line break.
+// scriptErrorMark replaces the leading "-" when a script's error is relayed to the client's node. This stops that node from mistaking the
+// error for a cluster failure. No command can produce the mark, because errors never contain a line break.
 const scriptErrorMark = "-\r="
 
 // MarkScriptError marks the reply of a script if it is an error, and returns other replies as they are.

@@ -2,8 +2,8 @@ package output
 
 import "github.com/redraftdb/redraft/server/internal/bigbuf"
 
-// This file writes the short elements of replies. They need the output limit, and more room than append should allocate, only when there
-// are millions of them.
+// This file writes the short elements of replies. Such elements add up to a large reply only when there are millions of them, so the output
+// limit and package bigbuf apply only once the buffer is large.
 
 // fitsShort is the variant of fits for a number, a null or the header of an aggregate.
 func (o *Buffer) fitsShort() bool { return len(o.Buf) <= bigbuf.Small || o.reserve(0) }

@@ -26,10 +26,12 @@ import (
 const Unlimited = math.MaxInt64 / 2
 
 const (
-	readEvery      = time.Second           // how often the cgroup is read if it has a limit
-	lookEvery      = 10 * time.Second      // how often it is read if it has no limit
-	recheckAfter   = 10 * time.Millisecond // how long Short relies on a measurement that found no room
-	softLimitSteps = 128                   // the soft limit changes in steps of this fraction of the limit, because each change stops the world
+	readEvery          = time.Second           // how often the cgroup is read if it has a limit
+	readUnlimitedEvery = 10 * time.Second      // how often it is read if it has no limit
+	recheckAfter       = 10 * time.Millisecond // how long Short relies on a measurement that found no room
+
+	// The soft limit changes in steps of 1/softLimitSteps of the limit, because each change stops the world.
+	softLimitSteps = 128
 )
 
 // Config connects a Monitor to its server. Any goroutine may call the functions.
@@ -201,7 +203,7 @@ func (m *Monitor) readCgroup() {
 	m.outside = max(0, now.Used-held)
 	m.nextRead = time.Now().Add(readEvery)
 	if m.limit == 0 {
-		m.nextRead = time.Now().Add(lookEvery)
+		m.nextRead = time.Now().Add(readUnlimitedEvery)
 	}
 }
 

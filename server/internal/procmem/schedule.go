@@ -3,9 +3,9 @@ package procmem
 import "time"
 
 const (
-	// leastSurplus is the surplus, in bytes, up to which a release is not worthwhile. Nor is a release worthwhile for up to a quarter of
-	// the counted memory.
-	leastSurplus = 64 << 20
+	// minSurplus is the surplus, in bytes, above which a release is worthwhile. The surplus must also exceed a quarter of the counted
+	// memory.
+	minSurplus = 64 << 20
 	// firstPause and longestPause limit the time since the last collection after which a release is due. Go itself collects every 2 minutes.
 	firstPause   = 2 * time.Second
 	longestPause = 64 * time.Second
@@ -28,7 +28,7 @@ type schedule struct {
 
 // due reports whether a release is due. If short is set, writes are being refused, perhaps only because of garbage.
 func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
-	surplus, slack := held-counted, max(leastSurplus, counted/4)
+	surplus, slack := held-counted, max(minSurplus, counted/4)
 	s.left = min(s.left, surplus)
 	if surplus > s.left+slack {
 		s.pause = firstPause

@@ -122,7 +122,7 @@ func (c *Conn) ReadNow(p []byte) (int, error) {
 	return c.take(p)
 }
 
-// take is ReadNow with the mutex locked.
+// take is like ReadNow, for a caller that holds the mutex.
 func (c *Conn) take(p []byte) (int, error) {
 	if c.buffered.Len() == 0 {
 		if c.err != nil {

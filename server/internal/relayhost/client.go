@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// This file makes the stream's router.Client stand for the client that the header of a request describes.
+// This file sets up the stream's router.Client to act as the client that a request's header describes.
 
 // adoptUser adopts the user of a request, once this node's users are as up to date as the origin's. It returns false if that takes too
 // long, or if the user has been deleted since.
@@ -80,7 +80,7 @@ type tracker struct {
 // ID implements tracking.Session.
 func (t tracker) ID() uint64 { return t.client.ID }
 
-// Invalidate implements tracking.Session. The origin tells the message from replies by its type in RESP3.
+// Invalidate implements tracking.Session. The origin distinguishes the message from replies by its RESP3 type.
 func (t tracker) Invalidate(m *push.Message, _ bool) { t.client.Outbox.PushBytes(m.Bytes(true)) }
 
 // Wants implements tracking.Filter. The client hears about other groups from other members.

@@ -15,11 +15,12 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// serve runs a request, and reports whether the stream stays open. If it declines the request, the origin learns that nothing has run.
+// serve runs a request, and reports whether the stream stays open. If it declines the request, the origin learns that no command has run.
 func (s *stream) serve(request *relay.Request) bool {
 	s.serving.Lock()
 	defer s.serving.Unlock()
-	c, g := s.client, s.host.cfg.Groups.Hosted(request.Group).Enter()
+	c := s.client
+	g := s.host.cfg.Groups.Hosted(request.Group).Enter()
 	defer g.Exit()
 	if g == nil || request.DB >= g.Machine.Databases() || !s.host.takesRequests() || !s.adoptUser(&request.Header) || !s.conn.Begin() {
 		return false
@@ -86,23 +87,23 @@ func (s *stream) addCommands(request *relay.Request) bool {
 }
 
 func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
-	e, text := s.check(h.DB, args)
+	e, problem := s.check(h.DB, args)
 	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
-		s.addTransaction(t, e, args, text)
+		s.addTransaction(t, e, args, problem)
 		return
 	}
 	var call router.Call
-	if text == "" {
+	if problem == "" {
 		var ok bool
 		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks)
 		if !ok || t.open && e.Route == commands.OnSession {
-			text = commandinfo.UnknownCommand(args)
+			problem = commandinfo.UnknownCommand(args)
 		}
 	}
 	switch {
-	case text != "":
+	case problem != "":
 		t.broken = t.open
-		s.request.AddReply(resp.AppendError(nil, text))
+		s.request.AddReply(resp.AppendError(nil, problem))
 	case t.open:
 		t.queue = append(t.queue, call)
 		s.addQueued(h)
@@ -126,11 +127,11 @@ func (s *stream) addQueued(h *relay.Header) {
 	}
 }
 
-// addTransaction adds EXEC. text is the result of its check.
-func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte, text string) {
+// addTransaction adds EXEC. problem is the error text from checking EXEC, or "".
+func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte, problem string) {
 	switch {
-	case text != "":
-		s.request.AddReply(resp.AppendError(nil, errs.ExecRefused(text)))
+	case problem != "":
+		s.request.AddReply(resp.AppendError(nil, errs.ExecRefused(problem)))
 	case t.broken:
 		s.request.AddReply(resp.AppendError(nil, errs.ExecAbort))
 	default:
@@ -169,7 +170,7 @@ func (s *stream) Answered(calls []router.Call) {
 		own, queued := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
 		for j := range call.Queue {
 			queued[j] = call.Queue[j].Took
-			own = own - call.Queue[j].Took
+			own -= call.Queue[j].Took
 		}
 		s.result.Times = append(s.result.Times, max(0, own))
 		if call.Refused {

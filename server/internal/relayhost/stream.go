@@ -62,7 +62,8 @@ func (s *stream) Run() {
 func (s *stream) serveNext() bool {
 	request, ok := s.conn.Next()
 	defer bigbuf.Free(request.Commands)
-	if ok = ok && s.serve(&request); ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for a long time
+	ok = ok && s.serve(&request)
+	if ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for a long time
 		s.request.Shrink()
 		s.result = relay.Result{}
 	}
@@ -87,10 +88,11 @@ func (s *stream) killIfIdle() bool {
 
 // endSoon ends the stream as soon as it waits for data or has answered its request.
 func (s *stream) endSoon() {
-	for ; !s.killIfIdle(); time.Sleep(time.Millisecond) {
+	for !s.killIfIdle() {
 		if s.client.Blocked.Load() != nil {
 			s.Kill()
 		}
+		time.Sleep(time.Millisecond)
 	}
 }
 
@@ -144,7 +146,7 @@ func (s *stream) HangUp() {
 	s.Kill()
 }
 
-// GivesUp implements router.Conn. Only the origin knows.
+// GivesUp implements router.Conn. Only the origin knows whether the client has given up, so GivesUp asks it.
 func (s *stream) GivesUp(bool) bool { return s.confirms && !s.conn.Confirm(s.send) }
 
 // SetWaiting implements router.Conn.

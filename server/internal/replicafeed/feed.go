@@ -47,8 +47,8 @@ var (
 	errSpreadNow = errors.New("the cluster is spread over several groups now")
 )
 
-// IDMapper implements replicas.Node. The ID depends on the cluster's ID, because a recovered or restored cluster has the same stream ID in
-// its machine as the old cluster, but may lack writes that the old cluster's replicas have.
+// IDMapper implements replicas.Node. It mixes the cluster's ID into the replication ID, because a recovered or restored cluster has the
+// same stream ID in its machine as the old cluster, but may lack writes that the old cluster's replicas have.
 func (f *Feed) IDMapper() func(string) string {
 	cluster := f.node.ClusterID()
 	return func(id string) string {

@@ -25,7 +25,8 @@ func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write
 		}
 	}
 	home := m.HomeGroup(f.node.ID)
-	if isMaster := len(led) > 0 || home != nil && home.Slots.IsEmpty(); !isMaster || !m.Moving().IsEmpty() {
+	isMaster := len(led) > 0 || home != nil && home.Slots.IsEmpty()
+	if !isMaster || !m.Moving().IsEmpty() {
 		return errShardChanges
 	}
 	var frozen []*fsm.Export
@@ -48,9 +49,9 @@ func (f *Feed) freeze(ctx context.Context, rest []*clustermap.Group, frozen []*f
 	if g == nil {
 		return errShardChanges
 	}
-	read, cancel := context.WithTimeout(ctx, f.node.Settings.RequestTimeout())
+	readCtx, cancel := context.WithTimeout(ctx, f.node.Settings.RequestTimeout())
 	defer cancel()
-	if err := c.WaitLinearizable(read, g.Number, false); err != nil {
+	if err := c.WaitLinearizable(readCtx, g.Number, false); err != nil {
 		return err
 	}
 	return c.BetweenSnapshots(ctx, g.Number, func(func(io.Writer) io.Writer) error {

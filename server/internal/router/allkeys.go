@@ -45,14 +45,14 @@ func readsAllKeys(spec *command.Spec) bool {
 
 // Gather runs a command's Task in the groups of the client's scope. The Task must come from WithOwnership. Gather returns replies that
 // cover each slot exactly once, or an error text.
-func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, text string) {
+func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, problem string) {
 	call := taskCall(e, 0, command.NoSlot, args, c.router.tasks[e])
 	call.gathering = new(gathering)
-	text = output.ErrorText(c.do(rules{}, call).Reply)
+	problem = output.ErrorText(c.do(rules{}, call).Reply)
 	for _, f := range call.gathering.found {
 		replies = append(replies, f.reply)
 	}
-	return replies, text
+	return replies, problem
 }
 
 // gather runs one round of a read of all keys.
@@ -67,10 +67,10 @@ func (f fanOut) gather(out *output.Buffer) {
 		out.Error(errs.NoMaster)
 		return
 	}
-	complete, text := call.gathering.ask(f)
+	complete, problem := call.gathering.ask(f)
 	switch {
-	case text != "":
-		call.failOrWait(text, out)
+	case problem != "":
+		call.failOrWait(problem, out)
 	case !complete:
 		out.RefuseSlot()
 	case addsUp && c.isFormerMaster(false): // the node lost its groups in the meantime
@@ -90,7 +90,7 @@ func (f fanOut) gather(out *output.Buffer) {
 //
 // Only replies that list keys can be filtered by slot. For other replies, such as a count, a single round must cover each slot exactly
 // once.
-func (g *gathering) ask(f fanOut) (complete bool, text string) {
+func (g *gathering) ask(f fanOut) (complete bool, problem string) {
 	join := f.call.Spec.Spread.Join
 	divisible := join == command.JoinKeys || join == command.JoinRandomKey
 	overlap := false
@@ -105,9 +105,9 @@ func (g *gathering) ask(f fanOut) (complete bool, text string) {
 		if piece.Refused {
 			continue
 		}
-		answer, text := parseGroupReply(piece.Reply)
-		if text != "" {
-			return false, text
+		answer, problem := parseGroupReply(piece.Reply)
+		if problem != "" {
+			return false, problem
 		}
 		overlap = overlap || !answer.slots.Intersect(g.covered).IsEmpty()
 		answer.slots = answer.slots.Minus(g.covered)
@@ -174,7 +174,7 @@ func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *owners
 }
 
 // parseGroupReply parses the answer of a WithOwnership task. It returns an error text if the answer, or the reply inside it, is an error.
-func parseGroupReply(answer []byte) (f groupReply, text string) {
+func parseGroupReply(answer []byte) (f groupReply, problem string) {
 	elements := output.ElementsOf(answer)
 	if len(elements) != 2 {
 		return f, cmp.Or(output.ErrorText(answer), errs.Uncertain)
@@ -279,7 +279,7 @@ type Cursor struct {
 
 // ScanFrom runs SCAN with the given options at the owner of the cursor's slot, regardless of the client's scope. e describes SCAN. ScanFrom
 // returns the next cursor and the keys, or an error text.
-func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
+func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, problem string) {
 	cursor := strconv.AppendUint(nil, uint64(from.Slot)<<cursorSlotShift|uint64(from.Position), 10)
 	page := c.NewCall(e, 0, append([][]byte{[]byte(e.Name), cursor}, options...), false)
 	page.slot = from.Slot
@@ -297,18 +297,19 @@ func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next
 	return Cursor{int(n >> cursorSlotShift), uint32(n)}, keys, ""
 }
 
-// cursorIn returns the first cursor within scope that is at or after the cursor in text. If there is no such cursor, the result points past
+// cursorIn returns the first cursor within scope that is at or after the encoded cursor. If there is no such cursor, the result points past
 // the last slot.
-func cursorIn(scope *slots.Set, text []byte) (cursor []byte, slot int) {
-	n, err := strconv.ParseUint(string(text), 10, 64)
+func cursorIn(scope *slots.Set, encoded []byte) (cursor []byte, slot int) {
+	n, err := strconv.ParseUint(string(encoded), 10, 64)
 	from := int(min(n>>cursorSlotShift, slots.Count))
-	switch slot, found := scope.Next(from); {
+	slot, found := scope.Next(from)
+	switch {
 	case err != nil:
-		return text, command.NoSlot
+		return encoded, command.NoSlot
 	case !found:
 		return strconv.AppendUint(nil, slots.Count<<cursorSlotShift, 10), command.NoSlot
 	case slot > from:
 		return strconv.AppendUint(nil, uint64(slot)<<cursorSlotShift, 10), slot
 	}
-	return text, from
+	return encoded, from
 }

@@ -23,7 +23,8 @@ func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct
 	c.conn.Flush()
 	c.Outbox.Release()
 	defer c.Outbox.Hold()
-	started, ctx := time.Now(), c.Deadline.Begin(limit)
+	started := time.Now()
+	ctx := c.Deadline.Begin(limit)
 	b.Timed = limit < math.MaxInt64
 	c.Blocked.Store(b)
 	if b.Group != nil {
@@ -43,17 +44,17 @@ func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct
 }
 
 func awaitEnding(ctx context.Context, conn Conn, b *groups.Blocked, done <-chan struct{}, poll func() bool) groups.Ending {
-	var again <-chan time.Time
+	var tick <-chan time.Time
 	if poll != nil {
 		ticker := time.NewTicker(PollInterval)
 		defer ticker.Stop()
-		again = ticker.C
+		tick = ticker.C
 	}
 	for arrivals := conn.Arrivals(); ; {
 		select {
 		case <-done:
 			return groups.EndDone
-		case <-again:
+		case <-tick:
 			if poll() {
 				return groups.EndDone
 			}
@@ -133,8 +134,8 @@ func WantsToWait(args [][]byte) bool {
 
 // blockingRead is the Task of a read that may wait, such as XREAD BLOCK. It waits on this node only.
 func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	if text := c.awaitRead(g, c.ReadLevel(g.Leads())); text != "" {
-		out.Error(text)
+	if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
+		out.Error(problem)
 		return
 	}
 	m, done := g.Machine, make(chan struct{})
@@ -158,7 +159,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answered := m.Unfollow(t)
 	switch {
 	case t.Call.Refused:
-		call.Args = t.Call.Args // without $, so that no entry is missed
+		call.Args = t.Call.Args // $ is resolved to an ID here, so the retry misses no entry
 		out.RefuseSlot()
 	case answered:
 		c.AppendPushes()

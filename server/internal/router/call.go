@@ -27,7 +27,7 @@ type Call struct {
 	kind   kind
 	state  state
 	traits traits
-	slot   int // routes the call; may be unknownSlot. With any other negative value, the call runs in group
+	slot   int // routes the call; may be unknownSlot. If it is otherwise negative, the group field routes the call
 	group  int
 	size   int    // approximate size of the call's item
 	batch  *batch // in the current round; nil if the call has to wait for a later round
@@ -150,7 +150,7 @@ func taskCall(e *commands.Info, db, slot int, args [][]byte, task Task) Call {
 	return call
 }
 
-// itemCall returns the call for an encoded item. If it stands for the command e, replica-writes applies to it.
+// itemCall returns the call for an encoded item. If e is not nil, the item stands for that command, and replica-writes applies.
 func itemCall(e *commands.Info, args [][]byte, item []byte) Call {
 	return Call{Info: e, Args: args, kind: writeKind, traits: writes | logged, slot: command.NoSlot, size: len(item), item: item}
 }
@@ -182,11 +182,11 @@ func (c *Call) takeReply(reply []byte) {
 // fail answers the call with a cluster error.
 func (c *Call) fail(failure errs.Failure) {
 	c.Failure, c.state = failure, answered
-	text := string(failure)
+	problem := string(failure)
 	if c.kind == transactionKind && c.Rejected() {
-		text = errs.ExecRefused(text)
+		problem = errs.ExecRefused(problem)
 	}
-	c.Reply = resp.AppendError(nil, text)
+	c.Reply = resp.AppendError(nil, problem)
 }
 
 // failOverLimit answers a call whose reply was lost because of the output limit.

@@ -111,9 +111,9 @@ func (c *Client) Begin() context.Context { return c.Deadline.Begin(c.node.Settin
 // Untimed calls wait, and excludes its duration from the execution time of the current command.
 func (c *Client) Untimed(wait func() string) string {
 	started, waited := time.Now(), c.Waited
-	text := wait()
+	problem := wait()
 	c.Waited = waited + time.Since(started)
-	return text
+	return problem
 }
 
 // newOutput returns an empty buffer with the client's protocol and output limit.

@@ -81,7 +81,7 @@ func (t *copyTarget) needsLeader() bool {
 // mayAsk reports whether the client's reads can share a groups.Query.
 func (t *copyTarget) mayAsk() bool { return t.client.ReadLevel(false).Kind == consistency.Linearizable }
 
-// proposes reports whether the next calls of the batch form a proposal. A read that travels in the proposal needs no query.
+// proposes reports whether the next calls of the batch form a proposal. A read that is part of the proposal needs no query.
 func (t *copyTarget) proposes() bool { return t.batch.request.writes > 0 && len(t.nextProposal()) > 0 }
 
 func (t *copyTarget) send() {
@@ -93,7 +93,7 @@ func (t *copyTarget) send() {
 	}
 }
 
-// begin is called before a proposal or a query.
+// begin starts the deadline and the latency measurement for a proposal or a query.
 func (t *copyTarget) begin() {
 	r, c := t.batch.request, t.client
 	if r.ctx == nil {
@@ -137,8 +137,8 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	}
 }
 
-// failsWithCopy reports whether an error means only that this node dropped its copy in the meantime. The group, or its successor, may be
-// healthy.
+// failsWithCopy reports whether the only cause of a failure is that this node has dropped its copy in the meantime. The group, or its
+// successor, may be healthy.
 func (t *copyTarget) failsWithCopy(failure errs.Failure) bool {
 	return (failure == errs.NoLeader || failure == errs.ReadWait) && t.copy.IsGone()
 }

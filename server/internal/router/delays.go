@@ -72,7 +72,8 @@ func (d *Delays) DropsWrite() bool {
 
 // beginProposal is like Client.Begin, but for a request that may forward writes.
 func (d *Delays) beginProposal(timeout time.Duration) context.Context {
-	if ctx := d.client.Deadline.Begin(timeout); d.proposal == nil || d.proposal.Context != ctx {
+	ctx := d.client.Deadline.Begin(timeout)
+	if d.proposal == nil || d.proposal.Context != ctx {
 		d.proposal = &proposalContext{Context: ctx, delays: d}
 	}
 	return d.proposal

@@ -6,8 +6,9 @@
 //     group reached through a relay. A cluster with one group has one batch.
 //  2. advance runs the leading calls of the request that need no other node, such as reads on the leader.
 //  3. send starts all batches at the same time. A copy combines its writes, and the reads between them, into one proposal.
+//     Such reads are said to travel with the writes.
 //  4. receive waits for the outcomes.
-//  5. advance passes the replies on in the order of the request. Along the way it runs the reads that no write followed.
+//  5. advance passes the replies on in the order of the request. Along the way it runs the reads that come after the last write.
 //  6. If the next call was refused, because its slot is moving or its group has no leader, pauseIfRefused waits for a change.
 //
 // Most requests take one round. A command that spans several groups, such as MGET or DBSIZE, gets a round of its own, in which it is split

@@ -128,9 +128,9 @@ func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 	x.replies = x.replies[1:]
 	x.buffered -= len(reply)
 	// Members below fsm.LevelPipelines report some refusals as errors.
-	text := output.ErrorText(reply)
-	slotMoves := x.readsOnly && text == errs.SlotMoving
-	copyDropped := x.result.Dropped && (text == errs.NoLeader || text == errs.ReadWait)
+	problem := output.ErrorText(reply)
+	slotMoves := x.readsOnly && problem == errs.SlotMoving
+	copyDropped := x.result.Dropped && (problem == errs.NoLeader || problem == errs.ReadWait)
 	if output.IsEncodedRefusal(reply) || slotMoves || copyDropped {
 		return nil, true
 	}
@@ -185,7 +185,7 @@ func (x *exchange) addReply(p relay.Part) {
 	}
 	x.buffered += len(p.Data)
 	if x.partial == nil {
-		x.partial = p.Data // it has no spare capacity, so append does not change what follows
+		x.partial = p.Data // no spare capacity, so appending cannot overwrite the bytes after it
 	} else {
 		x.partial = append(bigbuf.Grow(x.partial, max(len(p.Data), output.MissingBytes(x.partial))), p.Data...)
 	}

@@ -86,15 +86,15 @@ func (r *Request) split(call *Call) {
 // splitBySlot runs a command as one command per slot. A piece is retried only if it was refused, so no piece is applied twice.
 func (f fanOut) splitBySlot(out *output.Buffer) {
 	c, call := f.client, f.call
-	args, pieceOf, text := call.divide()
-	if text != "" {
-		out.Error(text)
+	args, pieceOf, problem := call.divide()
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
-	pieces, text := c.RunEach(call.Info, 0, args, call.Remember)
+	pieces, problem := c.RunEach(call.Info, 0, args, call.Remember)
 	switch {
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 	case call.Spec.Spread.Join == command.JoinInKeyOrder:
 		joinInKeyOrder(out, pieces, pieceOf)
 	case call.Spec.Spread.Join == command.JoinSum:
@@ -112,7 +112,7 @@ func (f fanOut) splitBySlot(out *output.Buffer) {
 
 // divide returns the arguments of one command per slot, and for each key the index of its command. If the call cannot be divided, it
 // returns an error text.
-func (call *Call) divide() (args [][][]byte, pieceOf []int, text string) {
+func (call *Call) divide() (args [][][]byte, pieceOf []int, problem string) {
 	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
 	if call.Spec.Spread.Divide != nil {
 		d = call.Spec.Spread.Divide(call.Args)
@@ -143,7 +143,7 @@ func (call *Call) divide() (args [][][]byte, pieceOf []int, text string) {
 
 // RunEach runs the command e once for each list of arguments. The keys of each list must be in one slot. It returns the calls with their
 // replies, or their combined error.
-func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember bool) (pieces []Call, text string) {
+func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember bool) (pieces []Call, problem string) {
 	r := Request{client: c, rules: rules{whole: true}, calls: make([]Call, 0, len(args))}
 	for _, a := range args {
 		r.Add(c.NewCall(e, db, a, remember))
@@ -154,23 +154,23 @@ func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember boo
 
 // combinedError returns the overall error of a command whose pieces have their results, or "". applied is set if earlier pieces succeeded.
 // Every error except UNCERTAIN promises that nothing has changed, so a write that partly succeeded must not return such an error.
-func combinedError(pieces []Call, applied bool) (text string) {
+func combinedError(pieces []Call, applied bool) (problem string) {
 	uncertain := false
 	for i := range pieces {
-		problem := output.ErrorText(pieces[i].Reply)
+		pieceProblem := output.ErrorText(pieces[i].Reply)
 		switch {
 		case pieces[i].Refused:
-		case problem == "":
+		case pieceProblem == "":
 			applied = true
-		case text == "" || pieces[i].Failure.IsUncertain():
-			text = problem
+		case problem == "" || pieces[i].Failure.IsUncertain():
+			problem = pieceProblem
 			uncertain = pieces[i].Failure.IsUncertain()
 		}
 	}
-	if text != "" && applied && pieces[0].has(writes) && !uncertain {
-		return errs.Partial + text
+	if problem != "" && applied && pieces[0].has(writes) && !uncertain {
+		return errs.Partial + problem
 	}
-	return text
+	return problem
 }
 
 // joinInKeyOrder merges the array replies of the pieces. pieceOf maps each key to the index of its piece.

@@ -33,26 +33,26 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 			keepIndexes: c.Options.Clustered && call.is(command.WholeDatabase)} // the other masters keep their keys
 	}
 	g := call.gathering
-	text := ""
+	problem := ""
 	before := call.gathering.left
 	scope, settled := f.settledScope()
 	switch {
 	case !settled:
 	case call.usesDocuments() || !c.isFormerMaster(true):
 		g.left = g.left.Intersect(scope)
-		text = g.flushGroups(f)
+		problem = g.flushGroups(f)
 	case g.applied:
-		text = errs.Partial + "this node is no longer the master of all its slots"
+		problem = errs.Partial + "this node is no longer the master of all its slots"
 	default:
-		text = errs.NoMaster
+		problem = errs.NoMaster
 	}
 	done := g.left.IsEmpty() && !g.others
-	if text == "" && done && !g.keepIndexes {
-		text = f.dropIndexes()
+	if problem == "" && done && !g.keepIndexes {
+		problem = f.dropIndexes()
 	}
 	switch {
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 	case done:
 		out.Status("OK")
 	default:
@@ -85,21 +85,21 @@ func (g *gathering) flushGroups(f fanOut) string {
 	}
 	pieces := r.do()
 	for i := range pieces {
-		if text := output.ErrorText(pieces[i].Reply); fsm.IsIndexBusy(text) {
+		if problem := output.ErrorText(pieces[i].Reply); fsm.IsIndexBusy(problem) {
 			pieces[i].Refused = true
-			pieces[i].Failure = errs.Failure(text)
+			pieces[i].Failure = errs.Failure(problem)
 		}
 	}
-	if text := combinedError(pieces, g.applied); text != "" {
-		return text
+	if problem := combinedError(pieces, g.applied); problem != "" {
+		return problem
 	}
 	for _, piece := range pieces {
 		if piece.Refused {
 			call.Failure = piece.Failure
 			continue
 		}
-		text, _ := output.BulkIn(piece.Reply)
-		flushed, _ := slots.Parse(string(text))
+		encoded, _ := output.BulkIn(piece.Reply)
+		flushed, _ := slots.Parse(string(encoded))
 		g.left = g.left.Minus(flushed)
 		g.applied = true
 		if piece.group == core.RootGroup {

@@ -12,27 +12,27 @@ import (
 // This file waits for the proposals and queries of a round, with or without a goroutine.
 
 // maySuspend reports whether the round is waiting only for proposals and queries that need no goroutine. If so, Conn.Wake is called when
-// that may have changed.
+// the round may be able to continue.
 func (r *Request) maySuspend() bool {
 	if r.ctx == nil {
 		return false
 	}
 	r.client.suspended.Store(true) // first, so that a proposal that becomes ready now wakes the connection
-	waits, must := false, r.ctx.Err() != nil
+	waits, needsGoroutine := false, r.ctx.Err() != nil
 	for _, b := range r.batches {
 		switch t := &b.local; {
 		case b.target != target(t):
-			must = true
+			needsGoroutine = true
 		case t.query != nil && r.calls[r.next].batch == b: // a later read must not hold up the calls before it
 			waits = waits || !core.IsClosed(t.query.Done)
 		case t.sent == nil:
 		case !t.proposal.IsReady():
 			waits = true
 		case t.proposal.WasForwarded(): // it may have to be sent again
-			must = true
+			needsGoroutine = true
 		}
 	}
-	if waits && !must {
+	if waits && !needsGoroutine {
 		return true
 	}
 	r.client.suspended.Store(false)

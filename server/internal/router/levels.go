@@ -85,7 +85,8 @@ func (c *Client) awaitKeys(g *groups.Copy, timeout time.Duration) string {
 	}
 	index, _ := g.Machine.Applied()
 	if cluster := c.node.Cluster(); cluster != nil && g.Machine.Unloaded() { // checked again, so index belongs to the old state
-		_ = cluster.WaitApplied(c.Deadline.Begin(min(timeout, core.StateTimeout)), g.Number, index+1) // the check below tells whether the wait succeeded
+		ctx := c.Deadline.Begin(min(timeout, core.StateTimeout))
+		_ = cluster.WaitApplied(ctx, g.Number, index+1) // the check below tells whether the wait succeeded
 		c.Deadline.End()
 	}
 	if g.Machine.Unloaded() {
@@ -136,11 +137,13 @@ func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Leve
 	return g.AwaitUsers(ctx)
 }
 
-// awaitRead is awaitLevel for a task. In a data group it also checks the user's rights, because the group may know of a newer change.
+// awaitRead is like awaitLevel, for use in a Task. In a data group it also checks the user's rights, because the group may know of a newer
+// change.
 func (c *Client) awaitRead(g *groups.Copy, l consistency.Level) string {
 	return c.Untimed(func() string {
-		if text := c.awaitLevel(g, l, c.node.Settings.RequestTimeout()); text != "" || g.Number == core.RootGroup {
-			return text
+		problem := c.awaitLevel(g, l, c.node.Settings.RequestTimeout())
+		if problem != "" || g.Number == core.RootGroup {
+			return problem
 		}
 		return string(c.recheckRights(g))
 	})

@@ -113,7 +113,7 @@ func (c *Call) needsRecall() bool {
 	return c.token != nil && c.token.recallBy != nil && c.endedBeforeLog()
 }
 
-// endedBeforeLog reports whether the call was refused in a way that would recur if the client retried it.
+// endedBeforeLog reports whether the call was refused without its token being checked, in a way that would recur if the client retried it.
 func (c *Call) endedBeforeLog() bool {
 	if c.state != answered {
 		return false

@@ -28,7 +28,7 @@ type ordering struct {
 
 	write      *Call // the last write so far that is not a message
 	several    bool  // the writes so far are not all in one slot
-	rootScript bool  // rule 2 is in force
+	rootScript bool  // an earlier call is a writing script in group 0 (rule 2)
 	checked    int   // number of batches that rule 4 has looked at
 	leaderless *batch
 	waiting    map[int]bool // by slot
@@ -37,17 +37,17 @@ type ordering struct {
 // add assigns a call to its batch, unless it must wait.
 func (o *ordering) add(call *Call) {
 	if o.postpones(call) {
-		o.holdBehind(call)
+		o.holdLaterCalls(call)
 		return
 	}
 	o.closed = !o.request.assign(call)
 	if !o.closed && call.token != nil && !o.acceptsTokens(call.batch) {
-		o.holdBehind(call)
+		o.holdLaterCalls(call)
 	}
 }
 
-// holdBehind makes later calls for the same slot wait.
-func (o *ordering) holdBehind(call *Call) {
+// holdLaterCalls makes later calls for the same slot wait.
+func (o *ordering) holdLaterCalls(call *Call) {
 	if !o.spread {
 		o.closed = true
 		return
@@ -90,7 +90,8 @@ func (o *ordering) postponesInOneGroup(call *Call) bool {
 	return waits
 }
 
-// acceptsTokens reports whether rule 3 can be skipped for a batch. From fsm.LevelProduction on, every member applies the rule itself.
+// acceptsTokens reports whether a batch's group is known to accept tokens, so that rule 3 can be skipped. From fsm.LevelProduction on,
+// every member applies the rule itself.
 func (o *ordering) acceptsTokens(b *batch) bool {
 	if g := b.local.copy; g != nil {
 		return g.Machine.HasLevel(fsm.LevelOnce)
@@ -105,14 +106,14 @@ func (o *ordering) hasProductionLevel() bool {
 func (o *ordering) followsLeaderless(call *Call) bool {
 	r := o.request
 	for ; r.guardsRepetition() && o.leaderless == nil && o.checked < len(r.batches); o.checked++ {
-		if b := r.batches[o.checked]; r.client.router.leaders.HasNoLeader(r.by.Group(b.number)) {
+		if b := r.batches[o.checked]; r.client.router.leaders.HasNoLeader(r.clusterMap.Group(b.number)) {
 			o.leaderless = b
 		}
 	}
 	return o.leaderless != nil && o.leaderless.number != call.group
 }
 
-// followsAllSlots reports whether rule 1 may apply to a call. It does not compute any slot.
+// followsAllSlots reports whether a call may have to wait for earlier writes to any slot (rule 1). It does not compute any slot.
 func (c *Call) followsAllSlots() bool { return c.hasMessage() || !c.anyCommand((*Call).hasKeys) }
 
 func (c *Call) hasMessage() bool {

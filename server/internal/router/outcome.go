@@ -14,7 +14,7 @@ import (
 
 // This file turns the outcome of a proposal into the results of its calls.
 
-// wait waits for the outcome of the proposal. It may run on any goroutine.
+// wait blocks until the proposal has an outcome. It may run on any goroutine.
 func (t *copyTarget) wait() {
 	t.outcome = forward.Uncertain // remains the outcome if Wait panics
 	t.outcome, t.index = t.proposal.Wait(t.batch.request.ctx)
@@ -90,8 +90,9 @@ func (t *copyTarget) takeReplies() {
 	}
 }
 
-// takeOverflow replaces takeReplies when the replies have exceeded the output limit and cannot be told apart. A client with CLIENT REPLY
-// OFF carries on, so refused calls must still be retried. The connection is closed unless the refused calls are known to be the last ones.
+// takeOverflow does the work of takeReplies when the replies have exceeded the output limit and cannot be told apart. A client with CLIENT
+// REPLY OFF carries on, so refused calls must still be retried. The connection is closed unless the refused calls are known to be the last
+// ones.
 func (t *copyTarget) takeOverflow() {
 	out := t.proposal.Out
 	t.client.Out.Overflowed = true

@@ -47,15 +47,15 @@ func (b *batch) unsent() []*Call {
 // plan starts a round. It puts the calls that may run into batches, and stops at the first call that must run alone.
 func (r *Request) plan() {
 	c := r.client
-	if m := c.node.ClusterMap(); m != r.by {
-		if r.by != nil {
+	if m := c.node.ClusterMap(); m != r.clusterMap {
+		if r.clusterMap != nil {
 			c.since = c.router.groups.Now() // a slot may have moved to a group after that group was confirmed to be up to date
 		}
-		r.by = m
+		r.clusterMap = m
 	}
 	r.batches = r.batches[:0]
 	r.abandoned = c.Delays.Abandoned()
-	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split call continues after RAFT GATHER
+	spread := (r.clusterMap.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split call continues after RAFT GATHER
 	order := ordering{request: r, spread: spread}
 	planned := 0
 	for i := r.next; i < len(r.calls) && !order.closed; i++ {
@@ -103,7 +103,7 @@ func (r *Request) failIfBarred(call *Call) {
 }
 
 // endRound makes the calls that have no result wait for the next round. If some calls are left although others made progress, the next
-// round takes fewer calls. Otherwise a pipeline with many expensive reads would resend all its remaining calls for each of them.
+// round takes fewer calls. Without that limit, a pipeline with many expensive reads would resend all its remaining calls for each of them.
 func (r *Request) endRound() {
 	planned, done := 0, 0
 	for _, b := range r.batches {
@@ -188,9 +188,10 @@ func (r *Request) locate(call *Call) {
 	}
 	switch {
 	case call.slot >= 0:
-		call.group = c.router.groups.GroupOf(r.by, call.slot)
+		call.group = c.router.groups.GroupOf(r.clusterMap, call.slot)
 	case call.kind == scriptKind && c.Options.Clustered && call.token == nil:
-		call.group = c.router.ledGroup(r.by) // as in Redis Cluster, a script without keys may use the keys of the master it was sent to
+		// As in Redis Cluster, a script without keys may use the keys of the master it was sent to.
+		call.group = c.router.ledGroup(r.clusterMap)
 	}
 }
 

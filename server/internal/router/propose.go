@@ -24,7 +24,7 @@ type proposing struct {
 	inner    []byte           // buffer for the item nested inside a token's item
 	sent     []*Call          // the calls of the proposal
 	upload   *upload          // set if the only call is too large for an entry
-	lent     *Call            // the last call whose reply is in the proposal's output
+	lent     *Call            // the last call whose Reply points into the proposal's output buffer
 
 	moment  groups.Moment   // taken before the proposal
 	shared  uint64          // the version of the shared state at that moment
@@ -47,11 +47,11 @@ func (p *proposing) clear() {
 	}
 }
 
-// place returns logged if a call must be proposed, and 0 otherwise. For a script, it makes that decision on first use. behindWrite is set
-// if there will be a proposal anyway.
-func (t *copyTarget) place(call *Call, behindWrite bool) traits {
+// place returns the trait logged if a call must be proposed, and 0 otherwise. For a script, it makes that decision on first use. afterWrite
+// is set if the call follows a write, so that there will be a proposal anyway.
+func (t *copyTarget) place(call *Call, afterWrite bool) traits {
 	if call.kind == scriptKind && !call.has(logged|stays) {
-		call.traits |= t.placeScript(call, behindWrite)
+		call.traits |= t.placeScript(call, afterWrite)
 	}
 	return call.traits & logged
 }
@@ -87,6 +87,7 @@ func (t *copyTarget) readsTravel() bool {
 	return t.copy.Machine.HasLevel(fsm.LevelPipelines) && !t.client.Options.NoTouch && t.copy.TakesWrites()
 }
 
+// mayTravel reports whether the call is a read that may be sent as part of a proposal.
 func (c *Call) mayTravel() bool { return c.kind == readKind && !c.has(stays) && fsm.MayTravel(c.Spec) }
 
 // admittedAlike reports whether a shortage affects two calls in the same way. During a shortage only such calls share a proposal, so that
@@ -217,13 +218,13 @@ func (t *copyTarget) fillProposal() {
 	p.Frame.User = c.Rights.User
 	p.Frame.ACLIndex = c.Rights.index()
 	t.items = t.items[:0]
-	counts := t.copy.Machine.HasLevel(fsm.LevelPipelines)
+	canCount := t.copy.Machine.HasLevel(fsm.LevelPipelines)
 	// Group 0 can refuse the rest of a proposal only if it knows how many items follow.
-	countsAll := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
+	countsEvery := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
 	for i, call := range t.sent {
 		following := 0
-		needsCount := countsAll || call.kind == readKind || i%countEvery == 0
-		if counts && needsCount {
+		needsCount := countsEvery || call.kind == readKind || i%countEvery == 0
+		if canCount && needsCount {
 			following = len(t.sent) - 1 - i
 		}
 		p.Frame.Items = append(p.Frame.Items, t.encode(call, following))

@@ -31,7 +31,8 @@ func (t *copyTarget) read(first *Call) {
 	r, c := t.batch.request, t.client
 	failure := t.awaitReads()
 	switch {
-	case t.failsWithCopy(failure), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was lagging may only now have learned of it
+	case t.failsWithCopy(failure), !r.clusterMap.IsSpread() && c.node.ClusterMap().IsSpread():
+		// A node that was lagging may only now have learned that the cluster is sharded.
 		first.refuse(errs.SlotMoving)
 		return
 	case failure != "":
@@ -61,7 +62,8 @@ func (t *copyTarget) read(first *Call) {
 		r.reading.enough = c.Out.IsLarge
 	}
 	c.Out.SetMark()
-	if n := t.execute(calls, c.Out, r.reading.enough); n > 0 {
+	n := t.execute(calls, c.Out, r.reading.enough)
+	if n > 0 {
 		r.written(n)
 	}
 }
@@ -152,8 +154,8 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	}
 }
 
-// isGone implements fsm.Call.Gone. A client that has closed only its sending side still wants the reply, but looks the same as a client
-// that has left. So a closed input ends only a read that is overdue.
+// isGone reports whether a running read should stop because its client is gone. It is used as fsm.Call.Gone. A client that has closed only
+// its sending side still wants the reply, but looks the same as a client that has left. So a closed input ends only a read that is overdue.
 func (c *Client) isGone(overdue bool) bool {
 	if c.node.Ctx.Err() != nil || c.conn.Closed() {
 		return true
@@ -174,7 +176,8 @@ func (c *Client) proposeUnfinished(g *groups.Copy, item []byte) {
 	}
 }
 
-// proposesUnfinished reports whether reads may wait for the leader. Stale reads must not.
+// proposesUnfinished reports whether the client's reads may propose the changes that they leave undone. That waits for the leader, which
+// stale reads must not do.
 func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 	if !c.node.Ready.Load() {
 		return false
@@ -188,8 +191,8 @@ func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 // ReadSlot serves a Task that reads a machine directly. It waits for the consistency level l, and calls answer. It refuses the call unless
 // the copy owns the slot both before and after answer, and has its keys loaded in between. slot may be command.NoSlot.
 func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
-	if text := c.awaitRead(g, l); text != "" {
-		out.Error(text)
+	if problem := c.awaitRead(g, l); problem != "" {
+		out.Error(problem)
 		return
 	}
 	ownsSlot := func() bool { return slot < 0 || g.Owns(slot) }

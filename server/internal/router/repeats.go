@@ -14,22 +14,24 @@ import (
 //
 // Clients in cluster mode retry only the commands that failed, so the rules do not apply to them.
 
-// SharesRefusal reports whether rule 2 is in effect.
+// SharesRefusal reports whether unsent writes get the same error as an earlier command (rule 2).
 func (c *Client) SharesRefusal() bool { return c.refusal != "" }
 
-// EndPipeline ends rule 2. It is called after the last of the commands that had arrived when the error was sent.
+// EndPipeline stops passing an earlier error on to later writes (rule 2). It is called after the last of the commands that had arrived when
+// the error was sent.
 func (c *Client) EndPipeline() { c.refusal = "" }
 
-// NoteFailure applies rule 2 to a failure that the client gets outside a request.
+// NoteFailure records a failure that the client gets outside a request, so that later writes get the same error (rule 2).
 func (c *Client) NoteFailure(failure errs.Failure) {
 	if c.refusal == "" && !c.Options.Clustered && failure.InvitesRetry() {
 		c.refusal = failure
 	}
 }
 
+// guardsRepetition reports whether the rules above apply to the request.
 func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.client.Options.Clustered }
 
-// guardRepetition applies rules 2 and 3 to the failed call at index.
+// guardRepetition makes it safe for a client library to retry the pipeline after the failed call at index (rules 2 and 3).
 func (r *Request) guardRepetition(index int) {
 	call := &r.calls[index]
 	if !r.guardsRepetition() || r.client.refusal != "" || !call.Failure.InvitesRetry() {

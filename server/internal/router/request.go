@@ -30,14 +30,14 @@ type Request struct {
 	window int // if not 0, a round takes at most this many calls; see endRound
 	small  int // number of consecutive requests that used only a small share of the buffers
 
-	by        *clustermap.Map // the map that the current round uses
-	batches   []*batch        // for the current round. Spare batches are kept within the capacity
-	abandoned bool            // the result of Delays.Abandoned at the start of the round
-	inFlight  bool            // the round is between send and receive
-	ctx       context.Context // for the round's proposals and queries; nil if there are none
-	waiters   sync.WaitGroup  // goroutines that wait for the proposals
-	retries   retries
-	reading   readBuffers
+	clusterMap *clustermap.Map // the map that the current round uses
+	batches    []*batch        // for the current round. Spare batches are kept within the capacity
+	abandoned  bool            // the result of Delays.Abandoned at the start of the round
+	inFlight   bool            // the round is between send and receive
+	ctx        context.Context // for the round's proposals and queries; nil if there are none
+	waiters    sync.WaitGroup  // goroutines that wait for the proposals
+	retries    retries
+	reading    readBuffers
 }
 
 // rules say where the calls of a request may run, and which calls are retried.
@@ -262,7 +262,7 @@ func (r *Request) Clear() {
 	r.writes = 0
 	r.next = 0
 	r.window = 0
-	r.by = nil
+	r.clusterMap = nil
 	r.retries = retries{}
 	r.client.pushes.held = false
 	for _, b := range r.batches[:cap(r.batches)] {

@@ -21,7 +21,7 @@ import (
 //
 // This needs fsm.LevelProduction, because earlier versions do not perform that recall for a write that they relayed.
 
-// share makes all attempts of the call use the upload u, if the call has a token.
+// share makes all attempts of the call use upload u, if the call has a token.
 func (u *upload) share(item logitem.Draft) {
 	if u.call.token == nil || !u.client.node.Machine.HasLevel(fsm.LevelProduction) {
 		return

@@ -43,8 +43,8 @@ func (r *Request) pauseIfRefused(call *Call) {
 	if call.has(writes) && c.conn.HasLeft() { // the command would pop an element that nobody receives
 		c.conn.HangUp()
 	} else if in == nil {
-		if text := c.conn.Redirection(call.Info, call.Args); text != "" {
-			call.fail(errs.Failure(text))
+		if problem := c.conn.Redirection(call.Info, call.Args); problem != "" {
+			call.fail(errs.Failure(problem))
 		}
 	}
 }
@@ -63,13 +63,13 @@ func (r *Request) awaitChange(call *Call) bool {
 	}
 	changed := c.router.groups.MapChanged()
 	t.count++
-	if !now.Before(t.until) || c.node.ClusterMap() != r.by {
+	if !now.Before(t.until) || c.node.ClusterMap() != r.clusterMap {
 		return now.Before(t.until)
 	}
 	ctx := c.Deadline.Begin(t.until.Sub(now))
 	defer c.Deadline.End()
 	defer c.Delays.Add(now)
-	if call.Failure != errs.SlotMoving && !r.by.IsSpread() {
+	if call.Failure != errs.SlotMoving && !r.clusterMap.IsSpread() {
 		return c.node.Cluster().AwaitRetry(ctx, core.RootGroup, t.count-1) == nil
 	}
 	return groups.AwaitRoute(ctx, changed, t.count-1)
@@ -78,8 +78,8 @@ func (r *Request) awaitChange(call *Call) bool {
 // restart gives the next call a new time limit, because it has made progress or has waited for data.
 func (t *retries) restart() { t.call = nil }
 
-// giveUp fails the calls that a group keeps refusing, or all refused pieces of a command. Reads that only travelled with those calls get an
-// attempt of their own if they need no leader.
+// giveUp fails the calls that a group keeps refusing, or all refused pieces of a command. Reads that were merely part of the same proposal
+// are retried separately, if they need no leader.
 func (r *Request) giveUp(group int) {
 	if !slices.Contains(r.retries.expired, group) {
 		r.retries.expired = append(r.retries.expired, group)

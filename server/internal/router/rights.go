@@ -44,7 +44,7 @@ func (r *Rights) index() uint64 {
 	return max(r.Access.Index, r.upTo)
 }
 
-// renew carries an authorization over from an earlier ACL state to now, which includes the change at index. It returns false if the user's
+// renew carries an authorization over to the newer ACL state now, which includes the change at index. It returns false if the user's
 // permissions have changed.
 func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	u := r.userIn(now)

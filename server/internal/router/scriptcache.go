@@ -18,9 +18,9 @@ type scriptCache struct {
 	copy   *groups.Copy // the copy in which the script runs
 }
 
-// prepare returns the call to run, which is usually call itself. If certain is set, the result contains the source even if the group
+// prepare returns the call to run, which is usually call itself. If withSource is set, the result contains the source even if the group
 // currently has the script. ACL rules and statistics apply to the client's original command.
-func (s scriptCache) prepare(call *Call, certain bool) *Call {
+func (s scriptCache) prepare(call *Call, withSource bool) *Call {
 	c, g := s.client, s.copy
 	switch {
 	case g.Number == core.RootGroup:
@@ -28,7 +28,7 @@ func (s scriptCache) prepare(call *Call, certain bool) *Call {
 		if !call.Spec.IsRead() || c.proposesUnfinished(g) {
 			s.keepInRoot(call.Args[1])
 		}
-	case call.Spec.Script == command.ByDigest && (certain || !g.HasScript(call.Args[1])):
+	case call.Spec.Script == command.ByDigest && (withSource || !g.HasScript(call.Args[1])):
 		if source, ok := s.sourceOf(call.Args[1]); ok {
 			args := fsm.WithSource(call.Spec, call.Args, source)
 			spec, _ := c.node.Commands.Specs.Lookup(args)
@@ -47,8 +47,9 @@ func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
 		return own.Source, true
 	}
 	if (!root.Found || root.Flushes < own.Flushes) && c.router.groups.Root.KnowsLeader() {
-		c.since = c.router.groups.Now()                                                          // a member may have added the script for an earlier call of this request
-		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // on an error, the local cache is the best available
+		// A member may have added the script for an earlier call of this request.
+		c.since = c.router.groups.Now()
+		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // on error, use the local cache
 		root = c.node.Machine.FindScript(digest)
 	}
 	return root.Source, root.Found && root.Flushes >= own.Flushes

@@ -17,27 +17,27 @@ import (
 // followerTriesScripts.
 
 // placeScript decides whether a script is proposed immediately (logged), or tried as a read (stays).
-func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
+func (t *copyTarget) placeScript(call *Call, afterWrite bool) traits {
 	c, g := t.client, t.copy
 	if !call.has(writes) || !g.TakesWrites() {
 		return stays
 	}
-	proposes := false
+	propose := false
 	hint := c.node.Machine.HintScript(call.Spec, call.Args)
 	switch {
 	case hint.ReadsOnly:
 	case g.OverMemory(): // the item records that memory is short
-		proposes = true
+		propose = true
 	case !g.Leads(): // a wrong guess costs a round trip here
-		proposes = !t.followerTriesScripts() || c.node.ScriptWrites.HasWritten(hint.Name)
+		propose = !t.followerTriesScripts() || c.node.ScriptWrites.HasWritten(hint.Name)
 	case g.TooFewReplicas(): // a script without flags is refused only if it writes
-		proposes = hint.Declared
+		propose = hint.Declared
 	case !g.DisksFull():
 		// A script that never writes stays out of the log, where every node would run it and SCRIPT KILL could not stop it.
-		joinsProposal := behindWrite && c.node.ScriptWrites.HasWritten(hint.Name)
-		proposes = joinsProposal || c.node.ScriptWrites.Writes(hint.Name)
+		joinsProposal := afterWrite && c.node.ScriptWrites.HasWritten(hint.Name)
+		propose = joinsProposal || c.node.ScriptWrites.Writes(hint.Name)
 	}
-	if proposes {
+	if propose {
 		return logged
 	}
 	return stays
@@ -51,7 +51,7 @@ func (t *copyTarget) followerTriesScripts() bool {
 	return c.node.Machine.Dialect().Scripts.FollowersAsMasters && replicas == 0 && !g.Machine.Unloaded() && c.proposesUnfinished(g)
 }
 
-// outdatesHints reports whether a follower must apply its proposal before it replies, because the proposal may have replaced functions.
+// outdatesHints reports whether a follower has to apply its proposal before it replies, because the proposal may have replaced functions.
 // Otherwise placeScript could judge another client's next call by the old function, and propose a call that FUNCTION KILL should be able to
 // stop.
 func (t *copyTarget) outdatesHints() bool {
@@ -68,8 +68,8 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	if !hint.ReadsOnly && (leads || g.TakesWrites()) { // the read takes the place of a write
 		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}
 	}
-	if text := c.awaitRead(g, level); text != "" {
-		call.fail(errs.Failure(text))
+	if problem := c.awaitRead(g, level); problem != "" {
+		call.fail(errs.Failure(problem))
 		return
 	}
 	running := c.node.Scripts.Begin(script.Spec.Script == command.ByFunction, false, script.Args)

@@ -2,8 +2,8 @@ package router
 
 import "github.com/redraftdb/redraft/fsm/command"
 
-// mostInvalidatedBytes limits the total size of the keys that a scriptTracker invalidates one by one.
-const mostInvalidatedBytes = 16 << 10
+// maxInvalidatedBytes limits the total size of the keys that a scriptTracker invalidates one by one.
+const maxInvalidatedBytes = 16 << 10
 
 // A scriptTracker tracks the keys that a script reads outside the log, for a client that caches its reply.
 //
@@ -16,10 +16,10 @@ type scriptTracker struct {
 	args   [][]byte
 
 	covered     map[string]bool // the keys that are declared or invalidated; nil before the first read on a view
-	invalidated int             // bytes of invalidated keys. Above mostInvalidatedBytes, the client has been told that any key may have changed
+	invalidated int             // bytes of invalidated keys. Above maxInvalidatedBytes, the client has been told that any key may have changed
 }
 
-// read implements fsm.Call.ScriptRead.
+// read tracks the keys of a command that the script has called. It is used as fsm.Call.ScriptRead.
 func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	c := t.client
 	c.pushes.insert(c.Out, c.Outbox)
@@ -42,12 +42,12 @@ func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 
 // invalidate tells the client to discard anything that depends on key, unless the key is already covered.
 func (t *scriptTracker) invalidate(key []byte) {
-	if t.invalidated > mostInvalidatedBytes || t.covered[string(key)] {
+	if t.invalidated > maxInvalidatedBytes || t.covered[string(key)] {
 		return
 	}
 	var keys [][]byte // nil stands for all
 	t.invalidated += len(key)
-	if t.invalidated <= mostInvalidatedBytes {
+	if t.invalidated <= maxInvalidatedBytes {
 		t.covered[string(key)] = true
 		keys = [][]byte{key}
 	}

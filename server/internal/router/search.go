@@ -24,9 +24,10 @@ func (c *Call) usesDocuments() bool {
 	return h.Merge != nil || h.DeletesKeys != nil && h.DeletesKeys(c.Args)
 }
 
-// onIndex is the Task of such a call in a cluster with one group.
+// onIndex is the Task of a call that uses the documents of a search index, in a cluster with one group.
 func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	if result := c.do(rules{in: g}, c.plainCall(call.Info, call.DB, call.Args, false)); result.Refused {
+	result := c.do(rules{in: g}, c.plainCall(call.Info, call.DB, call.Args, false))
+	if result.Refused {
 		out.RefuseSlot()
 	} else {
 		c.answerFromIndex(call, result.Reply, out)
@@ -51,8 +52,8 @@ func (f fanOut) joinByCommand(out *output.Buffer) {
 
 // answerFromIndex writes a reply, or its first page if the call asks for a cursor.
 func (c *Client) answerFromIndex(call *Call, reply []byte, out *output.Buffer) {
-	if text := output.ErrorText(reply); text != "" {
-		call.failOrWait(text, out)
+	if problem := output.ErrorText(reply); problem != "" {
+		call.failOrWait(problem, out)
 		return
 	}
 	if option := call.IndexHooks.Cursor; option != nil {
@@ -78,12 +79,12 @@ func (c *Client) stillPermitted(call *Call) func() bool {
 }
 
 // failOrWait answers a call with an error. If the error says that an index is not ready, it leaves the call for the next round instead.
-func (call *Call) failOrWait(text string, out *output.Buffer) {
-	if !fsm.IsIndexBusy(text) {
-		out.Error(text)
+func (call *Call) failOrWait(problem string, out *output.Buffer) {
+	if !fsm.IsIndexBusy(problem) {
+		out.Error(problem)
 		return
 	}
-	call.Failure = errs.Failure(text)
+	call.Failure = errs.Failure(problem)
 	out.RefuseSlot()
 }
 
@@ -108,8 +109,8 @@ func (f fanOut) dropIndexes() string {
 		return ""
 	}
 	result := c.do(root, last)
-	if text := output.ErrorText(result.Reply); text != "" {
-		return errs.Partial + text
+	if problem := output.ErrorText(result.Reply); problem != "" {
+		return errs.Partial + problem
 	} else if result.Refused {
 		return errs.Partial + string(result.Failure)
 	}

@@ -37,10 +37,11 @@ func (t *copyTarget) changedShared(call *Call) bool {
 	return call.state == answered && (call.changesShared(t.copy.Machine) || t.scriptChangedShared(call))
 }
 
-// acceptRepeated replaces the error for a change that a client in cluster mode has already made through another node.
+// acceptRepeated turns an error into a normal reply if a client in cluster mode has already made the same change through another node.
 func (c *Client) acceptRepeated(call *Call) {
 	if c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
-		if out := c.newOutput(); c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
+		out := c.newOutput()
+		if c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
 			call.Reply = out.Buf
 		}
 	}

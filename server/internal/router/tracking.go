@@ -31,7 +31,7 @@ func (s *relayState) streamsOf(c *Client) *relay.Client {
 	return s.streams
 }
 
-// track calls relay.Client.Track.
+// track passes the invalidations that members send on to the client. broadcast and first are as in relay.Client.Track.
 func (s *relayState) track(c *Client, broadcast bool, first func()) {
 	table, tracks := c.node.Tracking, c.Tracks
 	s.tracks = true
@@ -74,7 +74,10 @@ func (c *Client) RelayBroadcast() {
 	h.WroteAt = 0
 	ctx, cancel := context.WithCancel(c.node.Ctx)
 	done := make(chan struct{})
-	c.relays.stopBroadcast = func() { cancel(); <-done }
+	c.relays.stopBroadcast = func() {
+		cancel()
+		<-done
+	}
 	c.node.Go(func() {
 		defer close(done)
 		c.router.followBroadcast(ctx, streams, h)

@@ -50,8 +50,8 @@ func (c *Client) execute(transaction Call) *Call {
 		return c.do(rules{}, transaction)
 	}
 	if c.node.ClusterMap().IsSpread() {
-		if text := c.transactionRefusal(&transaction); text != "" {
-			transaction.fail(errs.Failure(text))
+		if problem := c.transactionRefusal(&transaction); problem != "" {
+			transaction.fail(errs.Failure(problem))
 			return &transaction
 		}
 	}
@@ -127,12 +127,12 @@ func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 }
 
 // vouch returns the watched keys for the item of a transaction. If one of them has changed, vouch answers the call.
-func (t *copyTarget) vouch(call *Call) (watched []byte, same bool) {
-	watched, same = t.copy.Machine.Vouch(&t.client.watch.keys)
-	if !same {
+func (t *copyTarget) vouch(call *Call) (watched []byte, unchanged bool) {
+	watched, unchanged = t.copy.Machine.Vouch(&t.client.watch.keys)
+	if !unchanged {
 		call.answer(t.client.nullArray())
 	}
-	return watched, same
+	return watched, unchanged
 }
 
 // readTransaction is the Task that runs a transaction without writes, under one lock and at the client's consistency level.
@@ -142,18 +142,18 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 		c.setRead(&reads[i], scriptCache{c, g}.prepare(&call.Queue[i], false), out)
 	}
 	if len(reads) > 0 || c.watch.active && c.node.Cluster() != nil {
-		if text := c.awaitRead(g, c.ReadLevel(g.Leads())); text != "" {
-			out.Error(text)
+		if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
+			out.Error(problem)
 			return
 		}
 	}
 	end := c.beginScripts(reads)
 	out.Array(len(reads))
 	started := time.Now()
-	same := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
+	unchanged := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
 	end()
 	switch {
-	case !same:
+	case !unchanged:
 		out.Reset()
 		out.NullArray()
 	case len(reads) > 0 && reads[0].Refused:
@@ -200,11 +200,12 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 	return output.ErrorText(c.do(rules{in: root}, Call{kind: taskKind, task: check}).Reply)
 }
 
-// WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not block.
+// WriteRefusal is like groups.Copy.RefusesWrite, but returns a REDIRECT error to a client that has sent CLIENT CAPA redirect. It does not
+// block.
 func (c *Client) WriteRefusal(g *groups.Copy, e *commands.Info, args [][]byte) string {
-	text := g.RefusesWrite(e, args)
-	if text == "" || !c.Options.Redirects || c.Options.Clustered {
-		return text
+	problem := g.RefusesWrite(e, args)
+	if problem == "" || !c.Options.Redirects || c.Options.Clustered {
+		return problem
 	}
 	if addr := c.node.LeaderAddr(); addr != "" {
 		return errs.RedirectPrefix + addr

@@ -30,8 +30,8 @@ type upload struct {
 // startUpload sends the parts of a call. If that fails, the call gets its result, or is refused.
 func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	c := t.client
-	if text := c.node.SizeError(call.Info, call.size); text != "" {
-		call.fail(errs.Failure(text))
+	if problem := c.node.SizeError(call.Info, call.size); problem != "" {
+		call.fail(errs.Failure(problem))
 		return
 	}
 	c.conn.HandOff()

@@ -65,14 +65,14 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 		return output.ErrorText(result.Reply)
 	}
 	result := c.do(rules{}, call)
-	text := output.ErrorText(result.Reply)
-	w.active = text == ""
+	problem := output.ErrorText(result.Reply)
+	w.active = problem == ""
 	w.slot = slot
 	w.group = result.group
 	if w.active {
 		w.named.Store(int64(len(args) - 1))
 	}
-	return text
+	return problem
 }
 
 // atWatcher runs a call where the client's keys are watched. The call is Refused if they are no longer watched, or if their slot has moved.
@@ -98,8 +98,8 @@ func (c *Client) atWatcher(call Call) *Call {
 
 // WatchKeys is the Task of WATCH.
 func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	if text := c.AwaitWatch(g); text != "" {
-		out.Error(text)
+	if problem := c.AwaitWatch(g); problem != "" {
+		out.Error(problem)
 		return
 	}
 	w, first := &c.watch, !c.watch.active
@@ -122,8 +122,8 @@ func (c *Client) AwaitWatch(g *groups.Copy) string {
 		return ""
 	}
 	return c.Untimed(func() string {
-		if text := c.AwaitLevel(g, c.ReadLevel(g.Leads()), c.node.Settings.RequestTimeout()); text != "" {
-			return text
+		if problem := c.AwaitLevel(g, c.ReadLevel(g.Leads()), c.node.Settings.RequestTimeout()); problem != "" {
+			return problem
 		}
 		return c.AwaitOwnWrites(g)
 	})

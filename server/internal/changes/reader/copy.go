@@ -29,7 +29,8 @@ func (r *Reader) copyPages() error {
 		if !c.copying || r.isFull() || pages == maxPages {
 			return nil
 		}
-		if done, err := r.copyPage(); !done {
+		done, err := r.copyPage()
+		if !done {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // A Cursor says which changes a consumer has received. Consumers store its text, so every later version must be able to read it.
 type Cursor struct {
 	groups    []*progress // ordered by number
-	lastGroup int         // the highest number that was added; a lower one that is not in groups is finished
+	lastGroup int         // the highest group number so far; a lower-numbered group that is not in groups is finished
 	next      int         // the number of the group that is read first, so that a busy one does not keep the others waiting
 	partial   bool        // the offset of that group may be within a unit
 	copying   bool
@@ -27,8 +27,8 @@ type progress struct {
 	number int
 	stage  stage
 	offset uint64
-	given  uint64 // the attempt of the last Gave before the offset
-	owed   uint64 // the feed is known to have the Gave of this attempt
+	given  uint64 // the move attempt in the last Gave marker before offset
+	owed   uint64 // the feed is known to contain a Gave marker for this move attempt
 	// history identifies the feed up to the offset. It is 0 for a new group, and in a cursor from before feature level 12.
 	history changefeed.History
 }
@@ -36,7 +36,7 @@ type progress struct {
 // continuesIn reports whether the consumer may continue in a feed that has the history h at the offset.
 func (g *progress) continuesIn(h changefeed.History) bool { return g.history == 0 || g.history == h }
 
-// A stage is the last marker that group 0 has had about a group.
+// A stage says which marker about a group was last seen in the feed of group 0.
 type stage byte
 
 const (
@@ -55,7 +55,7 @@ func (c *Cursor) Clone() *Cursor {
 	return &clone
 }
 
-// Status returns what the cursor alone says, which is never Current.
+// Status returns the status that follows from the cursor alone. It is never Current, because that requires the heads of the feeds.
 func (c *Cursor) Status() Status {
 	switch {
 	case c.partial:
@@ -73,7 +73,7 @@ func (c *Cursor) group(number int) *progress {
 	return nil
 }
 
-// hasPassed reports whether the cursor is past the Gave of a move.
+// hasPassed reports whether the cursor is past the marker with which a move's source gave up the slots (Gave).
 func (c *Cursor) hasPassed(m changefeed.Move) bool {
 	if g := c.group(m.Group); g != nil {
 		return g.given >= m.Attempt
@@ -81,7 +81,7 @@ func (c *Cursor) hasPassed(m changefeed.Move) bool {
 	return m.Group <= c.lastGroup
 }
 
-// pass applies a marker. It returns false if that has to wait for another group.
+// pass moves the cursor past a marker. It returns false if another group's feed must be read further first.
 func (c *Cursor) pass(kind changefeed.Kind, m changefeed.Move) bool {
 	g := c.group(m.Group)
 	switch {
@@ -106,7 +106,7 @@ func (c *Cursor) pass(kind changefeed.Kind, m changefeed.Move) bool {
 	return true
 }
 
-// owed returns a number that grows whenever a group turns out to have a further Gave.
+// owed returns a number that grows whenever a group turns out to have another Gave marker to read.
 func (c *Cursor) owed() (sum uint64) {
 	for _, g := range c.groups {
 		sum += g.owed
@@ -129,26 +129,26 @@ func clusterTag(id string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(id))
 // Text returns the cursor for a consumer of the cluster with the given ID.
 func (c *Cursor) Text(cluster string) []byte {
 	b := append(make([]byte, 0, 64), cursorVersion, 0)
-	numbers := func(all ...uint64) {
+	put := func(all ...uint64) {
 		for _, n := range all {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
-	numbers(clusterTag(cluster), uint64(c.lastGroup), uint64(c.next))
+	put(clusterTag(cluster), uint64(c.lastGroup), uint64(c.next))
 	if c.partial {
 		b[1] |= flagPartial
 	}
 	if c.copying {
 		b[1] |= flagCopying
-		numbers(uint64(c.place.DB), c.place.Cursor)
+		put(uint64(c.place.DB), c.place.Cursor)
 	}
 	if slices.ContainsFunc(c.groups, func(g *progress) bool { return g.history != 0 }) {
 		b[1] |= flagHistories
 	}
 	for _, g := range c.groups {
-		numbers(uint64(g.number), uint64(g.stage), g.offset, g.given, g.owed)
+		put(uint64(g.number), uint64(g.stage), g.offset, g.given, g.owed)
 		if b[1]&flagHistories != 0 {
-			numbers(uint64(g.history))
+			put(uint64(g.history))
 		}
 	}
 	return base64.RawURLEncoding.AppendEncode(nil, binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
@@ -163,30 +163,31 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 	}
 	r := wire.NewReader(b[:end])
 	valid := r.Byte() == cursorVersion
-	upTo := func(most uint64) uint64 {
+	readUpTo := func(limit uint64) uint64 {
 		n := r.Uvarint()
-		valid = valid && n <= most
+		valid = valid && n <= limit
 		return n
 	}
-	small := func() int { return int(upTo(math.MaxInt32)) }
-	flags, tag := upTo(flagPartial|flagCopying|flagHistories), r.Uvarint()
-	c := &Cursor{lastGroup: small(), next: small(), partial: flags&flagPartial != 0, copying: flags&flagCopying != 0}
+	readInt := func() int { return int(readUpTo(math.MaxInt32)) }
+	flags, tag := readUpTo(flagPartial|flagCopying|flagHistories), r.Uvarint()
+	c := &Cursor{lastGroup: readInt(), next: readInt(), partial: flags&flagPartial != 0, copying: flags&flagCopying != 0}
 	if c.copying {
-		c.place = changefeed.Place{DB: small(), Cursor: upTo(slots.Count<<32 - 1)}
+		c.place = changefeed.Place{DB: readInt(), Cursor: readUpTo(slots.Count<<32 - 1)}
 	}
 	for last := -1; r.Len() > 0; {
-		g := &progress{number: small(), stage: stage(upTo(uint64(dropped))), offset: upTo(math.MaxInt64), given: r.Uvarint(), owed: r.Uvarint()}
+		g := &progress{number: readInt(), stage: stage(readUpTo(uint64(dropped))), offset: readUpTo(math.MaxInt64),
+			given: r.Uvarint(), owed: r.Uvarint()}
 		if flags&flagHistories != 0 {
-			g.history = changefeed.History(upTo(math.MaxUint32))
+			g.history = changefeed.History(readUpTo(math.MaxUint32))
 		}
 		valid = valid && last < g.number && g.number <= c.lastGroup && !g.isFinished()
 		c.groups = append(c.groups, g)
 		last = g.number
 	}
-	isRead := func(number int) bool { return c.group(number) != nil && c.group(number).stage != added }
-	canResume := !c.partial || isRead(c.next)
+	hasFeed := func(number int) bool { return c.group(number) != nil && c.group(number).stage != added }
+	canResume := !c.partial || hasFeed(c.next)
 	switch {
-	case !valid || !r.Done() || !isRead(0) || !canResume:
+	case !valid || !r.Done() || !hasFeed(0) || !canResume:
 		return nil, ErrCursor
 	case tag != clusterTag(cluster):
 		return nil, ErrForeign

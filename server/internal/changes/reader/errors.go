@@ -36,18 +36,18 @@ const (
 	ErrChanging    Error = "TRYAGAIN slots are moving, or not all groups have switched the change feed on yet"
 )
 
-// A NoRoom is ErrMemory with the size of the change. From that the caller can tell whether a retry may succeed.
+// A NoRoom is ErrMemory with the size of the change. From the size, the caller can tell whether a retry may succeed.
 type NoRoom struct {
-	Key   []byte // a copy of at most the first shownKey bytes; nil if the key is not known
+	Key   []byte // a copy of at most the first maxShownKey bytes; nil if the key is not known
 	Bytes int64  // of the change's frames
 	Extra int64  // bytes that the reply needs beyond what it needs for any change of this size
 }
 
-const shownKey = 100
+const maxShownKey = 100
 
 // NewNoRoom returns the error for a change whose frames total the given number of bytes. key may be nil.
 func NewNoRoom(key []byte, bytes int64) *NoRoom {
-	return &NoRoom{Key: slices.Clone(key[:min(len(key), shownKey)]), Bytes: bytes}
+	return &NoRoom{Key: slices.Clone(key[:min(len(key), maxShownKey)]), Bytes: bytes}
 }
 
 func (e *NoRoom) Error() string { return string(ErrMemory) }

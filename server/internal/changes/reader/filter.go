@@ -8,8 +8,8 @@ import (
 // AllDatabases is the Filter.DB of a consumer that has not selected a database.
 const AllDatabases = -1
 
-// maxTries limits the comparisons of a pattern with one key, to a fraction of a second. A reply ends when all its keys together have needed
-// this many.
+// maxTries limits the comparisons for matching a pattern against one key, so that a match takes a fraction of a second. A reply also ends
+// when its keys have needed this many comparisons in total.
 const maxTries = 100_000_000
 
 // A Filter says which keys a consumer gets. It serves one reply.
@@ -46,7 +46,7 @@ func (f *Filter) Key(db int, key []byte) (bool, error) {
 	return matches, nil
 }
 
-// Spent reports whether the pattern has cost enough for one reply.
+// Spent reports whether pattern matching has used up the budget for one reply.
 func (f *Filter) Spent() bool { return f.tries > maxTries }
 
 // alike reports whether the consumer gets the same keys of two databases.

@@ -14,7 +14,7 @@ type Source interface {
 	// Head returns the head of a group, or ErrDropped. With confirm, it covers everything that was acknowledged before the call. Otherwise
 	// it is what the node knows, and the error may be ErrUnknown.
 	Head(group int, confirm bool) (changefeed.Head, error)
-	// Position is like a confirmed Head.
+	// Position is like Head with confirm set, but returns the group's full position.
 	Position(group int) (changefeed.Position, error)
 	// Frames returns at least one intact frame starting at an offset. They are valid until the next call.
 	Frames(group int, offset uint64) ([]byte, error)
@@ -36,7 +36,7 @@ type Memory interface {
 // A Status says what follows the changes of a reply.
 type Status string
 
-// The statuses. If several apply, a reply has the first.
+// The statuses. If several apply, the first one listed wins.
 const (
 	Partial Status = "partial" // the rest of the last unit may follow
 	Copying Status = "copying" // the copy is not complete
@@ -51,7 +51,8 @@ type ID struct {
 	Offset uint64 // for a copy, the place of the key
 }
 
-// A reply ends with the unit in which it has read softBytes of records. It ends within a unit after unitBytes of that unit.
+// Once a reply has read softBytes of records, it ends after the current unit. It ends in the middle of a unit after reading unitBytes of
+// that unit.
 const (
 	softBytes = 4 << 20
 	unitBytes = 16 << 20
@@ -72,7 +73,7 @@ type Reader struct {
 	emitted int
 	read    uint64 // bytes
 	heads   map[int]headResult
-	order   *keyspace.Database // is empty, and knows the places of keys
+	order   *keyspace.Database // an empty database, used only to compute the places of keys
 }
 
 type headResult struct {
@@ -81,10 +82,10 @@ type headResult struct {
 }
 
 // Read emits the next changes, and moves the cursor past them. waits is set if another call would find nothing more until a head changes.
-// An error is returned only if the consumer loses no progress because of it. Otherwise the next reply runs into the error.
+// If an error occurs after some progress, Read returns the progress and no error, and the next call runs into the error again.
 func (r *Reader) Read() (s Status, waits bool, err error) {
-	c, current := r.Cursor, false
-	current, err = r.readGroups()
+	c := r.Cursor
+	current, err := r.readGroups()
 	if current && c.copying {
 		err = r.copyPages()
 	}
@@ -96,7 +97,9 @@ func (r *Reader) Read() (s Status, waits bool, err error) {
 	if s == Behind && current {
 		s = Current
 	}
-	return s, err == nil && !r.isFull() && !(current && c.copying), nil
+	hasMorePages := current && c.copying
+	waits = err == nil && !r.isFull() && !hasMorePages
+	return s, waits, nil
 }
 
 func (r *Reader) isFull() bool {
@@ -112,7 +115,8 @@ func (r *Reader) readGroups() (current bool, failure error) {
 	for _, g := range c.groups {
 		if g.stage == added {
 			continue
-		} else if _, err := r.end(g); isFinal(err) { // immediately, so that the changes of other groups do not hide it
+		}
+		if _, err := r.end(g); isFinal(err) { // immediately, so that the changes of other groups do not hide it
 			return false, err
 		}
 	}
@@ -181,7 +185,8 @@ func (r *Reader) end(g *progress) (uint64, error) {
 	return 0, ErrDiverged
 }
 
-// untilOwed is the end of a group that was dropped, and so has no head. It is read as far as a Gave is known to follow.
+// untilOwed stands in for the end offset of a dropped group, which has no head. Such a group is read for as long as a Gave marker is known
+// to follow.
 const untilOwed = math.MaxUint64
 
 func (r *Reader) readGroup(g *progress) (done bool, err error) {

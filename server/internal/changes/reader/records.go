@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// MovedFrom is the size in bytes beyond which the commands of a change are reserved only once. The copies that are reserved up to that size
-// cover the buffers that are too small for package bigbuf to free.
+// MovedFrom is the size in bytes beyond which a change's commands are moved instead of copied, so their memory is reserved only once. The
+// extra copies that are reserved up to this size cover the buffers that are too small for package bigbuf to free.
 const MovedFrom = 24 << 20
 
 // records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the

@@ -51,7 +51,8 @@ func (f *file) append(frames []byte) error {
 		return err
 	}
 	_, err = out.WriteAt(frames, int64(f.end-f.start))
-	if err = errors.Join(err, out.Close()); err == nil {
+	err = errors.Join(err, out.Close())
+	if err == nil {
 		f.end += uint64(len(frames))
 	}
 	return err

@@ -197,7 +197,7 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 				return err
 			}
 		}
-		f.synced, s.modified = false, time.Now() // a process that was killed may have written them
+		f.synced, s.modified = false, time.Now() // even existing frames may be unsynced, if a killed process wrote them
 		offset += n
 		frames = frames[n:]
 	}
@@ -285,7 +285,7 @@ func (s *Store) Gap(offset uint64) (from, to uint64) {
 	return from, to
 }
 
-// GiveUp notes that no node can fill the gap before an offset. Only Wanted uses that, until the next start.
+// GiveUp notes that no node can fill the gap before an offset. It affects only Wanted, and is forgotten at a restart.
 func (s *Store) GiveUp(offset uint64) { s.givenUp.Store(offset) }
 
 // Wanted returns the offset from which gaps are worth filling, given the start of the feed.
@@ -356,7 +356,7 @@ func (s *Store) takeUnsynced() (paths []string) {
 	return paths
 }
 
-// Trim deletes the files that have nothing from an offset on.
+// Trim deletes the files that end at or before offset.
 func (s *Store) Trim(offset uint64) {
 	for s.trimFirst(offset) {
 	}
@@ -370,7 +370,7 @@ func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 	}
 	trimmed = len(s.files) > 0 && s.files[0].end <= offset
 	if trimmed {
-		if held, err := os.Open(s.files[0].path); err == nil { // so the system frees its blocks after the lock is released
+		if held, err := os.Open(s.files[0].path); err == nil { // hold it open, so that its blocks are freed after mu is released
 			defer func() { _ = held.Close() }()
 		}
 		s.warn(s.files[0].remove())
