@@ -13,7 +13,7 @@ import (
 type Draft struct {
 	Header Header
 	Args   [][]byte // the command's name first
-	Inner  []Draft  // items that are further arguments, after Args
+	Inner  []Draft  // nested items, each encoded as one more argument after Args
 }
 
 // headerRoom is enough for most headers.
@@ -24,16 +24,16 @@ func (d *Draft) Len() int {
 	var room [headerRoom]byte
 	n := len(d.appendHead(room[:0]))
 	for _, a := range d.Args {
-		n += withLength(len(a))
+		n += prefixedSize(len(a))
 	}
 	for i := range d.Inner {
-		n += withLength(d.Inner[i].Len())
+		n += prefixedSize(d.Inner[i].Len())
 	}
 	return n
 }
 
-// withLength returns the size of a byte string of n bytes.
-func withLength(n int) int { return (bits.Len(uint(n)|1)+6)/7 + n }
+// prefixedSize returns the encoded size of a byte string of n bytes, including the uvarint that holds its length.
+func prefixedSize(n int) int { return (bits.Len(uint(n)|1)+6)/7 + n }
 
 func (d *Draft) appendHead(dst []byte) []byte {
 	return d.Header.appendHeader(dst, uint64(len(d.Args)+len(d.Inner)))

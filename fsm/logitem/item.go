@@ -9,7 +9,7 @@
 //	              1<<37: the client imports data from another server (feature level 9)
 //	              1<<38: the user follows (feature level 10)
 //	origin        the author, only with 1<<32
-//	number        of these items, only with 1<<36
+//	number        of items that follow, only with 1<<36
 //	byte string   the name of the user, only with 1<<38
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
@@ -36,8 +36,8 @@ const (
 	flagUser      = 1 << 38
 	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser
 
-	databasesMost = 1 << 31
-	followingMost = 1 << 30
+	maxDatabase  = 1 << 31
+	maxFollowing = 1 << 30
 )
 
 // ErrFormat is returned for bytes that are not in the format that this version writes.
@@ -58,7 +58,7 @@ type Header struct {
 	// Travels is set for a read that is proposed together with the writes around it.
 	Travels bool
 	// Following, if not 0, is the number of items after this one that belong to the same pipeline. They may be rejected if
-	// the pipeline is expensive. An item with Travels needs it.
+	// the pipeline is expensive. It must be set if Travels is set.
 	Following int
 	// Imports is set if the client has sent CLIENT IMPORT-SOURCE ON. With import-mode, the command then finds expired keys.
 	Imports bool
@@ -160,7 +160,7 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 	h.Travels = first&flagTravels != 0
 	if first&flagFollowing != 0 {
 		following := r.Uvarint()
-		if following == 0 || following > followingMost {
+		if following == 0 || following > maxFollowing {
 			return h, 0
 		}
 		h.Following = int(following)
@@ -169,7 +169,7 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		h.User = string(r.Bytes())
 	}
 	first &^= flags
-	if first > databasesMost {
+	if first > maxDatabase {
 		return h, 0
 	}
 	h.DB = int(first)
@@ -189,7 +189,7 @@ func FirstKey(item []byte) []byte {
 	if _, n := readHeader(&r); n < 2 {
 		return nil
 	}
-	r.Bytes()
+	r.Bytes() // skip the name
 	return r.Bytes()
 }
 
@@ -199,7 +199,8 @@ func Travels(item []byte) bool {
 	return first&flagTravels != 0
 }
 
-// CutArgument returns the length of the argument in which the first bytes of an item end, or 0 if there is none.
+// CutArgument takes the beginning of an item, and returns the full length of the argument that is cut off at its end. It returns 0 if no
+// argument is cut off.
 func CutArgument(beginning []byte) uint64 {
 	r := wire.NewReader(beginning)
 	for _, n := readHeader(&r); n > 0 && r.Len() > 0; n-- {

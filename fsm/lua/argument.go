@@ -129,18 +129,18 @@ func checkFunction(L *lua.LState, n int) *lua.LFunction {
 	return f
 }
 
-// optString does what checkString does, but returns the value otherwise if the argument is missing or nil.
-func optString(L *lua.LState, n int, otherwise string) string {
+// optString is like checkString, but returns fallback if the argument is missing or nil.
+func optString(L *lua.LState, n int, fallback string) string {
 	if L.Get(n) == lua.LNil {
-		return otherwise
+		return fallback
 	}
 	return checkString(L, n)
 }
 
-// checkInt does what checkNumber does and drops the fraction.
+// checkInt is like checkNumber, but drops the fraction.
 func checkInt(L *lua.LState, n int) int { return int(clib.ToInt64(checkNumber(L, n))) }
 
-// optInt does what checkInt does, but returns fallback if the argument is missing or nil.
+// optInt is like checkInt, but returns fallback if the argument is missing or nil.
 func optInt(L *lua.LState, n, fallback int) int {
 	if L.Get(n) == lua.LNil {
 		return fallback

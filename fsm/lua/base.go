@@ -168,7 +168,7 @@ func baseNext(e *Engine, L *lua.LState) int {
 	return 2
 }
 
-// next returns the key after a key, and its value: first those of the array, then the others in the order in which
+// next returns the key that follows key in t, and its value. The keys of the array come first, then the other keys in the order in which
 // they were added. It counts the steps of skipping removed keys.
 func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
 	in := vm.TableOf(t)
@@ -189,7 +189,7 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 			throw(L, "invalid key to 'next'")
 		}
 	}
-	j0 := j
+	firstKey := j
 	for from := i; i < len(in.Array); i++ {
 		if v := in.Array[i]; v != lua.LNil && v != nil {
 			e.countSteps(L, (i-from)/valuesPerStep)
@@ -205,7 +205,7 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 		}
 	}
 	e.countSteps(L, len(in.Array)/valuesPerStep)
-	e.countStepsLevel1(L, in.Keys()-j0)
+	e.countStepsLevel1(L, in.Keys()-firstKey)
 	return lua.LNil, lua.LNil
 }
 
@@ -235,9 +235,9 @@ func baseLoad(e *Engine, L *lua.LState) int {
 
 // load compiles source code from a script and pushes the function, or nil and the error.
 func (e *Engine) load(L *lua.LState, source, name string) int {
-	const size, steps = 100, 10 // for each byte of source code
-	e.countMemory(L, size*len(source))
-	e.countSteps(L, steps*len(source))
+	const memoryPerByte, stepsPerByte = 100, 10 // per byte of source code
+	e.countMemory(L, memoryPerByte*len(source))
+	e.countSteps(L, stepsPerByte*len(source))
 	e.countStepsLevel1(L, stepsOfChunk)
 	if e.limits.CountRest {
 		name = chunkName(name)
@@ -249,12 +249,12 @@ func (e *Engine) load(L *lua.LState, source, name string) int {
 		return nil
 	})
 	if err != nil {
-		text := err.Error()
+		problem := err.Error()
 		if e.limits.CountRest {
-			e.countString(L, len(text))
+			e.countString(L, len(problem))
 		}
 		L.Push(lua.LNil)
-		L.Push(lua.LString(text))
+		L.Push(lua.LString(problem))
 		return 2
 	}
 	fn := e.main.NewFunctionFromProto(code.forLimits(e.limits))

@@ -64,8 +64,8 @@ func bitFold(f func(a, b uint32) uint32) function {
 	}
 }
 
-// bitToHex returns the lowest digits of a word: eight, or as many as the second argument says. If that is
-// negative, they are in upper case.
+// bitToHex returns the lowest hexadecimal digits of a word: eight, or as many as the second argument says. If that argument is negative,
+// the digits are in upper case.
 func bitToHex(e *Engine, L *lua.LState) int {
 	b := bitWord(e, L, 1)
 	count := int64(8)

@@ -30,8 +30,8 @@ func (s *jsonSettings) defaults() {
 	}
 }
 
-// openJSON returns the cjson library. Its settings are reset after each script, since the scripts of other nodes would
-// not know about them.
+// openJSON returns the cjson library. Its settings are reset after each script, since a change that outlived a script would not reach
+// the other nodes.
 func openJSON(e *Engine) *lua.LTable { return e.newJSON(&e.json, e.opaque()) }
 
 // newJSON returns a library with its own settings. null represents JSON's null, since tables cannot contain nil.
@@ -87,10 +87,10 @@ func (s *jsonSettings) setSparseArray(e *Engine, L *lua.LState) int {
 }
 
 // jsonInteger returns a function that sets and returns an integer.
-func jsonInteger(setting *int32, least, most int32) function {
+func jsonInteger(setting *int32, lowest, highest int32) function {
 	return func(e *Engine, L *lua.LState) int {
 		jsonArguments(e, L, 1)
-		setInteger(e, L, 1, setting, least, most)
+		setInteger(e, L, 1, setting, lowest, highest)
 		return 1
 	}
 }
@@ -105,28 +105,28 @@ func jsonSwitch(setting *int32, words ...string) function {
 }
 
 // jsonArguments checks that there are at most the given number of arguments, and adds nil for missing ones.
-func jsonArguments(e *Engine, L *lua.LState, most int) {
-	if L.GetTop() > most {
-		badArgument(L, most+1, "found too many arguments")
+func jsonArguments(e *Engine, L *lua.LState, maxArgs int) {
+	if L.GetTop() > maxArgs {
+		badArgument(L, maxArgs+1, "found too many arguments")
 	}
-	L.SetTop(most)
+	L.SetTop(maxArgs)
 }
 
 // setInteger sets an integer to argument n, unless that is nil, and pushes it. The error for a value out of range
 // always names the first argument.
-func setInteger(e *Engine, L *lua.LState, n int, setting *int32, least, most int32) {
+func setInteger(e *Engine, L *lua.LState, n int, setting *int32, lowest, highest int32) {
 	if L.Get(n) != lua.LNil {
 		value := int32(checkInt(L, n))
-		if value < least || value > most {
-			badArgument(L, 1, fmt.Sprintf("expected integer between %d and %d", least, most))
+		if value < lowest || value > highest {
+			badArgument(L, 1, fmt.Sprintf("expected integer between %d and %d", lowest, highest))
 		}
 		*setting = value
 	}
 	L.Push(lua.LNumber(*setting))
 }
 
-// setSwitch sets a setting to argument n, which is one of the words, or a boolean for the first two. It pushes the
-// setting: the first two as a boolean, others as a word.
+// setSwitch sets *setting to the index of argument n among words. false and true stand for the first two words, and nil changes nothing.
+// It pushes the current setting: as a boolean for the first two words, and otherwise as the word.
 func setSwitch(e *Engine, L *lua.LState, n int, setting *int32, words ...string) {
 	switch v := L.Get(n).(type) {
 	case *lua.LNilType:

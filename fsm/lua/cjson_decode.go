@@ -71,7 +71,7 @@ type jsonDecoder struct {
 	depth    int          // number of open arrays and objects
 	slots    int          // number of values that Lua 5.1 would have on its stack, which limits nesting
 	values   []lua.LValue // the keys and elements of the open arrays and objects
-	counted  int          // the greatest length of values so far, with Limits.Large
+	counted  int          // the highest len(values) so far, whose memory has been counted; only with Limits.Large
 }
 
 // add adds a key or an element to the innermost array or object.
@@ -110,11 +110,12 @@ func (d *jsonDecoder) descend(slots int) {
 	}
 }
 
-// object decodes an object up to its closing brace. The last of several equal keys counts.
+// object decodes an object up to its closing brace. If a key is repeated, its last value wins.
 func (d *jsonDecoder) object() lua.LValue {
 	d.descend(3)
 	d.slots += 2 // the table and a key
 	first := len(d.values)
+	// The loop condition only accepts an empty object. A closing brace after a comma is an error.
 	for d.next(); d.token.kind != jsonObjectEnd || len(d.values) > first; d.next() {
 		if _, isString := d.token.value.(lua.LString); d.token.kind != jsonValue || !isString {
 			d.expected("object key string")
@@ -149,6 +150,7 @@ func (d *jsonDecoder) array() lua.LValue {
 	d.descend(2)
 	d.slots++ // the table
 	first := len(d.values)
+	// The loop condition only accepts an empty array. A closing bracket after a comma is an error.
 	for d.next(); d.token.kind != jsonArrayEnd || len(d.values) > first; d.next() {
 		d.add(d.value())
 		d.next()
@@ -247,7 +249,7 @@ func (d *jsonDecoder) number() {
 }
 
 // isInvalidNumber reports whether s begins with a number that C accepts and JSON does not: with a plus sign or
-// leading zeros, hexadecimal, infinite or undefined.
+// leading zeros, hexadecimal, infinity or NaN.
 func isInvalidNumber(s string) bool {
 	if s[0] == '+' {
 		return true
@@ -266,7 +268,7 @@ func isInvalidNumber(s string) bool {
 func (d *jsonDecoder) string() {
 	begin := d.at
 	d.at++
-	var unescaped []byte // the text before done, if there was an escape
+	var unescaped []byte // the decoded text up to the index done; nil until the first escape
 	done := d.at
 	for {
 		d.at += plainLength(d.text[d.at:])
@@ -279,9 +281,9 @@ func (d *jsonDecoder) string() {
 		}
 		d.engine.countStepsLevel1(d.L, 1)
 		unescaped = bigcopy.Append(unescaped, d.text[done:d.at])
-		c, length, complaint := jsonUnescape(d.text[d.at:])
-		if complaint != "" {
-			d.invalid(complaint)
+		c, length, problem := jsonUnescape(d.text[d.at:])
+		if problem != "" {
+			d.invalid(problem)
 			return
 		}
 		unescaped = utf8.AppendRune(bigcopy.Grow(unescaped, utf8.UTFMax), c)
@@ -318,7 +320,7 @@ func plainLength(s string) int {
 
 // jsonUnescape reads the escape at the beginning of s. It returns the character and the length of the escape, or
 // what is wrong with it.
-func jsonUnescape(s string) (c rune, length int, complaint string) {
+func jsonUnescape(s string) (c rune, length int, problem string) {
 	if len(s) < 2 {
 		return 0, 0, "invalid escape code"
 	}
@@ -345,7 +347,7 @@ func jsonUnescape(s string) (c rune, length int, complaint string) {
 	return 0, 0, "invalid escape code"
 }
 
-// jsonUnicode reads \u and four digits, or two of these if they are the surrogates of one character. length is 0
+// jsonUnicode reads \u and four digits, or two such escapes if they form a surrogate pair. length is 0
 // if they are invalid.
 func jsonUnicode(s string) (c rune, length int) {
 	c, ok := jsonHex(s)

@@ -101,18 +101,18 @@ func (p *packer) value(v lua.LValue, depth int) {
 // table encodes a table: as an array if its keys are the integers from 1 to n, and otherwise as a map.
 func (p *packer) table(t *lua.LTable, depth int) {
 	p.engine.countTraversal(p.L, t)
-	count, array := 0, true
+	count, isArray := 0, true
 	last := int32(0)
 	for k := range vm.All(t) {
 		count++
 		n, isNumber := k.(lua.LNumber)
 		if index := clib.ToInt32(float64(n)); !isNumber || index <= 0 || lua.LNumber(index) != n {
-			array = false
+			isArray = false
 		} else {
 			last = max(last, index)
 		}
 	}
-	if array && int(last) == count {
+	if isArray && int(last) == count {
 		p.head(count, msgpackFixArray, 16, 0, msgpackArray16, msgpackArray32)
 		for i := 1; i <= count; i++ {
 			p.value(t.RawGetInt(i), depth)
@@ -127,11 +127,11 @@ func (p *packer) table(t *lua.LTable, depth int) {
 	}
 }
 
-// head writes a length in the shortest form: in the low bits of fix if it is less than small, or after b8, b16 or
-// b32. b8 is 0 if that form does not exist.
-func (p *packer) head(length int, fix byte, small int, b8, b16, b32 byte) {
+// head writes a type and a length in the shortest form. A length below fixLimit goes into the low bits of the byte fix. A greater length
+// follows the type byte b8, b16 or b32, as an integer of that many bits. b8 is 0 if the type has no 8-bit form.
+func (p *packer) head(length int, fix byte, fixLimit int, b8, b16, b32 byte) {
 	switch {
-	case length < small:
+	case length < fixLimit:
 		p.addBytes(fix | byte(length))
 	case length <= math.MaxUint8 && b8 != 0:
 		p.addBytes(b8, byte(length))

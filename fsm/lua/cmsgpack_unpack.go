@@ -20,16 +20,16 @@ func msgpackUnpackOne(e *Engine, L *lua.LState) int {
 	return unpackFrom(e, L, 1, 1, offset)
 }
 
-// msgpackUnpackLimit returns the position after the last value that it returns, or -1 at the end of the string, and up
-// to limit values starting at an offset.
+// msgpackUnpackLimit decodes up to limit values, starting at an offset. Its first result is the position after the last decoded value,
+// or -1 at the end of the string. The values follow.
 func msgpackUnpackLimit(e *Engine, L *lua.LState) int {
 	limit := checkInt(L, 2)
 	offset := optInt(L, 3, 0)
 	return unpackFrom(e, L, 1, limit, offset)
 }
 
-// unpackFrom decodes at most limit values from the first argument, starting at an offset. If both are 0, it decodes all
-// and returns no position. arguments is the number of values that are already on the stack.
+// unpackFrom decodes at most limit values from the first argument, starting at an offset. If limit and offset are both 0, it decodes all
+// values and returns no position. arguments is the number of values that are already on the stack.
 func unpackFrom(e *Engine, L *lua.LState, arguments int, limit, offset int) int {
 	s := checkString(L, 1)
 	if offset < 0 || limit < 0 {
@@ -51,7 +51,7 @@ func unpackFrom(e *Engine, L *lua.LState, arguments int, limit, offset int) int 
 	}
 	results := len(values)
 	if !all {
-		u.room("in function mp_unpack_full")
+		u.checkStack("in function mp_unpack_full")
 		next := len(s) - len(u.rest)
 		if u.rest == "" {
 			next = -1
@@ -96,8 +96,8 @@ func (u *msgpackReader) word(size int) uint64 {
 	return encoding.BigEndian.Uint64(b)
 }
 
-// room raises an error if Lua's stack has no room for another value.
-func (u *msgpackReader) room(why string) {
+// checkStack raises an error if Lua's stack has no room for another value.
+func (u *msgpackReader) checkStack(why string) {
 	if u.slots+1 > maxLuaStack {
 		u.engine.fail(u.L, "stack overflow (%s)", why)
 	}
@@ -108,7 +108,7 @@ func (u *msgpackReader) value() lua.LValue {
 	if u.rest == "" {
 		u.engine.fail(u.L, "Missing bytes in input.")
 	}
-	u.room("too many return values at once; use unpack_one or unpack_limit instead.")
+	u.checkStack("too many return values at once; use unpack_one or unpack_limit instead.")
 	u.engine.countSteps(u.L, stepsPerValue)
 	u.count(2 * valueSize)
 	head := u.take(1)[0]
@@ -171,7 +171,7 @@ func (u *msgpackReader) text(length int) lua.LValue {
 // arrayOf decodes the elements of an array. A nil element leaves a hole.
 func (u *msgpackReader) arrayOf(length int) lua.LValue {
 	u.slots++ // the table
-	u.room("in function mp_decode_to_lua_array")
+	u.checkStack("in function mp_decode_to_lua_array")
 	u.slots++               // an index
 	var values []lua.LValue // not allocated for length, which the input may exaggerate
 	for range length {
@@ -185,8 +185,8 @@ func (u *msgpackReader) arrayOf(length int) lua.LValue {
 	return t
 }
 
-// mapOf decodes the pairs of a map. They are stored one by one, so the last of several equal keys counts, and an
-// invalid key raises its error in order.
+// mapOf decodes the pairs of a map. They are stored one by one, so the last value of a repeated key wins, and an invalid key raises its
+// error before later pairs are decoded.
 func (u *msgpackReader) mapOf(length int) lua.LValue {
 	t := u.newTable(0, min(length, 8))
 	u.slots++ // the table

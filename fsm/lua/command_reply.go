@@ -96,11 +96,11 @@ func (s *commandReply) closeComplete() {
 	}
 }
 
-// beginAggregate opens an aggregate. It is stored as an element of the outer one immediately, and counted there
-// when it is complete.
+// beginAggregate opens an aggregate. It is stored in the enclosing aggregate immediately, but counts as one of its elements only when it
+// is complete. If field is not empty, the table is wrapped in another table, under that key.
 func (s *commandReply) beginAggregate(kind byte, elements int, field string) {
 	room := 0
-	if kind == '*' && s.countAll { // without it, the capacity counts as memory
+	if kind == '*' && s.countAll { // without countAll, the capacity counts as memory
 		room = min(elements, int((s.maxCost-s.cost)/valueSize))
 	}
 	inner := vm.NewTable(room, 0)
@@ -196,7 +196,7 @@ func (s *commandReply) Double(f float64) {
 	s.Text(clib.FormatG(f, 17))
 }
 
-// Decimal does what Double does.
+// Decimal is like Double, for a number that is already formatted.
 func (s *commandReply) Decimal(digits []byte) {
 	if s.protocol != 3 {
 		s.Bulk(digits)
@@ -305,14 +305,14 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	return words, true
 }
 
-// argumentSize is the longest text of a number as an argument.
+// argumentSize is the maximum length of a number that is formatted as an argument.
 const argumentSize = 24
 
 // argumentRoom saves allocations for the arguments of small commands. It never reuses bytes, because a Host may keep them.
 type argumentRoom struct {
 	reuse bool // see Call.ReuseArgs
 	words [16][]byte
-	bytes []byte // the rest of a block
+	bytes []byte // the unused part of the current block
 }
 
 // allocate returns n words, and an empty buffer with room for size bytes.

@@ -134,15 +134,15 @@ func chunkName(name string) string {
 	case strings.HasPrefix(name, "="):
 		return strings.Clone(name[1:min(len(name), maxChunkName)])
 	case strings.HasPrefix(name, "@"):
-		const most = maxChunkName - len(` '...' `) - 1
+		const maxLen = maxChunkName - len(` '...' `) - 1
 		name = name[1:]
-		if len(name) > most {
-			return dots + name[len(name)-most:]
+		if len(name) > maxLen {
+			return dots + name[len(name)-maxLen:]
 		}
 		return strings.Clone(name)
 	}
-	const most = maxChunkName - len(` [string "..."] `) - 1
-	line := name[:min(len(name), most)]
+	const maxLen = maxChunkName - len(` [string "..."] `) - 1
+	line := name[:min(len(name), maxLen)]
 	if end := strings.IndexAny(line, "\r\n"); end >= 0 {
 		line = line[:end]
 	}
@@ -157,8 +157,8 @@ func chunkNameLevel0(name string) string {
 	if name != "" && (name[0] == '=' || name[0] == '@') {
 		return name[1:]
 	}
-	const most = maxChunkName - len(`[string "..."]`) - 1
-	line, _, _ := strings.Cut(name[:min(len(name), most)], "\n")
+	const maxLen = maxChunkName - len(`[string "..."]`) - 1
+	line, _, _ := strings.Cut(name[:min(len(name), maxLen)], "\n")
 	if len(line) < len(name) {
 		line += "..."
 	}

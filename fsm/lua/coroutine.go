@@ -11,21 +11,21 @@ func openCoroutine(e *Engine) *lua.LTable {
 	own := e.main.NewTable()
 	e.main.Push(e.main.NewFunction(lua.OpenCoroutine))
 	e.main.Call(0, 1)
-	theirs := e.main.Get(-1).(*lua.LTable)
+	builtin := e.main.Get(-1).(*lua.LTable)
 	e.main.Pop(1)
 	e.globals.RawSetString("coroutine", lua.LNil)
-	make := vm.Field(theirs, "create").(*lua.LFunction).GFunction
-	resume := vm.Field(theirs, "resume").(*lua.LFunction).GFunction
+	create := vm.Field(builtin, "create").(*lua.LFunction).GFunction
+	resume := vm.Field(builtin, "resume").(*lua.LFunction).GFunction
 	for _, f := range []struct {
 		name string
 		do   function
 	}{
-		{"create", func(e *Engine, L *lua.LState) int { return e.createThread(L, make) }},
+		{"create", func(e *Engine, L *lua.LState) int { return e.createThread(L, create) }},
 		{"resume", func(e *Engine, L *lua.LState) int { return e.resume(L, resume) }},
 		{"running", coroutineRunning},
 		{"status", coroutineStatus},
 		{"wrap", func(e *Engine, L *lua.LState) int {
-			e.createThread(L, make)
+			e.createThread(L, create)
 			co := L.Get(-1)
 			e.countMemory(L, closureSize)
 			L.Push(L.NewClosure(func(L *lua.LState) int { return e.resumeWrapped(L, co, resume) }, co))
@@ -39,15 +39,15 @@ func openCoroutine(e *Engine) *lua.LTable {
 }
 
 // createThread implements coroutine.create. The new thread has its own context, which counts against the same Engine.
-func (e *Engine) createThread(L *lua.LState, make lua.LGFunction) int {
+func (e *Engine) createThread(L *lua.LState, create lua.LGFunction) int {
 	if fn, ok := L.Get(1).(*lua.LFunction); !ok || fn.IsG {
 		badArgument(L, 1, "Lua function expected")
 	}
 	e.countMemory(L, threadSize)
 	e.countStepsLevel1(L, stepsOfThread)
 	t := threadOf(L)
-	L.RemoveContext() // otherwise the interpreter derives one from it
-	n := make(L)
+	L.RemoveContext() // otherwise the interpreter derives the new thread's context from it
+	n := create(L)
 	t.attach()
 	e.newThread(L.Get(-1).(*lua.LState))
 	return n
@@ -92,7 +92,7 @@ func (e *Engine) resume(L *lua.LState, resume lua.LGFunction) int {
 	return n
 }
 
-// resumeCalls is the number of calls that a resume counts as, because the interpreter calls itself for it.
+// resumeCalls is the number of calls that a resume counts as, because the interpreter recurses to run the coroutine.
 const resumeCalls = 8
 
 // resumeWrapped is the function that coroutine.wrap returns. It returns results without the leading boolean and
@@ -151,10 +151,10 @@ func coroutineYield(e *Engine, L *lua.LState) int {
 		}
 	}
 	e.countSteps(L, passed/valuesPerStep)
-	return -1
+	return -1 // tells the interpreter to yield
 }
 
-// isCallInstruction reports whether a call has made the next one by an ordinary call instruction.
+// isCallInstruction reports whether frame f called the next frame with an ordinary call instruction.
 func isCallInstruction(f *vm.Frame) bool {
 	if f.Function.IsG {
 		return false

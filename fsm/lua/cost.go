@@ -9,8 +9,8 @@ import (
 )
 
 // This file defines the costs of operations, in addition to the step of the instruction that begins them. A step stands for
-// 1/StepsPerSecond. An operation that takes longer must count more steps, or a script could block all nodes for much longer
-// than lua-max-steps allows. TestEverythingCounts measures all operations.
+// 1/StepsPerSecond of a second. An operation that takes longer must count more steps, or a script could block all nodes for
+// much longer than lua-max-steps allows. TestEverythingCounts measures all operations.
 //
 // What is counted depends on the feature level, since nodes of older versions have to stop the same scripts at the same
 // point:
@@ -121,9 +121,9 @@ func commonPrefix(s, u string) int {
 
 // countModulo counts the steps of math.Mod, which processes the difference of the exponents bit by bit.
 func (e *Engine) countModulo(L *lua.LState, a, b float64) {
-	const bits, most = 52, 0x7ff
-	exponent := func(f float64) int { return int(math.Float64bits(f) >> bits & most) }
-	if gap := exponent(a) - exponent(b); gap > 64 && exponent(a) != most {
+	const bits, maxExponent = 52, 0x7ff // the mantissa's width, and the exponent of infinity and NaN
+	exponent := func(f float64) int { return int(math.Float64bits(f) >> bits & maxExponent) }
+	if gap := exponent(a) - exponent(b); gap > 64 && exponent(a) != maxExponent {
 		e.countStepsLevel1(L, gap+bits)
 	}
 }
@@ -215,7 +215,7 @@ func (e *Engine) countTraversal(L *lua.LState, t *lua.LTable) {
 	e.countStepsLevel1(L, len(in.Array)/visitedValuesPerStep+in.Keys())
 }
 
-// numberOf does what the function numberOf does, and counts the steps of reading a long string.
+// numberOf calls the package-level numberOf, and counts the steps of reading a long string.
 func (e *Engine) numberOf(L *lua.LState, v lua.LValue) (float64, bool) {
 	if s, ok := v.(lua.LString); ok {
 		e.countScanning(L, string(s))

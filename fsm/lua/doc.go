@@ -46,7 +46,7 @@
 //     if a limit is exceeded. Add cases to priceCases (prices_test.go).
 //   - Create tables with e.newTable. Change a script's tables with e.set only, since they may be read-only. Call functions of
 //     the script with e.call.
-//   - Read tables with vm.Get, vm.Field and vm.All. The methods of lua.LTable do not know the hash part of small tables.
+//   - Read tables with vm.Get, vm.Field and vm.All. The methods of lua.LTable cannot see the hash part of small tables.
 //     Store a number as a key with rawSet, which knows the rules of the feature level.
 //     Call e.journal.BeforeChange before changing a table without e.set: it may belong to a function library.
 //   - Convert between numbers and text with formatNumber and parseNumber. The conversions of gopher-lua differ from Lua's.

@@ -30,7 +30,7 @@ type editionTables struct {
 	redis, cjson *lua.LTable
 
 	loadingGlobals   *lua.LTable         // the globals of a library while it registers its functions
-	loadingConstants map[lua.LValue]bool // the tables and functions that it can reach meanwhile
+	loadingConstants map[lua.LValue]bool // the tables and functions that the library can reach while it registers
 }
 
 // useEdition puts the tables of an Edition into the globals. It creates them on first use, which scripts cannot notice.

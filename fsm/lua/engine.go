@@ -161,8 +161,8 @@ func NewEngine() *Engine {
 	return e
 }
 
-// reset empties the main thread and sets the size of its registry. Its size and its open upvalues count, so they must not depend on
-// the scripts that ran on this node before.
+// reset empties the main thread and sets the size of its registry. The registry's size and the open upvalues affect the cost of a run,
+// so they must not depend on the scripts that ran on this node before.
 func (e *Engine) reset(registers int) {
 	t := threadOf(e.main)
 	t.inside.Reset(registers)

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// mainLoop replaces the main loop of gopher-lua. It runs the current call until the call base returns or the thread yields. Simple
+// mainLoop replaces the main loop of gopher-lua. It runs the current call until the frame base returns or the thread yields. Simple
 // instructions run in package vm, which checks only the step limit. Every other instruction is counted and then executed.
 func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 	e, in := t.engine, t.inside
@@ -17,8 +17,10 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 		t.callGo(L, base)
 		return
 	}
-	for inst := uint32(0); ; {
+	var inst uint32 // the last instruction that this loop fetched
+	for {
 		f := in.CurrentFrame
+		// A function is being entered, unless a jump has led back to its first instruction.
 		if f.PC == 0 && inst>>26 != uint32(lua.OP_JMP) {
 			t.countArgTable(f)
 		}
@@ -34,8 +36,8 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 	}
 }
 
-// execute executes an instruction if gopher-lua must not, and reports whether it did. gopher-lua knows neither small tables nor the
-// journal, its powers are not portable, and it copies long strings in one piece.
+// execute executes an instruction if it cannot be left to gopher-lua, and reports whether it did. gopher-lua knows neither small tables
+// nor the journal, its powers are not portable, and it copies long strings in one piece.
 func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 	e := t.engine
 	L := t.L
@@ -78,7 +80,8 @@ func (t *thread) prepareList(f *vm.Frame, inst uint32) {
 		vm.Index(table)
 		block = int(f.Function.Proto.Code[f.PC])
 	}
-	if end := (block-1)*lua.FieldsPerFlush + t.listLength(f, inst); t.engine.limits.Large && end < maxArrayIndex {
+	end := (block-1)*lua.FieldsPerFlush + t.listLength(f, inst)
+	if t.engine.limits.Large && end < maxArrayIndex {
 		vm.Extend(table, end)
 	}
 }

@@ -11,21 +11,21 @@ import (
 func stringFind(e *Engine, L *lua.LState) int  { return e.find(L, true) }
 func stringMatch(e *Engine, L *lua.LState) int { return e.find(L, false) }
 
-// find implements string.find and, with places false, string.match.
-func (e *Engine) find(L *lua.LState, places bool) int {
+// find implements string.find if withPositions is set, and otherwise string.match.
+func (e *Engine) find(L *lua.LState, withPositions bool) int {
 	s := checkString(L, 1)
 	pattern := checkString(L, 2)
 	e.countScanning(L, pattern)
 	from := min(max(position(optInt(L, 3, 1), len(s))-1, 0), len(s))
-	if places && (lua.LVAsBool(L.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
+	if withPositions && (lua.LVAsBool(L.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
 		e.countSteps(L, (len(s)-from+len(pattern))/bytesPerStep)
 		at := findPlain(s[from:], pattern)
-		looked := at
+		scanned := at
 		if at < 0 {
-			looked = len(s) - from
+			scanned = len(s) - from
 		}
 		if len(pattern) > 1 { // the search may compare many prefixes
-			e.countStepsLevel1(L, looked/scannedBytesPerStep)
+			e.countStepsLevel1(L, scanned/scannedBytesPerStep)
 		}
 		if at < 0 {
 			L.Push(lua.LNil)
@@ -41,7 +41,7 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 	for ; from <= len(s); from++ {
 		m.captures = m.captures[:0]
 		end := m.match(from, 0)
-		if end >= 0 && places {
+		if end >= 0 && withPositions {
 			L.Push(lua.LNumber(from + 1))
 			L.Push(lua.LNumber(end))
 			return m.push(from, end, false) + 2
@@ -101,25 +101,25 @@ func stringGMatch(e *Engine, L *lua.LState) int {
 func stringGSub(e *Engine, L *lua.LState) int {
 	s := checkString(L, 1)
 	pattern := checkString(L, 2)
-	with := L.Get(3)
-	switch with.(type) {
+	replacement := L.Get(3)
+	switch replacement.(type) {
 	case lua.LString, lua.LNumber, *lua.LTable, *lua.LFunction:
 	default:
 		badArgument(L, 3, "string/function/table expected")
 	}
-	most := optInt(L, 4, len(s)+1)
+	maxReplacements := optInt(L, 4, len(s)+1)
 	m := matcher{e: e, L: L, subject: s}
 	var anchored bool
 	m.pattern, anchored = strings.CutPrefix(pattern, "^")
 	out := e.newBuilder()
 	defer out.release()
 	from, n := 0, 0
-	for n < most {
+	for n < maxReplacements {
 		m.captures = m.captures[:0]
 		end := m.match(from, 0)
 		if end >= 0 {
 			n++
-			m.substitute(out, from, end, with)
+			m.substitute(out, from, end, replacement)
 		}
 		switch {
 		case end > from:
@@ -143,21 +143,21 @@ func stringGSub(e *Engine, L *lua.LState) int {
 }
 
 // substitute writes the replacement of a match.
-func (m *matcher) substitute(out *builder, s, end int, with lua.LValue) {
+func (m *matcher) substitute(out *builder, s, end int, replacement lua.LValue) {
 	var v lua.LValue
-	switch with := with.(type) {
+	switch replacement := replacement.(type) {
 	case *lua.LTable:
 		key := m.capture(0, s, end)
-		m.e.countLookup(m.L, with, key, "__index")
-		v = index(m.L, with, key)
+		m.e.countLookup(m.L, replacement, key, "__index")
+		v = index(m.L, replacement, key)
 	case *lua.LFunction:
 		m.e.countStepsLevel1(m.L, stepsOfCall)
-		m.L.Push(with)
+		m.L.Push(replacement)
 		m.L.Call(m.push(s, end, true), 1)
 		v = m.L.Get(-1)
 		m.L.Pop(1)
 	default:
-		text, _ := textOf(with)
+		text, _ := textOf(replacement)
 		m.expand(out, text, s, end)
 		return
 	}
@@ -172,25 +172,25 @@ func (m *matcher) substitute(out *builder, s, end int, with lua.LValue) {
 }
 
 // expand writes a replacement string in which %1 stands for a capture.
-func (m *matcher) expand(out *builder, with string, s, end int) {
-	for i := 0; i < len(with); i++ {
-		plain := strings.IndexByte(with[i:], '%')
+func (m *matcher) expand(out *builder, replacement string, s, end int) {
+	for i := 0; i < len(replacement); i++ {
+		plain := strings.IndexByte(replacement[i:], '%')
 		if plain < 0 {
-			out.write(m.L, with[i:])
+			out.write(m.L, replacement[i:])
 			return
 		}
-		out.write(m.L, with[i:i+plain])
+		out.write(m.L, replacement[i:i+plain])
 		i += plain + 1
 		switch {
-		case i >= len(with):
+		case i >= len(replacement):
 			out.write(m.L, "\x00") // as in C, where a zero byte follows the string
-		case with[i] == '0':
+		case replacement[i] == '0':
 			out.write(m.L, m.subject[s:end])
-		case clib.IsDigit(with[i]):
-			text, _ := textOf(m.capture(int(with[i]-'1'), s, end))
+		case clib.IsDigit(replacement[i]):
+			text, _ := textOf(m.capture(int(replacement[i]-'1'), s, end))
 			out.write(m.L, text)
 		default:
-			out.write(m.L, with[i:i+1])
+			out.write(m.L, replacement[i:i+1])
 		}
 	}
 }

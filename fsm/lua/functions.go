@@ -44,7 +44,7 @@ type Library struct {
 	Header
 	Functions []Function // in the order in which they were registered
 	SHA       string     // SHA-1 of the source, in hexadecimal
-	Steps     int64      // what the caller of Load has recorded about the steps of loading; see package scripts
+	Steps     int64      // the cost of loading, as recorded by the caller of Load; see package scripts
 	Large     bool       // whether it was loaded with Limits.Large
 	Edition   Edition    // the edition with which it was loaded
 	code      compiledCode
@@ -108,8 +108,8 @@ func isFunctionName(name string) bool {
 	return name != ""
 }
 
-// SetLoadLimits sets the rules by which Load counts: all fields of l except Steps and Memory, which are always the
-// same. They stay in effect until the next call. A new Engine uses Limits{}.
+// SetLoadLimits sets the rules by which Load counts: all fields of l except Steps and Memory, which are fixed. The rules stay in effect
+// until the next call. A new Engine uses Limits{}.
 func (e *Engine) SetLoadLimits(l Limits) { e.loadLimits = l }
 
 // Load compiles a library and runs it to register its functions. log receives what the library logs; it may be nil. The
@@ -206,7 +206,7 @@ type loadingHost struct {
 	log func(level int, text string)
 }
 
-// Log passes a line to the function log.
+// Log passes a line to l.log, if that is set.
 func (l loadingHost) Log(level int, text string) {
 	if l.log != nil {
 		l.log(level, text)

@@ -13,7 +13,7 @@ type instance struct {
 	library   *Library
 	limits    Limits
 	callbacks map[string]*lua.LFunction
-	shared    vm.Shared // what calls can change
+	shared    vm.Shared // the values that outlive a call, and that a call can change
 
 	steps, bytes                int64
 	registers, countedRegisters int
@@ -30,7 +30,7 @@ const (
 	codePerByte      = 8        // approximate size of a Library per byte of its source
 )
 
-// add adds an instance. If there is no room, it removes all others, and with them those of deleted libraries.
+// add adds an instance. If there is no room, it empties the cache first. That is also how the instances of deleted libraries are dropped.
 func (c *instanceCache) add(in *instance) {
 	if old := c.byName[in.library.Name]; old != nil {
 		c.bytes -= old.bytes

@@ -50,7 +50,7 @@ func (e *Engine) openLibraries() {
 	e.useEdition(0)
 }
 
-// missingGlobal raises the error for reading a global that does not exist. With Limits.Lenient, server stands for redis.
+// missingGlobal raises the error for reading a global that does not exist. With Limits.Lenient, the global "server" is an alias of "redis".
 func missingGlobal(e *Engine, L *lua.LState) int {
 	name, _ := textOf(L.Get(2))
 	if globals, ok := L.Get(1).(*lua.LTable); ok && name == "server" && e.limits.Lenient {

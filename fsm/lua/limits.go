@@ -101,7 +101,7 @@ const (
 	broken // the Host has panicked; see run.panicked
 )
 
-// checkpointReached is called when a checkInterval is over, and at each instruction of a run that was stopped.
+// checkpointReached is called every checkInterval steps, and at each instruction of a run that was stopped.
 func (e *Engine) checkpointReached(L *lua.LState) {
 	if !e.mayContinue() {
 		e.unwind(L)

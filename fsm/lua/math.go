@@ -92,8 +92,10 @@ func mathFrexp(_ *Engine, L *lua.LState) int {
 }
 
 func mathLdexp(_ *Engine, L *lua.LState) int {
-	const far = 1 << 16
-	L.Push(lua.LNumber(math.Ldexp(checkNumber(L, 1), int(max(-far, min(far, checkNumber(L, 2)))))))
+	const maxExponent = 1 << 16
+	fraction := checkNumber(L, 1)
+	exponent := max(-maxExponent, min(maxExponent, checkNumber(L, 2)))
+	L.Push(lua.LNumber(math.Ldexp(fraction, int(exponent))))
 	return 1
 }
 
@@ -110,8 +112,8 @@ func mathModf(_ *Engine, L *lua.LState) int {
 
 // mathRandom implements Redis' math.random. After math.randomseed it returns the same numbers as Redis.
 func mathRandom(e *Engine, L *lua.LState) int {
-	const most = 1<<31 - 1
-	r := float64(e.random.next()%most) / most
+	const randMax = 1<<31 - 1
+	r := float64(e.random.next()%randMax) / randMax
 	switch L.GetTop() {
 	case 0:
 		L.Push(lua.LNumber(r))

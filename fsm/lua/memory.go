@@ -69,11 +69,11 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 	return s.bytes + e.heldBytes + e.temporaryBytes, steps
 }
 
-// addEngineState adds what the Engine stores for the script, and marks the script's own code as visited, which
-// does not count.
+// addEngineState adds what the Engine stores for the script, and marks the script's own code as visited, because that code does not
+// count as memory of the run.
 func (s *memoryWalk) addEngineState(e *Engine) {
 	s.addCode(e.runningCode)
-	s.bytes = 0
+	s.bytes = 0 // discard the size that addCode has just added
 	for _, v := range e.addressed {
 		s.bytes += entrySize
 		s.add(v)
@@ -188,8 +188,8 @@ func (s *memoryWalk) visitTable(t *lua.LTable) {
 	e := s.engine
 	in := vm.TableOf(t)
 	// Libraries do not belong to the script. But a script can give the metatable of the globals to one of its own tables.
-	disguised := e.limits.Large && t != e.globals && t.Metatable == e.globalsMark
-	if e.isReadOnly(t) && !disguised {
+	looksReadOnly := e.limits.Large && t != e.globals && t.Metatable == e.globalsMark
+	if e.isReadOnly(t) && !looksReadOnly {
 		return
 	}
 	s.bytes += int64(tableBytes(in, e.limits))
@@ -231,9 +231,8 @@ func tableBytes(t *vm.Table, limits Limits) int {
 	return tableSize + array + hashSize + entrySize*t.Keys()
 }
 
-// recountMemory is called when n bytes exceed the limit. It determines how much is still reachable and continues
-// with that. If less than a quarter of the limit would be free, the run is stopped; otherwise this would happen
-// again and again.
+// recountMemory is called when allocating n bytes would exceed the limit. It resets the count to the memory that is still reachable. If
+// less than a quarter of the limit would be free, it stops the run, which would otherwise spend its time recounting.
 func (e *Engine) recountMemory(L *lua.LState, n int64) {
 	bytes, steps := e.reachableMemory(L)
 	e.memory = e.limits.Memory - bytes - n
@@ -267,5 +266,5 @@ func (b *builder) write(L *lua.LState, text string) {
 // String returns what was written.
 func (b *builder) String() string { return vm.StringOf(b.text) }
 
-// release ends the counting of the buffer.
+// release stops counting the buffer as memory of the run.
 func (b *builder) release() { b.e.heldBytes -= b.counted }

@@ -23,7 +23,8 @@ func parseDigits(s string, base int) (float64, bool) {
 		digits = digits[2:]
 	}
 	n, err := strconv.ParseUint(digits, base, 64)
-	if err != nil && n != math.MaxUint64 || strings.Contains(digits, "_") {
+	malformed := err != nil && n != math.MaxUint64 // an overflow yields the maximum, as in C
+	if malformed || strings.Contains(digits, "_") {
 		return 0, false
 	}
 	if negative {
@@ -33,7 +34,7 @@ func parseDigits(s string, base int) (float64, bool) {
 }
 
 // parseNumber reads the number that a whole string contains, as Lua 5.1 does: white space around it is ignored, a
-// zero byte ends the text, and hexadecimal, infinite and undefined numbers are accepted as in C.
+// zero byte ends the text, and hexadecimal numbers, infinity and NaN are accepted as in C.
 func parseNumber(s string) (float64, bool) {
 	if i := strings.IndexByte(s, 0); i >= 0 {
 		s = s[:i]

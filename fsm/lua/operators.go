@@ -17,13 +17,13 @@ import (
 // openOperators sets the metatables of all types except tables.
 func (e *Engine) openOperators() {
 	e.stringMetatable = e.main.NewTable()
-	text := vm.Field(e.globals, "string")
-	e.stringMetatable.RawSetString("__index", text)
+	stringLibrary := vm.Field(e.globals, "string")
+	e.stringMetatable.RawSetString("__index", stringLibrary)
 	for _, v := range []lua.LValue{lua.LNil, lua.LFalse, lua.LNumber(0), lua.LString(""), e.protectedCall, e.main} {
 		mt := e.errorMetatable()
 		switch v.(type) {
 		case lua.LString:
-			mt.RawSetString("__index", text)
+			mt.RawSetString("__index", stringLibrary)
 		case *lua.LFunction:
 			mt.RawSetString("__call", lua.LNil)
 		}
@@ -39,10 +39,10 @@ func (e *Engine) errorMetatable() *lua.LTable {
 	}
 	mt.RawSetString("__unm", e.function(negation))
 	mt.RawSetString("__concat", e.function(concatenation))
-	mt.RawSetString("__index", e.function(indexing))
-	mt.RawSetString("__newindex", e.function(indexing))
-	mt.RawSetString("__len", e.function(measuring))
-	mt.RawSetString("__call", e.function(calling))
+	mt.RawSetString("__index", e.function(indexError))
+	mt.RawSetString("__newindex", e.function(indexError))
+	mt.RawSetString("__len", e.function(lengthError))
+	mt.RawSetString("__call", e.function(callError))
 	return mt
 }
 
@@ -131,22 +131,22 @@ func concatenation(e *Engine, L *lua.LState) int {
 	return 0
 }
 
-func indexing(e *Engine, L *lua.LState) int {
+func indexError(e *Engine, L *lua.LState) int {
 	e.typeError(L, "index", L.Get(1), indexedOf)
 	return 0
 }
 
-func measuring(e *Engine, L *lua.LState) int {
+func lengthError(e *Engine, L *lua.LState) int {
 	e.typeError(L, "get length of", L.Get(1), firstOf)
 	return 0
 }
 
-func calling(e *Engine, L *lua.LState) int {
+func callError(e *Engine, L *lua.LState) int {
 	e.typeError(L, "call", L.Get(1), calledOf)
 	return 0
 }
 
-// concatOperand returns the register of a concatenation that contains a value: the last one that does.
+// concatOperand returns the last register that holds v among the operands of the concatenation inst.
 func concatOperand(L *lua.LState, v lua.LValue, inst uint32) (uint32, bool) {
 	in := vm.StateOf(L)
 	for n := operandC(inst); opcode(inst) == lua.OP_CONCAT && n >= operandB(inst) && n < constantBit; n-- {

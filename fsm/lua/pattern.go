@@ -45,7 +45,7 @@ func (m *matcher) match(s, p int) int {
 	return end
 }
 
-// matchSequence does what match does. It processes the pattern up to the first item with alternatives, for which
+// matchSequence is the body of match. It processes the pattern up to the first item with alternatives, for which
 // it calls match.
 func (m *matcher) matchSequence(s, p int) int {
 	for {
@@ -162,7 +162,7 @@ func (m *matcher) classEnd(p int) int {
 	return p + 1
 }
 
-// setEnd returns the index of the bracket that ends the set starting at p, or one after the end of the pattern.
+// setEnd returns the index of the bracket that ends the set starting at p, or an index past the pattern if there is no such bracket.
 func (m *matcher) setEnd(p int) int {
 	if m.patternByte(p) == '^' {
 		p++
@@ -233,7 +233,7 @@ func (m *matcher) matchGreedy(s, p, end int) int {
 	return -1
 }
 
-// matchLazy matches a character class as rarely as possible, and then the rest of the pattern.
+// matchLazy matches a character class as few times as possible, and then the rest of the pattern.
 func (m *matcher) matchLazy(s, p, end int) int {
 	for {
 		if r := m.match(s, end+1); r >= 0 {
@@ -263,7 +263,8 @@ func (m *matcher) openCapture(s, p, length int) int {
 // closeCapture ends the innermost open capture.
 func (m *matcher) closeCapture(s, p int) int {
 	i := len(m.captures) - 1
-	for ; i >= 0 && m.captures[i].length != captureOpen; i-- {
+	for i >= 0 && m.captures[i].length != captureOpen {
+		i--
 	}
 	if i < 0 {
 		m.e.fail(m.L, "invalid pattern capture")

@@ -12,8 +12,7 @@ import (
 )
 
 // The operator ^ needs special treatment for Limits.Portable. gopher-lua computes it with package math, both when
-// it runs a script and, for constant operands, when it compiles one. The result must be that of elementary.Pow in
-// both cases.
+// it runs a script and, for constant operands, when it compiles one. In both cases, the result must come from elementary.Pow instead.
 
 // compiledCode is compiled source code.
 type compiledCode struct {
@@ -39,7 +38,9 @@ func (w *syntaxWalk) foldPower(e *ast.ArithmeticOpExpr) {
 		return
 	}
 	power, plain := elementary.Pow(a, b), math.Pow(a, b)
-	w.powersDiffer = w.powersDiffer || power != plain && !math.IsNaN(power)
+	if power != plain && !math.IsNaN(power) {
+		w.powersDiffer = true
+	}
 	e.Operator = "*"
 	e.Lhs = &ast.NumberExpr{Value: strconv.FormatFloat(power, 'e', -1, 64)} // the compiler reads -0 as an integer, but not -0e+00
 	e.Rhs = &ast.NumberExpr{Value: "1"}

@@ -12,12 +12,12 @@ import (
 // protect calls a function that is on L below its nargs arguments. It replaces them with the results, or returns the
 // error that was raised. The error of a run that was stopped propagates.
 //
-// It replaces PCall of gopher-lua. When an error is raised, PCall closes all open upvalues, including those of
-// calls that continue, whose closures then no longer share them. callProtected closes only those of the calls that
-// end.
+// It replaces PCall of gopher-lua. When an error is raised, PCall closes all open upvalues, even in calls that keep running, so the
+// closures of those calls stop sharing their variables. callProtected closes upvalues only in the calls that the error unwinds.
 func (e *Engine) protect(L *lua.LState, nargs int) *lua.ApiError {
 	inside := vm.StateOf(L)
-	if cost := 2*stepsOfCall + nargs/movedValuesPerStep; inside.CurrentFrame != nil {
+	cost := 2*stepsOfCall + nargs/movedValuesPerStep
+	if inside.CurrentFrame != nil {
 		e.countStepsLevel1(L, cost)
 	} else if e.limits.CountAll {
 		e.steps -= int64(cost) // no error can be caught yet; the first instruction checks the limit
@@ -104,7 +104,7 @@ func (e *Engine) call(L *lua.LState, fn lua.LValue, results int, args ...lua.LVa
 	callValue(L, fn, results, args...)
 }
 
-// callValue does what Engine.call does, without counting.
+// callValue is like Engine.call, but counts no steps.
 func callValue(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	L.Push(fn)
 	for _, a := range args {
@@ -117,7 +117,7 @@ func callValue(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 // function. If pcall called that function, there is no position.
 func (e *Engine) fail(L *lua.LState, format string, args ...any) { fail(L, format, args...) }
 
-// fail does what Engine.fail does.
+// fail implements Engine.fail, for callers that have no Engine.
 func fail(L *lua.LState, format string, args ...any) {
 	level := 1
 	if f := vm.StateOf(L).CurrentFrame; f != nil && !f.Function.IsG {

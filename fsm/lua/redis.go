@@ -63,7 +63,7 @@ func openRedis(e *Engine) *lua.LTable {
 func redisCall(e *Engine, L *lua.LState) int  { return e.callCommand(L, true) }
 func redisPCall(e *Engine, L *lua.LState) int { return e.callCommand(L, false) }
 
-// callCommand runs a command of the server and pushes its reply. If raise is true, it raises an error reply.
+// callCommand runs a command of the server and pushes its reply. If raise is true, an error reply is raised as a Lua error instead.
 func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 	problem := ""
 	words, ok := e.commandArguments(L)
@@ -91,12 +91,12 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 	if e.limits.Large { // what is counted so far may be garbage
 		e.reply.maxCost = e.limits.Memory
 	}
-	goOn := e.callHost(words, &e.reply)
+	proceed := e.callHost(words, &e.reply)
 	out, result := &e.reply, e.reply.result
 	out.result = nil
 	e.countMemory(L, int(out.cost))
 	e.countSteps(L, int(out.steps))
-	if !goOn {
+	if !proceed {
 		e.halted = abandoned
 		e.unwind(L)
 	}
@@ -108,7 +108,7 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 }
 
 // callHost lets the Host run a command. It records a panic in the Host, since the interpreter recovers from all panics.
-func (e *Engine) callHost(words [][]byte, out *commandReply) (goOn bool) {
+func (e *Engine) callHost(words [][]byte, out *commandReply) (proceed bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			e.halted = broken
@@ -244,7 +244,7 @@ func redisReplicateCommands(_ *Engine, L *lua.LState) int {
 	return 1
 }
 
-// redisBreakpoint returns what it returns in Redis when no debugger is attached.
+// redisBreakpoint returns false, as Redis does when no debugger is attached.
 func redisBreakpoint(_ *Engine, L *lua.LState) int {
 	L.Push(lua.LFalse)
 	return 1

@@ -58,7 +58,8 @@ func (e *Engine) countReply(v lua.LValue, depth int) bool {
 		bytes = 2 * valueSize
 	}
 	t, isTable := v.(*lua.LTable)
-	if fits := e.countReplyElement(0, bytes); !fits || !isTable || depth >= maxReplyDepth {
+	fits := e.countReplyElement(0, bytes)
+	if !fits || !isTable || depth >= maxReplyDepth {
 		return fits
 	}
 	if !e.countReplyText(t) {
@@ -98,12 +99,14 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 	return e.countReplyElement(0, 0)
 }
 
-func (e *Engine) countReplyKeys(t *lua.LTable, depth int, values bool) bool {
-	if in := vm.TableOf(t); e.limits.CountAll {
+// countReplyKeys counts the keys of a map or set, and its values too if withValues is set. It reports whether the run may continue.
+func (e *Engine) countReplyKeys(t *lua.LTable, depth int, withValues bool) bool {
+	if e.limits.CountAll {
+		in := vm.TableOf(t)
 		e.steps -= 2 * int64(len(in.Array)/visitedValuesPerStep+in.Keys())
 	}
 	for k, v := range vm.All(t) {
-		if !e.countReply(k, depth+1) || values && !e.countReply(v, depth+1) {
+		if !e.countReply(k, depth+1) || withValues && !e.countReply(v, depth+1) {
 			return false
 		}
 	}
@@ -191,7 +194,7 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 	}
 }
 
-// writeDouble writes a number with the digits of redis-version.
+// writeDouble writes a number with as many digits as the configured redis-version would.
 func (e *Engine) writeDouble(f float64, out reply.Sink) {
 	if e.dialect.Scripts.ShortNumbers {
 		out.Decimal(e.dialect.AppendDouble(make([]byte, 0, argumentSize), f))

@@ -49,13 +49,14 @@ func Compile(source []byte, bounded bool) (*Script, error) {
 	return CompileCounted(source, bounded, func(int64) {})
 }
 
-// CompileCounted does what Compile does. Before the compiler runs, it calls spend with the steps that looking up
+// CompileCounted is like Compile, but reports its cost. Before the compiler runs, it calls spend with the steps that looking up
 // names and constants will take, which can grow with the square of their number.
 func CompileCounted(source []byte, bounded bool, spend func(steps int64)) (*Script, error) {
 	return CompileFor(source, Limits{CountAll: bounded}, spend)
 }
 
-// CompileFor does what CompileCounted does, by the rules of a feature level. It uses only CountAll, for bounded, and Large.
+// CompileFor is like CompileCounted, but follows the rules of a feature level. It reads only rules.Large and rules.CountAll, which takes
+// the place of bounded.
 func CompileFor(source []byte, rules Limits, spend func(steps int64)) (*Script, error) {
 	flags, body, err := ParseFlags(source)
 	if err != nil {
@@ -73,8 +74,8 @@ func CompileFor(source []byte, rules Limits, spend func(steps int64)) (*Script, 
 	return s, nil
 }
 
-// compileCounter returns a function for compile that passes the compiler's steps to spend, and refuses too many with
-// Limits.CountAll.
+// compileCounter returns a function for compile that passes the compiler's steps to spend, or returns an error if Limits.CountAll is set
+// and there are too many steps.
 func compileCounter(rules Limits, spend func(steps int64)) func(steps int) error {
 	return func(steps int) error {
 		if err := checkLookups(steps, rules); err != nil {

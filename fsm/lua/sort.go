@@ -47,9 +47,9 @@ func (s *sorter) before(a, b lua.LValue) bool {
 		return s.L.LessThan(a, b)
 	}
 	s.e.call(s.L, s.less, 1, a, b)
-	yes := lua.LVAsBool(s.L.Get(-1))
+	less := lua.LVAsBool(s.L.Get(-1))
 	s.L.Pop(1)
-	return yes
+	return less
 }
 
 func (s *sorter) sort(low, high int) {

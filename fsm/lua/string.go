@@ -134,7 +134,7 @@ func stringRep(e *Engine, L *lua.LState) int {
 	return 1
 }
 
-// pieceSize is the number of bytes that a function of Go's library is given at a time, if it cannot be preempted. See package bigcopy.
+// pieceSize is the most bytes that are passed at once to a standard library function that cannot be preempted. See package bigcopy.
 const pieceSize = 1 << 20
 
 // repeatString is like strings.Repeat, but works in pieces.

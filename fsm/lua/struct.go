@@ -71,10 +71,10 @@ func (l *structLayout) next() (letter byte, size uint64) {
 	return letter, size
 }
 
-// number reads a number, or returns the value otherwise if there is none.
-func (l *structLayout) number(otherwise uint64) uint64 {
+// number reads a number, or returns fallback if the format has no number here.
+func (l *structLayout) number(fallback uint64) uint64 {
 	if l.format == "" || !clib.IsDigit(l.format[0]) {
-		return otherwise
+		return fallback
 	}
 	n, from := uint64(0), len(l.format)
 	for l.format != "" && clib.IsDigit(l.format[0]) {
@@ -130,7 +130,7 @@ func (l *structLayout) put(to []byte, word uint64, size uint64) []byte {
 	return to
 }
 
-// get reads a word, of which the lowest eight bytes count.
+// get decodes an unsigned integer. If it is longer than eight bytes, only the lowest eight are kept.
 func (l *structLayout) get(from string) uint64 {
 	word := uint64(0)
 	for i := range len(from) {
@@ -147,7 +147,7 @@ func (l *structLayout) get(from string) uint64 {
 func structPack(e *Engine, L *lua.LState) int {
 	l := newLayout(e, L, checkString(L, 1))
 	defer l.release()
-	L.Push(lua.LNil) // so that errors call a missing argument nil, as in the C library
+	L.Push(lua.LNil) // so that errors describe a missing argument as nil, as in the C library
 	var out []byte
 	argument := 2
 	for l.format != "" {
@@ -287,7 +287,7 @@ func (u *unpacker) previous() uint64 {
 // 64, as the CPU does for the C library.
 func (u *unpacker) integer(letter byte, size uint64) float64 {
 	word := u.get(u.data[u.at : u.at+size])
-	if letter < 'a' {
+	if letter < 'a' { // upper-case letters are unsigned
 		return float64(word)
 	}
 	if sign := ^uint64(0) << ((8*size - 1) % 64); word&sign != 0 {

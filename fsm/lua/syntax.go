@@ -28,11 +28,11 @@ type syntaxWalk struct {
 	err   error // the limit that the source exceeds
 
 	functionWalk
-	locals    int // upper limit of the number of visible variables
+	locals    int // upper bound on the number of visible variables
 	lookups   int
 	operators int // arithmetic operators directly above the current expression; the compiler tries to fold it once for each
 
-	costlyLiterals []*ast.Expr // literals of the functions that have many
+	costlyLiterals []*ast.Expr // literals of the functions that have more than fewConstants constants
 	nodes          int         // statements and expressions so far
 	longLoop       bool        // a jump backwards may be too long
 
@@ -44,16 +44,16 @@ type syntaxWalk struct {
 type functionWalk struct {
 	constants map[string]struct{} // including variable names
 	literals  []*ast.Expr
-	labels    int  // upper limit of the number of jump targets
+	labels    int  // upper bound on the number of jump targets
 	longTable bool // a constructor has more than chunk.ShortTable fields
 }
 
 const (
 	lookupsPerStep = 4
 	maxLookups     = 100_000_000 // half of this allows 10,000 different constants in one function
-	fewConstants   = 32          // hiding them would save little
+	fewConstants   = 32          // up to this many constants, hiding a function's literals would save little
 
-	instructionsPerNode = 6 // upper limit
+	instructionsPerNode = 6 // an upper bound
 )
 
 var (

@@ -81,14 +81,14 @@ func tableSetN(e *Engine, L *lua.LState) int {
 
 func tableMaxN(e *Engine, L *lua.LState) int {
 	t := checkTable(L, 1)
-	most := 0.0
+	largest := 0.0
 	for k, _ := e.next(L, t, lua.LNil); k != lua.LNil; k, _ = e.next(L, t, k) {
 		if n, ok := k.(lua.LNumber); ok {
-			most = max(most, float64(n))
+			largest = max(largest, float64(n))
 		}
 		e.countSteps(L, 1)
 	}
-	L.Push(lua.LNumber(most))
+	L.Push(lua.LNumber(largest))
 	return 1
 }
 

@@ -22,7 +22,7 @@ func (h *temporaryMemory) count(n int) {
 	h.engine.heldBytes += int64(n)
 }
 
-// release ends the counting. It is deferred, since errors unwind the stack.
+// release stops counting the memory. Callers defer it, since errors unwind the stack.
 func (h *temporaryMemory) release() { h.engine.heldBytes -= h.bytes }
 
 // copySubstring returns a copy of part of a string that the function reads. Without the copy the whole string would
@@ -34,7 +34,7 @@ func (h *temporaryMemory) copySubstring(s string) lua.LValue {
 	return h.engine.copySubstring(s)
 }
 
-// newTable does what Engine.newTable does, for a table that the script does not have yet.
+// newTable is like Engine.newTable, for a table that the script cannot reach yet.
 func (h *temporaryMemory) newTable(array, hash int) *lua.LTable {
 	h.count(h.engine.newTableBytes(array, hash))
 	return vm.NewTable(array, hash)

@@ -19,7 +19,7 @@ type thread struct {
 	countedRegisters int // size of the registry that has been counted
 
 	numbers    vm.Numbers
-	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, for a current call of a Go function
+	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, used when the current call is to a Go function
 	singleStep bool                         // treat no instruction as simple; tests compare both modes
 }
 
@@ -106,18 +106,18 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	case opSetTable, opSetTableKS:
 		t.beforeSetTable(f, inst)
 	case opGetTable, opGetTableKS, opSelf:
-		if key := t.operand(f, inst>>9&0x1ff); vm.IsLong(key) || e.metatables > uncountedMetatables {
-			if table, ok := t.register(f, inst&0x1ff).(*lua.LTable); ok {
+		if key := t.operand(f, operandC(inst)); vm.IsLong(key) || e.metatables > uncountedMetatables {
+			if table, ok := t.register(f, operandB(inst)).(*lua.LTable); ok {
 				e.countLookup(t.L, table, key, "__index")
 			}
 		}
 	case opEqual:
-		if a := t.operand(f, inst&0x1ff); vm.IsLong(a) {
-			e.countEquality(t.L, a, t.operand(f, inst>>9&0x1ff))
+		if a := t.operand(f, operandB(inst)); vm.IsLong(a) {
+			e.countEquality(t.L, a, t.operand(f, operandC(inst)))
 		}
 	case opLess, opLessOrEqual:
-		if a := t.operand(f, inst&0x1ff); vm.IsLong(a) {
-			e.countOrdering(t.L, a, t.operand(f, inst>>9&0x1ff))
+		if a := t.operand(f, operandB(inst)); vm.IsLong(a) {
+			e.countOrdering(t.L, a, t.operand(f, operandC(inst)))
 		}
 	case opModulo:
 		t.beforeModulo(f, inst)
@@ -126,7 +126,7 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	case opLength:
 		t.beforeLength(f, inst)
 	case opSetGlobal:
-		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[inst&0x3ffff], t.register(f, inst>>18&0xff))
+		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[operandBx(inst)], t.register(f, operandA(inst)))
 	case opNewTable:
 		e.countMemory(t.L, e.newTableBytes(int(operandB(inst)), int(operandC(inst))))
 	case opConcat:
@@ -134,20 +134,20 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	case opSetList:
 		t.beforeSetList(f, inst)
 	case opMoveN:
-		e.countStepsLevel1(t.L, int(inst>>9&0x1ff)/movedValuesPerStep)
+		e.countStepsLevel1(t.L, int(operandC(inst))/movedValuesPerStep)
 	case opLoadNil:
-		e.countStepsLevel1(t.L, int(inst&0x1ff)/movedValuesPerStep)
+		e.countStepsLevel1(t.L, int(operandB(inst))/movedValuesPerStep)
 	case opClosure:
 		e.countMemory(t.L, closureSize)
 		e.countUpvalues(t)
 	case opClose:
 		e.countUpvalues(t)
 	case opCall, opTailCall, opReturn:
-		if inst&0x1ff == 0 { // all values up to the top
+		if operandB(inst) == 0 { // all values up to the top
 			t.countValues(t.inside.Registry.Top - f.LocalBase)
 		}
 		if inst>>26 != opReturn {
-			if fn, ok := t.register(f, inst>>18&0xff).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= countedRegisters {
+			if fn, ok := t.register(f, operandA(inst)).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= countedRegisters {
 				e.countStepsLevel1(t.L, int(fn.Proto.NumUsedRegisters)/movedValuesPerStep)
 			}
 		}
@@ -159,7 +159,8 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	}
 }
 
-// countArgTable is called when a call begins. If the function takes ... and does not use it, gopher-lua has just made its table arg.
+// countArgTable is called when a call begins. For a variadic function that does not use "...", gopher-lua has just created the table
+// "arg", whose memory must be counted.
 func (t *thread) countArgTable(f *vm.Frame) {
 	if e := t.engine; f.Function.Proto.IsVarArg&lua.VarArgNeedsArg != 0 && e.limits.Large {
 		e.countMemory(t.L, e.newTableBytes(0, 1)+f.NArgs*valueSize)
@@ -176,13 +177,13 @@ func (t *thread) registryGrown(size int) {
 
 // beforeSetTable counts the steps and the memory of an assignment to a field.
 func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
-	if table, ok := t.register(f, inst>>18&0xff).(*lua.LTable); ok {
+	if table, ok := t.register(f, operandA(inst)).(*lua.LTable); ok {
 		e := t.engine
-		key := t.operand(f, inst&0x1ff)
+		key := t.operand(f, operandB(inst))
 		if vm.IsLong(key) || e.metatables > uncountedMetatables {
 			e.countLookup(t.L, table, key, "__newindex")
 		}
-		e.beforeAssignment(t.L, table, key, t.operand(f, inst>>9&0x1ff))
+		e.beforeAssignment(t.L, table, key, t.operand(f, operandC(inst)))
 	}
 }
 
@@ -243,7 +244,7 @@ func (t *thread) register(f *vm.Frame, n uint32) lua.LValue {
 
 // operand returns the value of a register or, if the ninth bit is set, of a constant.
 func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
-	if n&0x100 != 0 {
+	if n&constantBit != 0 {
 		return f.Function.Proto.Constants[n&0xff]
 	}
 	return t.inside.Registry.Array[f.LocalBase+int(n)]
@@ -252,7 +253,7 @@ func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
 // beforeConcat counts the string that the operator .. creates. It replaces numbers with their text in Lua's format,
 // since gopher-lua's differs.
 func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
-	from, to := f.LocalBase+int(inst&0x1ff), f.LocalBase+int(inst>>9&0x1ff)
+	from, to := f.LocalBase+int(operandB(inst)), f.LocalBase+int(operandC(inst))
 	size, plain := 0, true
 	values := t.inside.Registry.Array[from : to+1]
 	for _, v := range values {
@@ -284,8 +285,8 @@ func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
 
 // concatMixed concatenates a range of registers, not all of which are strings or numbers. It does what the
 // interpreter would do: it begins with the last value and calls __concat where one of two values has no text. But
-// the interpreter would not count the copies of what __concat returns. So the result is written to the last
-// register, and a value that does not change it to the others, before the interpreter executes the instruction.
+// the interpreter would not count the copies of what __concat returns. So concatMixed writes the result to the last register, and fills
+// the other registers with concatIdentity. When the interpreter then executes the instruction, the result stays the same.
 func (t *thread) concatMixed(from, to int) {
 	e, L := t.engine, t.L
 	result := t.inside.Registry.Array[to]
@@ -395,8 +396,8 @@ func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
 	}
 }
 
-// countNewKey counts the steps of adding a key of n bytes to the hash part of a table, and the memory of the hash
-// if it is the first.
+// countNewKey counts the steps of adding a key of n bytes to the hash part of a table, and the memory of the hash part if this is its
+// first key.
 func (e *Engine) countNewKey(L *lua.LState, in *vm.Table, n int) {
 	if !e.limits.CountAll {
 		return

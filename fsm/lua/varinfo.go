@@ -11,15 +11,15 @@ import (
 
 // typeError raises the error for an operator that cannot be applied to a value, such as "attempt to index local 'x' (a
 // nil value)". pick returns the operand that contains the value, given the operator's instruction.
-func (e *Engine) typeError(L *lua.LState, doing string, v lua.LValue, pick func(inst uint32) (operand uint32, ok bool)) {
+func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pick func(inst uint32) (operand uint32, ok bool)) {
 	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG && f.PC > 0 {
 		if operand, ok := pick(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
 			if name := e.variableOf(L, f.Function, f.PC-1, int(operand)); name != "" {
-				e.fail(L, "attempt to %s %s (a %s value)", doing, name, v.Type())
+				e.fail(L, "attempt to %s %s (a %s value)", operation, name, v.Type())
 			}
 		}
 	}
-	e.fail(L, "attempt to %s a %s value", doing, v.Type())
+	e.fail(L, "attempt to %s a %s value", operation, v.Type())
 }
 
 // constantBit is set in an operand that is a constant.

@@ -11,7 +11,7 @@
 //
 // Before Give the source may Abort. Every step is harmless if it comes late or twice. No slot has two owners as long as the caller
 // follows two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone forever.
-// A group that clients may still reach calls Seal before it is removed, so that it has no slots then.
+// A group that clients may still reach calls Seal before it is removed, so that it cannot gain slots in the meantime.
 package ownership
 
 import (
@@ -167,7 +167,7 @@ func (s *State) Flush() bool {
 	return true
 }
 
-// Swept is called when slots of Leftover no longer have keys. The stage Dropping ends with its last slot.
+// Swept removes slots that no longer have keys from Leftover. The stage Dropping ends once all of the attempt's slots have been swept.
 func (s *State) Swept(empty slots.Set) {
 	s.Leftover = s.Leftover.Minus(empty)
 	if s.Stage == Dropping && !overlap(s.Leftover, s.Outgoing.Slots) {

@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// Leave begins an attempt on the source. It replaces an earlier attempt that has not reached Give. The answer is Busy while an
-// earlier one is given or dropping, and Refused if the group does not own all of the slots.
+// Leave begins an attempt on the source. It replaces an earlier attempt that has not reached Give. The answer is Busy while an earlier
+// attempt is in the stage Given or Dropping, and Refused if the group does not own all of the slots.
 func (s *State) Leave(a Attempt) Answer {
 	switch {
 	case !a.valid() || a.From != s.Group:
@@ -64,7 +64,7 @@ func (s *State) Give(a Attempt, r Receipt) Answer {
 	return OK
 }
 
-// Drop adds the given slots to Leftover. The attempt ends when Swept has been called for all of them.
+// Drop adds the slots that were given away to Leftover. The attempt ends when Swept has been called for all of them.
 func (s *State) Drop(a Attempt) Answer {
 	switch {
 	case s.at(a, Given):
@@ -78,7 +78,7 @@ func (s *State) Drop(a Attempt) Answer {
 	return OK
 }
 
-// Retake makes the source own the given slots again, and ends the attempt.
+// Retake makes the source own the slots that it gave away again, and ends the attempt.
 func (s *State) Retake(a Attempt) Answer {
 	switch {
 	case s.at(a, Leaving, Frozen, Dropping):
@@ -158,12 +158,13 @@ func (s *State) Receive(source int, number, sequence, before, after uint64) (ans
 // newer attempt.
 func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
 	last, problem := s.incoming(a)
-	if problem == OK && last != nil && last.Outcome == Pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
+	pending := problem == OK && last != nil && last.Outcome == Pending
+	if pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
 		last.Outcome = Taken
 		last.Index = index
 		s.Owned = s.Owned.Union(a.Slots)
 	}
-	return s.CancelArrival(a)
+	return s.CancelArrival(a) // answers Taken if the slots were taken, and otherwise refuses the attempt
 }
 
 // CancelArrival refuses an attempt forever, even one that has not arrived yet. The answer is Refused, or Taken if it is too late.
@@ -202,7 +203,8 @@ func (s *State) Seal() Answer {
 const Fenced = 1 << 62
 
 // Fence refuses the pending arrival of a source, and all attempts with numbers up to Fenced. It returns the source's last arrival. known is
-// the number of the source's last attempt in the cluster map. If the group has taken a later one, Fence returns that and changes nothing.
+// the number of the source's last attempt in the cluster map. If the group has taken a later attempt, Fence returns that arrival and
+// changes nothing.
 func (s *State) Fence(source int, known uint64) Arrival {
 	last := s.ArrivalFrom(source)
 	switch {

@@ -111,7 +111,7 @@ type Spec struct {
 	// Check, if set, checks a value beyond its Kind and returns its canonical form.
 	Check func(value string) (string, error)
 
-	// EarlierCheck replaces Check below the feature level CheckLevel, which allowed more values; see At.
+	// EarlierCheck replaces Check below the feature level CheckLevel, at which more values became valid; see At.
 	EarlierCheck func(value string) (string, error)
 	CheckLevel   uint64
 
@@ -164,7 +164,8 @@ func (s *Spec) LevelOf(value string) uint64 {
 // Normalize returns the canonical form of a value, or an error with the wording of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }
 
-// Update is like Normalize for a parameter whose value is old. The two differ only for Partial parameters and those with Derive.
+// Update is like Normalize for a parameter that currently has a value, which is passed as old. The two differ only for Partial
+// parameters and those with Derive.
 func (s *Spec) Update(old, value string) (string, error) {
 	value, err := s.Parse(old, value)
 	if err != nil || s.Accepted == nil {

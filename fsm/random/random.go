@@ -26,12 +26,12 @@ func (s *Source) IntN(n int) int {
 
 // These decide which is cheaper for Sample: finding each element by its number, or visiting all elements.
 const (
-	sparse = 16   // at most one element in this many is found by its number
-	few    = 4096 // and at most this many elements, because the cost of finding one grows with n
+	minElementsPerPick = 16   // elements are found by number if at most one in this many is picked
+	maxPicks           = 4096 // and if at most this many are picked, because the cost of finding an element grows with n
 )
 
 // FindsEach reports whether Sample finds each of count elements by its number, rather than visiting all n.
-func FindsEach(n, count int) bool { return count <= min(n/sparse, few) }
+func FindsEach(n, count int) bool { return count <= min(n/minElementsPerPick, maxPicks) }
 
 // Sample returns count of the n elements of a value, each subset with the same probability. count must not be greater than n.
 // nth returns an element by its number in canonical order, and each visits all elements in that order until visit returns

@@ -20,7 +20,8 @@ type Condition interface {
 	func() bool | func() error
 }
 
-// Eventually waits until a condition holds. The test fails after Timeout; what completes the message "timed out waiting for …".
+// Eventually waits until a condition holds. The test fails after Timeout. The argument what completes the message "timed out waiting for
+// …".
 func Eventually[C Condition](t testing.TB, what string, condition C) {
 	t.Helper()
 	if err := Poll(Timeout, condition); err != nil {
@@ -32,7 +33,8 @@ func Eventually[C Condition](t testing.TB, what string, condition C) {
 func Poll[C Condition](timeout time.Duration, condition C) error {
 	deadline := time.Now().Add(timeout)
 	for pause := firstPause; ; pause = min(pause+pause/8, longestPause) {
-		if err := check(condition); err == nil || time.Now().After(deadline) {
+		err := check(condition)
+		if err == nil || time.Now().After(deadline) {
 			return err
 		}
 		time.Sleep(pause)

@@ -26,10 +26,12 @@ func UnknownTo86(words []string) bool {
 }
 
 // Breaks86 reports whether a command may hit a bug in Redis 8.6.3 after which a test cannot continue.
-func Breaks86(words []string) bool { return answersTwice(words) || mayCrash(words) || cutsIndex(words) }
+func Breaks86(words []string) bool {
+	return answersTwice(words) || mayCrash(words) || truncatesIndex(words)
+}
 
-// cutsIndex reports whether a command is an LSET with an index of which Redis 8.6.3 uses only the lower 32 bits.
-func cutsIndex(words []string) bool {
+// truncatesIndex reports whether a command is an LSET whose index Redis 8.6.3 truncates to 32 bits.
+func truncatesIndex(words []string) bool {
 	if len(words) != 4 || !strings.EqualFold(words[0], "lset") {
 		return false
 	}
@@ -39,12 +41,12 @@ func cutsIndex(words []string) bool {
 
 // answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of the wrong length.
 func answersTwice(words []string) bool {
-	var get, wrong bool
+	var hasGet, badDigest bool
 	for i := 3; i < len(words) && strings.EqualFold(words[0], "set"); i++ {
-		get = get || strings.EqualFold(words[i], "GET")
-		wrong = wrong || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
+		hasGet = hasGet || strings.EqualFold(words[i], "GET")
+		badDigest = badDigest || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
 	}
-	return get && wrong
+	return hasGet && badDigest
 }
 
 // mayCrash reports whether Redis 8.6.3 may fail an assertion on a command: HSETEX with a field that it names twice.

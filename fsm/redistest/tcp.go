@@ -15,7 +15,7 @@ func StartTCP(t testing.TB, args ...string) (addr string) {
 	return startTCP(t, lookPath(t), args)
 }
 
-// StartTCP is the function StartTCP for the reference's server.
+// StartTCP is like the package-level StartTCP, but starts the reference's server.
 func (r Reference) StartTCP(t testing.TB, args ...string) (addr string) {
 	t.Helper()
 	return startTCP(t, r.Program(t, "server"), args)
@@ -24,7 +24,8 @@ func (r Reference) StartTCP(t testing.TB, args ...string) (addr string) {
 func startTCP(t testing.TB, path string, args []string) (addr string) {
 	t.Helper()
 	for range attempts {
-		if addr := tryTCP(t, path, args); addr != "" {
+		addr := tryTCP(t, path, args)
+		if addr != "" {
 			return addr
 		}
 	}
@@ -38,7 +39,8 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	for range attempts {
 		tlsAddr := FreeAddr(t)
 		_, port, _ := net.SplitHostPort(tlsAddr)
-		if addr := tryTCP(t, lookPath(t), append([]string{"--tls-port", port}, args...), tlsAddr); addr != "" {
+		addr := tryTCP(t, lookPath(t), append([]string{"--tls-port", port}, args...), tlsAddr)
+		if addr != "" {
 			return addr, tlsAddr
 		}
 	}
@@ -70,7 +72,8 @@ func tryTCP(t testing.TB, path string, args []string, others ...string) string {
 	return addr
 }
 
-// waitFor waits until addr accepts connections. It reports false if the server has exited: another process may answer then.
+// waitFor waits until addr accepts connections. It reports false if the server has exited, in which case a connection may have reached
+// another process.
 func waitFor(addr string, exited <-chan struct{}) bool {
 	for {
 		c, err := net.Dial("tcp", addr)

@@ -10,7 +10,7 @@ import (
 // one checks it with TooSlow. A timeout for something that must happen at all is not such a limit, and neither is a limit on CPU
 // time.
 
-// TimeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for long forms that run side by side.
+// TimeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for when the long versions of tests run in parallel.
 func TimeIsLimited() bool {
 	return os.Getenv("REDRAFT_NIGHTLY") == "1" && os.Getenv("REDRAFT_TIMED") != "0"
 }

@@ -28,8 +28,8 @@ import (
 // size, by default.
 const MaxEntryBytes = 256 << 20
 
-// keptBytes is the size of the largest buffer that is reused for the next entry.
-const keptBytes = 1 << 20
+// maxReusedBytes is the size of the largest buffer that is reused for the next entry.
+const maxReusedBytes = 1 << 20
 
 // AnyDB is the database of a command that does not depend on one.
 const AnyDB = -1
@@ -103,7 +103,7 @@ func (s *Stream) Command(db int, name string, args ...[]byte) {
 	}
 }
 
-// Begin adds the name of a command for a database, or for AnyDB. The caller must add that many arguments next.
+// Begin adds the name of a command for a database, or for AnyDB. The caller must then call Argument as many times as arguments says.
 func (s *Stream) Begin(db int, name string, arguments int) {
 	if !s.Open() {
 		return
@@ -161,7 +161,7 @@ func (s *Stream) Take() (from Position, data []byte) {
 	s.at.Offset += int64(len(data))
 	s.pending = data[:0]
 	s.overflowed = false
-	if cap(data) > keptBytes {
+	if cap(data) > maxReusedBytes {
 		s.pending = nil
 	}
 	return from, data

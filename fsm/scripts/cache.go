@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxCompileSteps   = 2 * lua.StepsPerSecond // to compile all loaded scripts, and again for all evaluated ones
+	maxCompileSteps   = 2 * lua.StepsPerSecond // total for compiling; loaded and evaluated scripts each get this much
 	maxLoadedBytes    = 16 << 20               // total size of the sources of loaded scripts
 	maxEvaluatedBytes = 4 << 20                // total size of the sources of evaluated scripts
 	maxEvaluated      = 500                    // evaluated scripts
@@ -81,8 +81,8 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	if known.loaded {
 		return true
 	}
-	most, _ := byteLimits(s)
-	tooManyBytes := c.loaded.bytes+len(s.Source) > most
+	maxBytes, _ := byteLimits(s)
+	tooManyBytes := c.loaded.bytes+len(s.Source) > maxBytes
 	tooManySteps := limitSteps && c.loaded.compileSteps+s.CompileSteps > maxCompileSteps
 	if tooManyBytes || tooManySteps {
 		return false
@@ -95,10 +95,10 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	return true
 }
 
-// Excess names the limit because of which AddLoaded rejected a script, and the size that the loaded scripts would have with it.
+// Excess explains why AddLoaded rejected s: it names the limit, and the total that the loaded scripts would reach with s.
 func (c *Cache) Excess(s *lua.Script) string {
-	if most, _ := byteLimits(s); c.loaded.bytes+len(s.Source) > most {
-		return fmt.Sprintf("%d bytes, and the limit is %d", c.loaded.bytes+len(s.Source), most)
+	if maxBytes, _ := byteLimits(s); c.loaded.bytes+len(s.Source) > maxBytes {
+		return fmt.Sprintf("%d bytes, and the limit is %d", c.loaded.bytes+len(s.Source), maxBytes)
 	}
 	return fmt.Sprintf("%d steps to compile, and the limit is %d", c.loaded.compileSteps+s.CompileSteps, maxCompileSteps)
 }
@@ -111,10 +111,10 @@ func (c *Cache) AddEvaluated(s *lua.Script, limitSteps bool) {
 	}
 	c.evaluated.add(s)
 	c.index(s, false)
-	_, most := byteLimits(s)
+	_, maxBytes := byteLimits(s)
 	e := &c.evaluated
 	tooManySteps := func() bool { return limitSteps && e.compileSteps > maxCompileSteps }
-	for len(e.all) > maxEvaluated || e.bytes > most || tooManySteps() {
+	for len(e.all) > maxEvaluated || e.bytes > maxBytes || tooManySteps() {
 		oldest := e.remove(0)
 		delete(c.byDigest, oldest.SHA)
 	}
@@ -150,12 +150,12 @@ func (c *Cache) Bytes() int { return c.loaded.bytes + c.evaluated.bytes }
 const (
 	loadedMark    = 'l'
 	evaluatedMark = 'e'
-	smallLetter   = 'a' - 'A' // the mark is a capital letter for lua.Script.Large
+	lowerCaseBit  = 'a' - 'A' // the mark is a capital letter for lua.Script.Large
 )
 
 func encode(mark rune, s *lua.Script) string {
 	if s.Large {
-		mark &^= smallLetter
+		mark &^= lowerCaseBit
 	}
 	return string(mark) + s.Source
 }
@@ -175,17 +175,22 @@ var errField = errors.New("it is not in the form that this version writes")
 
 // Decode adds a script of a snapshot.
 func (c *Cache) Decode(field string) error {
-	if field == "" || field[0]|smallLetter != loadedMark && field[0]|smallLetter != evaluatedMark {
+	if field == "" {
 		return errField
 	}
-	s, err := lua.CompileFor([]byte(field[1:]), lua.Limits{Large: field[0]&smallLetter == 0}, func(int64) {})
+	mark := field[0] | lowerCaseBit
+	large := field[0]&lowerCaseBit == 0
+	if mark != loadedMark && mark != evaluatedMark {
+		return errField
+	}
+	s, err := lua.CompileFor([]byte(field[1:]), lua.Limits{Large: large}, func(int64) {})
 	if err != nil {
 		return err
 	}
 	if c.byDigest[s.SHA].Script != nil {
 		return errors.New("it comes twice")
 	}
-	if field[0]|smallLetter == evaluatedMark {
+	if mark == evaluatedMark {
 		c.evaluated.add(s) // AddEvaluated could evict scripts that the other nodes keep, because its limit depends on the script
 		c.index(s, false)
 	} else if !c.AddLoaded(s, false) {

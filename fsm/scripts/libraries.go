@@ -108,7 +108,7 @@ func withTotal(err error, l *lua.Library, total int64) error {
 	return fmt.Errorf("%w: %d with this one", err, total)
 }
 
-// add does what With does, without the checks.
+// add is like With, but without the checks.
 func (ls *Libraries) add(l *lua.Library) *Libraries {
 	next := &Libraries{ls.all.with(l.Name, l), ls.functions, ls.steps + l.Steps&stepsMask, ls.bytes + len(l.Source)}
 	for i := range l.Functions {
@@ -151,16 +151,16 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 		}
 		l.Steps |= int64(l.Edition) << editionShift
 	}
-	with, err := ls.Without(h.Name).With(l)
-	return with, l, err
+	updated, err := ls.Without(h.Name).With(l)
+	return updated, l, err
 }
 
 // Reload is like Load for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
 //
 // The names of functions can be the result of a calculation, and some calculations give different results since feature level 2.
 // So a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8
-// with largeFlag. Otherwise Reload tries the rules of level 0, those of level 1, and for a large library from Redis those of
-// level 8. The library also keeps its lua.Edition.
+// with largeFlag. Otherwise Reload tries the rules of level 0, then of level 1, and then, for a large library from Redis, of level 8.
+// The library also keeps its lua.Edition.
 func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64) (*Libraries, error) {
 	h, err := lua.ParseHeader(source)
 	if err != nil {
@@ -182,13 +182,13 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 	for _, limits := range rules {
 		limits.Lenient = true // makes no difference to a library that could be loaded without it
 		e.SetLoadLimits(limits)
-		var with *Libraries
+		var updated *Libraries
 		var l *lua.Library
-		with, l, err = ls.Load(e, source, false, false, nil)
+		updated, l, err = ls.Load(e, source, false, false, nil)
 		if err == nil {
 			l.Steps = librarySteps
-			with.steps += librarySteps & stepsMask
-			return with, nil
+			updated.steps += librarySteps & stepsMask
+			return updated, nil
 		}
 	}
 	return nil, err

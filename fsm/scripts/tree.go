@@ -79,23 +79,23 @@ func (t *tree[V]) without(key string) *tree[V] {
 	return next.balanced(t.left, t.right.without(next.key))
 }
 
-// above returns a copy of a node with different children.
-func (t *tree[V]) above(l, r *tree[V]) *tree[V] {
+// withChildren returns a copy of a node with different children.
+func (t *tree[V]) withChildren(l, r *tree[V]) *tree[V] {
 	return &tree[V]{t.key, t.value, l, r, 1 + max(l.depth(), r.depth()), int32(1 + l.len() + r.len())}
 }
 
-// balanced does what above does, and rotates the result if the heights of the children differ by two.
+// balanced is like withChildren, but rotates the result if the heights of the children differ by two.
 func (t *tree[V]) balanced(l, r *tree[V]) *tree[V] {
-	more := l.depth() - r.depth()
+	imbalance := l.depth() - r.depth()
 	switch {
-	case more > 1 && l.left.depth() >= l.right.depth():
-		return l.above(l.left, t.above(l.right, r))
-	case more > 1:
-		return l.right.above(l.above(l.left, l.right.left), t.above(l.right.right, r))
-	case more < -1 && r.right.depth() >= r.left.depth():
-		return r.above(t.above(l, r.left), r.right)
-	case more < -1:
-		return r.left.above(t.above(l, r.left.left), r.above(r.left.right, r.right))
+	case imbalance > 1 && l.left.depth() >= l.right.depth():
+		return l.withChildren(l.left, t.withChildren(l.right, r))
+	case imbalance > 1:
+		return l.right.withChildren(l.withChildren(l.left, l.right.left), t.withChildren(l.right.right, r))
+	case imbalance < -1 && r.right.depth() >= r.left.depth():
+		return r.withChildren(t.withChildren(l, r.left), r.right)
+	case imbalance < -1:
+		return r.left.withChildren(t.withChildren(l, r.left.left), r.withChildren(r.left.right, r.right))
 	}
-	return t.above(l, r)
+	return t.withChildren(l, r)
 }

@@ -8,8 +8,8 @@ const (
 	maxDepth = 22
 
 	// minEntriesPerSlot is how many entries per slot there must be after the directory doubles. Evenly distributed
-	// fragments exceed it several times. Clustered ones would otherwise double the directory for the sake of a few
-	// segments.
+	// fragments exceed it several times. Without this minimum, clustered fragments would double the directory for the sake of
+	// a few segments.
 	minEntriesPerSlot = 64
 
 	// mergeEntries is the number of entries up to which two segments are merged: half the number at which one is
@@ -82,7 +82,8 @@ func (t *Table) canSplit(s *segment, depth uint8) bool {
 	if placesFor(int(s.count)+1) <= maxPlaces || depth == maxDepth {
 		return false
 	}
-	return t.dir != nil && depth < t.dir.depth || t.Len()>>(depth+1) >= minEntriesPerSlot
+	fitsDirectory := t.dir != nil && depth < t.dir.depth // otherwise the directory must double
+	return fitsDirectory || t.Len()>>(depth+1) >= minEntriesPerSlot
 }
 
 // split replaces the segment of a fragment with two branches, each with room for another entry.

@@ -19,8 +19,8 @@ const (
 // ref in its lower half; 0 is a gap. No entry lies before its home, and there is no gap between an entry and its
 // home.
 //
-// The length of places is the number of homes. The places from there up to the capacity are nobody's home. They
-// take the entries that are pushed beyond the last home.
+// The length of places is the number of homes. The places from there up to the capacity are not the home of any fragment. They hold the
+// entries that are pushed beyond the last home.
 type segment struct {
 	places []uint64
 	count  uint32 // entries
@@ -150,9 +150,9 @@ func (s *segment) mapped(replace func(ref uint32) uint32, epoch uint32) segment 
 
 func (s *segment) bytes() int { return cap(s.places) * 8 }
 
-// placesFor returns the size of a new segment for n entries: 10/7 of n, which is a quarter more than at the limit
-// of overloaded. A dense segment doubles. The tables of all hash slots grow at the same time, and each size that they
-// pass leaves partly used spans in the Go heap. With 200,000 keys, the smallest steps cost about 1 MB more (cmd/bench memory).
+// placesFor returns the size of a new segment for n entries: 10/7 of n, so that it can take a quarter more entries before it is
+// overloaded. A dense segment doubles. The tables of all hash slots grow at the same time, and each size that they pass leaves partly
+// used spans in the Go heap. With 200,000 keys, growing in the smallest possible steps would cost about 1 MB more (cmd/bench memory).
 func placesFor(n int) int {
 	const exact = 4 // tiny tables have no spare places
 	switch {

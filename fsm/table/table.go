@@ -43,8 +43,7 @@ type Table struct {
 // Len returns the number of entries.
 func (t *Table) Len() int { return int(t.root.count) }
 
-// Find returns the first ref with a fragment for which match returns true. It calls match for each ref up to that
-// one.
+// Find returns the first ref that has the given fragment and for which match returns true. It calls match for these refs in order.
 func (t *Table) Find(frag uint32, match func(ref uint32) bool) (uint32, bool) {
 	s, depth := t.segment(frag)
 	p := s.all()
@@ -184,8 +183,8 @@ func (t *Table) writableSegment(frag uint32, epoch uint32) *segment {
 	return &b.segment
 }
 
-// segmentForInsert returns what writableSegment returns, after it has split or enlarged the segment if there is no
-// room for another entry.
+// segmentForInsert is like writableSegment, but first splits or enlarges the segment if it has no room for another entry. It also
+// returns the segment's depth.
 func (t *Table) segmentForInsert(frag uint32, epoch uint32) (*segment, uint8) {
 	s, depth := t.segment(frag)
 	if s.overloaded() && t.canSplit(s, depth) {

@@ -1,5 +1,5 @@
 // Package transcript parses and formats transcripts: tests that consist of commands and their complete replies as text. The
-// same files are run on a Machine, through a server, on a cluster that changes its leader meanwhile, and on redis-server,
+// same files are run on a Machine, through a server, on a cluster that changes its leader during the run, and on redis-server,
 // which proves that the expected replies are right.
 //
 //	# a comment

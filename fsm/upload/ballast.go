@@ -1,9 +1,9 @@
 package upload
 
 const (
-	ballastFrom = 16 << 20 // size of the smallest upload that gets a ballast
-	blockBytes  = 1 << 20
-	pageBytes   = 4 << 10
+	minBallastUpload = 16 << 20 // size of the smallest upload that gets a ballast
+	blockBytes       = 1 << 20
+	pageBytes        = 4 << 10
 )
 
 // A ballast makes the kernel map the memory that an item will need, while its parts arrive.
@@ -16,7 +16,7 @@ type ballast struct {
 }
 
 func newBallast(first Part) *ballast {
-	if !first.Ballast || first.Size < ballastFrom {
+	if !first.Ballast || first.Size < minBallastUpload {
 		return nil
 	}
 	return new(ballast)
@@ -27,7 +27,7 @@ func (b *ballast) update(received, size int64) {
 	if b == nil {
 		return
 	}
-	wanted := received / 7 * 8
+	wanted := received / 7 * 8 // stays ahead of the parts, so it reaches size when 7/8 of them have arrived
 	if wanted >= size {
 		b.blocks = nil
 		return
@@ -35,7 +35,7 @@ func (b *ballast) update(received, size int64) {
 	for int64(len(b.blocks))*blockBytes < wanted {
 		block := new([blockBytes]byte)
 		for i := 0; i < blockBytes; i += pageBytes {
-			block[i] = 1
+			block[i] = 1 // touch each page, so that the kernel maps it
 		}
 		b.blocks = append(b.blocks, block)
 	}

@@ -6,7 +6,7 @@ import "testing"
 func TestBallast(t *testing.T) {
 	t.Parallel()
 	var s Set
-	most, p := 0, Part{ID: "a", Size: ballastFrom, Data: make([]byte, blockBytes), Ballast: true}
+	most, p := 0, Part{ID: "a", Size: minBallastUpload, Data: make([]byte, blockBytes), Ballast: true}
 	for ; p.Offset < p.Size-blockBytes; p.Offset += blockBytes {
 		if err := s.Add(p, 1, p.Size); err != nil {
 			t.Fatal(err)

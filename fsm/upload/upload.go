@@ -64,9 +64,9 @@ func (u *upload) received() int64 { return int64(len(u.data)) }
 // append adds bytes. Usually the first part reserves room for the whole upload, so that the last item need not join the parts
 // while all clients wait.
 func (u *upload) append(b []byte) {
-	const ahead = 4096 // limits what a short part with a wrong size can reserve
+	const maxGrowthFactor = 4096 // limits what a short part that claims a huge size can reserve
 	if need := len(u.data) + len(b); need > cap(u.data) {
-		u.data = bigcopy.Append(bigcopy.Reserve(int(min(u.size, ahead*int64(need)))), u.data)
+		u.data = bigcopy.Append(bigcopy.Reserve(int(min(u.size, maxGrowthFactor*int64(need)))), u.data)
 	}
 	u.data = append(u.data, b...)
 	u.checksum = crc32.Update(u.checksum, crc32.IEEETable, b)
@@ -96,8 +96,10 @@ func (s *Set) Add(p Part, now, limit int64) error {
 		s.uploads = append(s.uploads, &upload{id: p.ID, size: p.Size, ballast: newBallast(p)})
 	}
 	u := s.uploads[i]
-	switch end := p.Offset + int64(len(p.Data)); {
-	case p.Size != u.size || p.Offset < u.received() && end > u.received():
+	end := p.Offset + int64(len(p.Data))
+	partlyReceived := p.Offset < u.received() && end > u.received()
+	switch {
+	case p.Size != u.size || partlyReceived:
 		return ErrInvalid
 	case p.Offset > u.received():
 		return ErrMissing

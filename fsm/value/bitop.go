@@ -39,7 +39,8 @@ func (op BitOp) CombineStrings(sources []String) []byte {
 		shortest = min(shortest, s.Len())
 	}
 	out := make([]byte, longest)
-	switch first := sources[0]; op {
+	first := sources[0]
+	switch op {
 	case BitAnd:
 		op.fold(out[:shortest], sources)
 	case BitNot:

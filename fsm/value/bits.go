@@ -26,12 +26,13 @@ func setBit(b []byte, at, v uint64) {
 	}
 }
 
-// CountBits returns the number of one bits from a position up to, but not including, another. Both must be inside b.
+// CountBits returns the number of set bits at the positions in [from, to). The range must be inside b.
 func CountBits(b []byte, from, to uint64) int {
 	if from >= to {
 		return 0
 	}
 	b, head, tail := bitRange(b, from, to)
+	// The loops count whole bytes, so start by subtracting the bits that lie outside the range.
 	n := -bits.OnesCount8(b[0]&^head) - bits.OnesCount8(b[len(b)-1]&^tail)
 	for ; len(b) >= 8; b = b[8:] {
 		n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
@@ -48,22 +49,22 @@ func bitRange(b []byte, from, to uint64) (covered []byte, head, tail byte) {
 	return b[from>>3 : (to+7)>>3], 0xff >> (from & 7), 0xff << (-to & 7)
 }
 
-// FindBit returns the position of the first bit that equals want, 0 or 1, from a position up to, but not including,
-// another. Both must be inside b. ok is false if there is no such bit.
+// FindBit returns the position of the first bit in [from, to) that equals want, which is 0 or 1. The range must be inside b. ok is false
+// if there is no such bit.
 func FindBit(b []byte, want byte, from, to uint64) (at uint64, ok bool) {
 	if from >= to {
 		return 0, false
 	}
 	covered, mask, tail := bitRange(b, from, to)
-	none := ^(byte(0) - want) // a byte without the wanted bit
+	skipByte := ^(byte(0) - want) // a byte without the wanted bit
 	for i := 0; i < len(covered); i++ {
 		if mask == 0xff {
-			i += countLeading(covered[i:len(covered)-1], none)
+			i += countLeading(covered[i:len(covered)-1], skipByte)
 		}
 		if i == len(covered)-1 {
 			mask &= tail
 		}
-		if found := (covered[i] ^ none) & mask; found != 0 {
+		if found := (covered[i] ^ skipByte) & mask; found != 0 {
 			return from&^7 + uint64(i)<<3 + uint64(bits.LeadingZeros8(found)), true
 		}
 		mask = 0xff
@@ -74,8 +75,9 @@ func FindBit(b []byte, want byte, from, to uint64) (at uint64, ok bool) {
 // countLeading counts the bytes at the beginning of b that equal c. It compares eight at a time, so the result may
 // be up to seven too small.
 func countLeading(b []byte, c byte) (n int) {
-	eight := uint64(c) * 0x0101010101010101
-	for ; n+8 <= len(b) && binary.LittleEndian.Uint64(b[n:]) == eight; n += 8 {
+	pattern := uint64(c) * 0x0101010101010101
+	for n+8 <= len(b) && binary.LittleEndian.Uint64(b[n:]) == pattern {
+		n += 8
 	}
 	return n
 }
@@ -141,36 +143,36 @@ func (f BitField) Put(b []byte, offset uint64, n int64) {
 // Add returns n + by as the field can hold it. n may be outside the field's range. fits is false if the sum is out of
 // range. In that case the argument how determines the result, which is meaningless for Fail.
 func (f BitField) Add(n, by int64, how Overflow) (result int64, fits bool) {
-	least, most := int64(0), int64(math.MaxInt64)>>(63-f.Bits)
+	lowest, highest := int64(0), int64(math.MaxInt64)>>(63-f.Bits)
 	if f.Signed {
-		most = math.MaxInt64 >> (64 - f.Bits)
-		least = -most - 1
+		highest = math.MaxInt64 >> (64 - f.Bits)
+		lowest = -highest - 1
 	}
-	over, under := f.overflows(n, by, least, most)
+	over, under := f.overflows(n, by, lowest, highest)
 	switch {
 	case !over && !under:
 		return n + by, true
 	case how == Wrap:
 		return f.truncate(uint64(n) + uint64(by)), false
 	case over:
-		return most, false
+		return highest, false
 	default:
-		return least, false
+		return lowest, false
 	}
 }
 
-// overflows reports whether n + by is greater than most or less than least. As in Redis the differences may wrap
-// around: an n more than 2^63 below most is considered greater.
-func (f BitField) overflows(n, by, least, most int64) (over, under bool) {
-	up, down := most-n, least-n
+// overflows reports whether n + by is greater than highest or less than lowest. As in Redis the differences may wrap
+// around: an n more than 2^63 below highest is considered greater.
+func (f BitField) overflows(n, by, lowest, highest int64) (over, under bool) {
+	up, down := highest-n, lowest-n
 	if !f.Signed {
-		over = uint64(n) > uint64(most) || by > 0 && by > up
+		over = uint64(n) > uint64(highest) || by > 0 && by > up
 		return over, !over && by < 0 && by < down
 	}
 	// With 64 bits, up and down are reliable only if n and by have the same sign.
 	upIsValid := f.Bits != 64 || n >= 0 && by > 0
 	downIsValid := f.Bits != 64 || n < 0 && by < 0
-	over = n > most || upIsValid && by > up
-	under = n < least || downIsValid && by < down
+	over = n > highest || upIsValid && by > up
+	under = n < lowest || downIsValid && by < down
 	return over, under && !over
 }

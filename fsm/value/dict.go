@@ -38,8 +38,8 @@ func (d *Dict) Len() int { return d.table.Len() }
 // Bytes estimates the memory that the Dict takes. The result depends on its contents alone, so that all nodes
 // agree: entries of the table count with their average size.
 func (d *Dict) Bytes() int64 {
-	const itself, place = 160, 11
-	return itself + d.cellBytes + place*int64(d.Len()) + d.long.bytes
+	const overhead, perField = 160, 11
+	return overhead + d.cellBytes + perField*int64(d.Len()) + d.long.bytes
 }
 
 // CellBytes returns the total size of the cells, or 0 after they were freed or passed to a clone.
@@ -61,9 +61,9 @@ func (d *Dict) Writable(m *Memory) *Dict {
 	return d.Clone(m)
 }
 
-// Clone returns a Dict with the same contents for its owner to continue with, and leaves d to the view that sees
-// it. It takes constant time: both share the table's segments and the cells, and the clone copies what it changes.
-// The clone takes over the cells, so freeing d does nothing from then on.
+// Clone returns a Dict with the same contents, which the owner uses from now on instead of d. Only the view that sees d keeps using d.
+// It takes constant time: both share the table's segments and the cells, and the clone copies what it changes. The clone takes over the
+// cells, so freeing d does nothing from then on.
 //
 // Clone is only for a Dict that a view sees. Copy makes a second Dict that lives on alongside the first.
 func (d *Dict) Clone(m *Memory) *Dict {
@@ -100,14 +100,13 @@ func (d *Dict) Get(m *Memory, field []byte) (v []byte, ok bool) {
 	return v, true
 }
 
-// Set sets a field to a value and reports whether the field is new. It copies both, which may be views of the Dict
-// itself.
+// Set sets a field to a value and reports whether the field is new. It copies both, which may point into the Dict itself.
 func (d *Dict) Set(m *Memory, field, v []byte) (added bool) {
 	_, added = d.set(m, field, v)
 	return added
 }
 
-// set does what Set does and also returns the field's cell.
+// set is like Set, but also returns the field's cell.
 func (d *Dict) set(m *Memory, field, v []byte) (ref arena.Ref, added bool) {
 	d.checkWritable(m)
 	frag := m.Fragment(field)
@@ -167,12 +166,12 @@ func (d *Dict) Scan(m *Memory, cursor uint32, count int, visit func(field, v []b
 // Each calls visit for all fields, in order, until it returns false, and reports whether it visited all of them. It may
 // be called on a view, with the view's cells.
 func (d *Dict) Each(cells Cells, visit func(field, v []byte) bool) bool {
-	going := true
+	proceed := true
 	_, more := d.table.Scan(0, func(_, ref uint32) bool {
-		going = going && visit(d.pair(cells.Bytes(arena.Ref(ref))))
-		return going
+		proceed = proceed && visit(d.pair(cells.Bytes(arena.Ref(ref))))
+		return proceed
 	})
-	return going && !more
+	return proceed && !more
 }
 
 // Free frees all cells of a Dict that was deleted. Cells that a view can see stay until Memory.Release.
@@ -182,7 +181,7 @@ func (d *Dict) Free(m *Memory) {
 	}
 }
 
-// FreeSome does part of what Free does: it frees about limit cells, returns how many, and reports whether these
+// FreeSome is an incremental Free: it frees about limit cells, returns how many, and reports whether these
 // were the last. After the first call only FreeSome may be called.
 func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	if d.cellsReleased {
@@ -199,13 +198,13 @@ func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	return freed, !more
 }
 
-// Defragment moves cells out of sparsely used slabs: see Large. Positions are fragments of hashes. A Dict that a view
-// sees stays as it is, but its Clone does not.
+// Defragment moves cells out of sparsely used slabs: see Large. Positions are fragments of hashes. It moves nothing if a view sees the
+// Dict, but it does work on a Clone of such a Dict.
 func (d *Dict) Defragment(m *Memory, from uint32, limit int) (next uint32, more bool) {
 	return d.defragment(m, from, limit, func(_, _ arena.Ref) {})
 }
 
-// defragment does what Defragment does. It calls moving after a cell was copied and before the old one is freed.
+// defragment implements Defragment. It calls moving after a cell was copied and before the old one is freed.
 func (d *Dict) defragment(m *Memory, from uint32, limit int, moving func(old, to arena.Ref)) (next uint32, more bool) {
 	type entry struct{ frag, ref uint32 }
 	var sparse []entry

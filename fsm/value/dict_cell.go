@@ -50,18 +50,18 @@ func codeOf(b []byte) (code, size int) {
 }
 
 func (d *Dict) field(cell []byte) []byte {
-	f, at := codeAt(cell, 4)
+	fieldCode, at := codeAt(cell, 4)
 	_, at = codeAt(cell, at)
-	field, _ := d.stringAt(cell, f, at)
+	field, _ := d.stringAt(cell, fieldCode, at)
 	return field
 }
 
 // pair returns the field and the value in a cell.
 func (d *Dict) pair(cell []byte) (field, v []byte) {
-	f, at := codeAt(cell, 4)
-	c, at := codeAt(cell, at)
-	field, at = d.stringAt(cell, f, at)
-	v, _ = d.stringAt(cell, c, at)
+	fieldCode, at := codeAt(cell, 4)
+	valueCode, at := codeAt(cell, at)
+	field, at = d.stringAt(cell, fieldCode, at)
+	v, _ = d.stringAt(cell, valueCode, at)
 	return field, v
 }
 
@@ -76,14 +76,14 @@ func (d *Dict) stringAt(cell []byte, code, at int) (b []byte, next int) {
 
 // newCell returns a new cell with a field and its value.
 func (d *Dict) newCell(m *Memory, field, v []byte) arena.Ref {
-	f, fieldSize := codeOf(field)
-	c, valueSize := codeOf(v)
-	ref := m.Arena.Alloc(4 + codeSize(f) + codeSize(c) + fieldSize + valueSize)
+	fieldCode, fieldSize := codeOf(field)
+	valueCode, valueSize := codeOf(v)
+	ref := m.Arena.Alloc(4 + codeSize(fieldCode) + codeSize(valueCode) + fieldSize + valueSize)
 	cell := m.Arena.Bytes(ref)
 	d.cellBytes += int64(len(cell))
 	setBorn(cell, m.Epoch)
-	at := 4 + binary.PutUvarint(cell[4:], uint64(f))
-	at += binary.PutUvarint(cell[at:], uint64(c))
+	at := 4 + binary.PutUvarint(cell[4:], uint64(fieldCode))
+	at += binary.PutUvarint(cell[at:], uint64(valueCode))
 	for _, b := range [2][]byte{field, v} {
 		if len(b) <= maxInCell {
 			at += copy(cell[at:], b)
@@ -100,17 +100,17 @@ func (d *Dict) newCell(m *Memory, field, v []byte) arena.Ref {
 func (d *Dict) overwriteValue(m *Memory, ref arena.Ref, v []byte) bool {
 	cell := m.Arena.Bytes(ref)
 	code, size := codeOf(v)
-	f, valueCode := codeAt(cell, 4)
-	old, at := codeAt(cell, valueCode)
-	if old == codeLong || code == codeLong || codeSize(old) != codeSize(code) || !m.Private(bornIn(cell)) {
+	fieldCode, valueCodeAt := codeAt(cell, 4)
+	oldCode, at := codeAt(cell, valueCodeAt)
+	if oldCode == codeLong || code == codeLong || codeSize(oldCode) != codeSize(code) || !m.Private(bornIn(cell)) {
 		return false
 	}
-	_, at = d.stringAt(cell, f, at)
+	_, at = d.stringAt(cell, fieldCode, at)
 	if arena.ClassSize(at+size) != len(cell) {
 		return false
 	}
 	copy(cell[at:], v)
-	binary.PutUvarint(cell[valueCode:], uint64(code))
+	binary.PutUvarint(cell[valueCodeAt:], uint64(code))
 	return true
 }
 
@@ -118,13 +118,13 @@ func (d *Dict) overwriteValue(m *Memory, ref arena.Ref, v []byte) bool {
 func (d *Dict) freeCell(m *Memory, ref arena.Ref) {
 	cell := m.Arena.Bytes(ref)
 	d.cellBytes -= int64(len(cell))
-	f, at := codeAt(cell, 4)
-	c, at := codeAt(cell, at)
-	if f == codeLong {
+	fieldCode, at := codeAt(cell, 4)
+	valueCode, at := codeAt(cell, at)
+	if fieldCode == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}
-	_, at = d.stringAt(cell, f, at)
-	if c == codeLong {
+	_, at = d.stringAt(cell, fieldCode, at)
+	if valueCode == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}
 	m.Free(ref, bornIn(cell))

@@ -36,7 +36,7 @@ func (t *ExpiringDict) writable(m *Memory) *ExpiringDict {
 	return t.clone(m)
 }
 
-// clone does what Dict.Clone does.
+// clone is like Dict.Clone.
 func (t *ExpiringDict) clone(m *Memory) *ExpiringDict {
 	return &ExpiringDict{t.dict.Clone(m), t.deadlines.Clone(m)}
 }
@@ -53,20 +53,20 @@ func (t *ExpiringDict) CopyTo(to *Memory, from Cells) Large {
 // that the total is Len.
 func (t *ExpiringDict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	freed, done = t.dict.FreeSome(m, limit)
-	_, too := t.deadlines.FreeSome(m, limit)
-	return freed, done && too
+	_, deadlinesDone := t.deadlines.FreeSome(m, limit)
+	return freed, done && deadlinesDone
 }
 
-// Defragment does what Dict.Defragment does, for fields and deadlines. Both are in the order of the fields' hashes, so
-// one position serves both: the position of whichever is behind.
+// Defragment is like Dict.Defragment, for both fields and deadlines. Both are in the order of the fields' hashes, so
+// they share one position. Defragment returns the smaller of their next positions.
 func (t *ExpiringDict) Defragment(m *Memory, from uint32, limit int) (next uint32, more bool) {
 	next, more = t.dict.Defragment(m, from, limit)
-	other, too := t.deadlines.Defragment(m, from, limit)
+	deadlinesNext, deadlinesMore := t.deadlines.Defragment(m, from, limit)
 	switch {
 	case !more:
-		return other, too
-	case too:
-		return min(next, other), true
+		return deadlinesNext, deadlinesMore
+	case deadlinesMore:
+		return min(next, deadlinesNext), true
 	}
 	return next, true
 }

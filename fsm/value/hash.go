@@ -177,7 +177,7 @@ func (h *Hash) Scan(cursor uint32, count int, visit func(field, v Value)) (next 
 }
 
 // Set sets a field to a value, removes its deadline, and reports whether the field is new. It copies the strings,
-// which may be views of the hash as it was before its first change.
+// which may point into the hash as it was before its first change.
 func (h *Hash) Set(field, v []byte, limits HashLimits) (added bool) {
 	if !h.Expiring() {
 		return h.setKeepingDeadline(field, v, limits)
@@ -190,7 +190,7 @@ func (h *Hash) Set(field, v []byte, limits HashLimits) (added bool) {
 	return added || h.isExpired(at)
 }
 
-// Update does what Set does, but the field keeps its deadline unless it has expired.
+// Update is like Set, but the field keeps its deadline unless it has expired.
 func (h *Hash) Update(field, v []byte, limits HashLimits) (added bool) {
 	if h.Hidden(field) {
 		return h.Set(field, v, limits)

@@ -39,7 +39,7 @@ func (h *Hash) stride() int {
 	return pairElements
 }
 
-// HideExpired makes the other methods treat a field as absent if its deadline is not later than now. Len still counts them.
+// HideExpired makes the other methods treat a field as absent if its deadline is not later than now. Len still counts such fields.
 func (h *Hash) HideExpired(now int64) {
 	if next := h.NextDeadline(0); next != 0 && next <= now {
 		h.now = now
@@ -52,7 +52,7 @@ func (h *Hash) ShowExpired() { h.now = 0 }
 // Hides reports whether HideExpired has found a field to hide. It is false for the zero Hash.
 func (h *Hash) Hides() bool { return h.now != 0 }
 
-// Hidden reports whether the hash has a field that HideExpired hides.
+// Hidden reports whether the given field exists and is hidden by HideExpired.
 func (h *Hash) Hidden(field []byte) bool { return h.now != 0 && h.isExpired(h.deadlineOf(field)) }
 
 // SortByDeadline says whether a field of a small hash moves when its deadline changes. It moves in front of the first field that
@@ -60,7 +60,7 @@ func (h *Hash) Hidden(field []byte) bool { return h.now != 0 && h.isExpired(h.de
 // order.
 func (h *Hash) SortByDeadline(sorts bool) { h.sorts = sorts }
 
-// isExpired reports whether HideExpired hides a field with a deadline.
+// isExpired reports whether HideExpired hides a field whose deadline is at.
 func (h *Hash) isExpired(at int64) bool { return at != 0 && at <= h.now }
 
 // LiveLen returns the number of fields excluding those that HideExpired hides.
@@ -147,7 +147,7 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 	text := strconv.AppendInt(digits[:0], at, 10)
 	if h.sorts {
 		var room [64]byte
-		v := h.pack.At(e.End).AppendValue(room[:0]) // the second change may overwrite the listpack
+		v := h.pack.At(e.End).AppendValue(room[:0]) // copied, because the Insert below may overwrite this listpack
 		h.setPack(h.pack.Delete(h.m.nextScratch(h.pack, len(h.pack)), e.Offset, tripleElements))
 		h.setPack(h.pack.Insert(h.m.nextScratch(h.pack, len(h.pack)+len(field)+len(v)), h.offsetFor(at), field, v, text))
 		return
@@ -171,9 +171,9 @@ func (h *Hash) offsetFor(at int64) int {
 // MakeExpiring converts the hash to the form with room for deadlines. The caller stores it afterwards.
 func (h *Hash) MakeExpiring() { h.makeExpiring(nil) }
 
-// makeExpiring converts the hash to the form with room for deadlines. A small hash gets the deadlines in the slice all,
-// which are in the order of its fields.
-func (h *Hash) makeExpiring(all []FieldDeadline) {
+// makeExpiring converts the hash to the form with room for deadlines. A small hash gets the given deadlines, which must be in the order
+// of its fields.
+func (h *Hash) makeExpiring(deadlines []FieldDeadline) {
 	if h.pack != nil && !h.pack.Fits(listpack.Room(nil)*h.Len()) {
 		h.convertToLarge()
 	}
@@ -183,19 +183,19 @@ func (h *Hash) makeExpiring(all []FieldDeadline) {
 		h.expiring = newExpiringDict(h.m, h.dict.Clone(h.m)) // the caller frees the old one when it replaces the value
 		h.dict = h.expiring.dict
 	default:
-		h.widenPack(all)
+		h.widenPack(deadlines)
 	}
 }
 
 // widenPack converts a listpack of fields and values to one with deadlines.
-func (h *Hash) widenPack(all []FieldDeadline) {
+func (h *Hash) widenPack(deadlines []FieldDeadline) {
 	pack := listpack.New(h.m.nextScratch(h.pack, len(h.pack)+listpack.Room(nil)*h.Len()))
 	var a, b, digits [20]byte
 	h.Each(func(field, v Value) bool {
 		at := int64(0)
-		if len(all) > 0 && field.Equal(all[0].Field) {
-			at = all[0].At
-			all = all[1:]
+		if len(deadlines) > 0 && field.Equal(deadlines[0].Field) {
+			at = deadlines[0].At
+			deadlines = deadlines[1:]
 		}
 		pack = pack.Append(pack, field.Bytes(a[:]), v.Bytes(b[:]), strconv.AppendInt(digits[:0], at, 10))
 		return true
@@ -220,7 +220,8 @@ func (h *Hash) RemoveExpired(now int64, limit int) (removed [][]byte) {
 		return len(gone) < tripleElements*limit
 	})
 	if len(gone) > 0 {
-		h.setPack(listpack.Listpack(append(h.m.nextScratch(h.pack, len(h.pack)), h.pack...)).RemoveInPlace(gone))
+		copied := listpack.Listpack(append(h.m.nextScratch(h.pack, len(h.pack)), h.pack...))
+		h.setPack(copied.RemoveInPlace(gone))
 	}
 	return removed
 }
@@ -239,12 +240,12 @@ func eachTriple(pack listpack.Listpack, visit func(field, v, deadline listpack.E
 
 // PackPairs returns a listpack of the fields and values in a listpack with deadlines.
 func PackPairs(pack listpack.Listpack) listpack.Listpack {
-	var thirds []listpack.Element
+	var deadlines []listpack.Element
 	eachTriple(pack, func(_, _, d listpack.Element) bool {
-		thirds = append(thirds, d)
+		deadlines = append(deadlines, d)
 		return true
 	})
-	return slices.Clone(pack).RemoveInPlace(thirds)
+	return slices.Clone(pack).RemoveInPlace(deadlines)
 }
 
 // EachPackDeadline calls visit, until it returns false, for each field in a listpack that has a deadline.
@@ -262,22 +263,22 @@ type FieldDeadline struct {
 }
 
 // SetDeadlines sets the deadlines of a hash that was read from a snapshot. For a small hash they must be in the order
-// of its fields. The hash gets the form with room for deadlines even if the slice all is empty. The error is
+// of its fields. The hash gets the form with room for deadlines even if deadlines is empty. The error is
 // snapshot.ErrFormat if the deadlines do not match the hash.
-func (h *Hash) SetDeadlines(all []FieldDeadline) error {
-	wrong := func(what string, f FieldDeadline) error {
+func (h *Hash) SetDeadlines(deadlines []FieldDeadline) error {
+	invalid := func(what string, f FieldDeadline) error {
 		return fmt.Errorf("%w: a deadline of field %.64q %s", snapshot.ErrFormat, f.Field, what)
 	}
-	for _, f := range all {
+	for _, f := range deadlines {
 		if f.At < 1 || f.At > MaxDeadline {
-			return wrong("is out of range", f)
+			return invalid("is out of range", f)
 		}
 	}
 	if h.expiringPack {
 		return fmt.Errorf("%w: duplicate deadlines of a small hash", snapshot.ErrFormat)
 	}
 	if h.pack != nil {
-		rest := all
+		rest := deadlines
 		h.Each(func(field, _ Value) bool {
 			if len(rest) > 0 && field.Equal(rest[0].Field) {
 				rest = rest[1:]
@@ -285,20 +286,20 @@ func (h *Hash) SetDeadlines(all []FieldDeadline) error {
 			return true
 		})
 		if len(rest) > 0 {
-			return wrong("is not in the order of the fields", rest[0])
+			return invalid("is not in the order of the fields", rest[0])
 		}
 	}
-	h.makeExpiring(all)
+	h.makeExpiring(deadlines)
 	if h.expiring == nil {
 		return nil
 	}
-	for _, f := range all {
+	for _, f := range deadlines {
 		at, ok := h.Deadline(f.Field)
 		switch {
 		case !ok:
-			return wrong("that does not exist", f)
+			return invalid("that does not exist", f)
 		case at != 0:
-			return wrong("is duplicate", f)
+			return invalid("is duplicate", f)
 		}
 		h.SetDeadline(f.Field, f.At)
 	}

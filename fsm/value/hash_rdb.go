@@ -68,10 +68,16 @@ func (b *hashBuilder) add(field, v []byte, at int64) error {
 		b.names[string(field)] = true
 		h.pack = h.pack.Append(h.pack, elements[:h.stride()]...)
 		h.m.updateScratch(h.pack)
-	case h.dict == nil || !h.dict.Set(h.m, field, v):
+	case h.dict == nil:
 		return duplicateField()
-	case at != 0:
-		h.expiring.setDeadline(h.m, field, at)
+	default:
+		added := h.dict.Set(h.m, field, v)
+		if !added {
+			return duplicateField()
+		}
+		if at != 0 {
+			h.expiring.setDeadline(h.m, field, at)
+		}
 	}
 	return nil
 }
@@ -127,7 +133,8 @@ func (t *ExpiringDict) EncodeKey(w *snapshot.Writer, key []byte, cells Cells) bo
 	if !w.ExpiringHash(key, h) {
 		return false
 	}
-	// A view cannot look up a field. But the deadlines are in a Dict, too, so they have the order of the fields.
+	// A view cannot look up a field. But the deadlines are in a Dict, too, so they come in the same order as the fields, and the two can
+	// be walked together.
 	timed := t.deadlines.dict
 	rest := make([]arena.Ref, 0, h.Deadlines)
 	timed.table.Scan(0, func(_, cell uint32) bool {

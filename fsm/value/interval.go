@@ -33,13 +33,13 @@ func ParseScoreInterval(low, high []byte) (in ScoreInterval, ok bool) {
 	return in, ok
 }
 
-func parseScoreBound(b []byte) (f float64, open, ok bool) {
+func parseScoreBound(b []byte) (f float64, exclusive, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
-		open = true
+		exclusive = true
 		b = b[1:]
 	}
 	f, ok = number.Strtod(b)
-	return f, open, ok
+	return f, exclusive, ok
 }
 
 // StartsAfter reports whether a score is below the interval.
@@ -60,9 +60,9 @@ type LexInterval struct{ min, max lexBound }
 
 // lexBound is one end of a LexInterval: a name, or the beginning (-1) or end (1) of all names.
 type lexBound struct {
-	text     []byte
-	open     bool
-	infinite int
+	text      []byte
+	exclusive bool
+	infinite  int
 }
 
 // ParseLexInterval reads the bounds of ZRANGEBYLEX: "-" and "+" for the beginning and the end of all names, or a
@@ -84,7 +84,7 @@ func parseLexBound(b []byte) (bound lexBound, ok bool) {
 	case '[':
 		return lexBound{text: b[1:]}, true
 	case '(':
-		return lexBound{text: b[1:], open: true}, true
+		return lexBound{text: b[1:], exclusive: true}, true
 	case '-':
 		bound.infinite = -1
 	case '+':
@@ -104,13 +104,13 @@ func (b *lexBound) compare(member []byte) int {
 // StartsAfter reports whether a member is before the interval.
 func (in LexInterval) StartsAfter(member []byte, _ float64) bool {
 	c := in.min.compare(member)
-	return c < 0 || in.min.open && c == 0
+	return c < 0 || in.min.exclusive && c == 0
 }
 
 // EndsBefore reports whether a member is after the interval.
 func (in LexInterval) EndsBefore(member []byte, _ float64) bool {
 	c := in.max.compare(member)
-	return c > 0 || in.max.open && c == 0
+	return c > 0 || in.max.exclusive && c == 0
 }
 
 // ByScore returns false.

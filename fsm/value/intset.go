@@ -10,7 +10,7 @@ import (
 // Intset is a sorted set of 64-bit integers in one slice of bytes. The format comes from Redis' intset.c, so that a
 // snapshot contains the bytes as they are:
 //
-//	bytes of an integer u32, 2, 4 or 8 | count u32 | integers in increasing order
+//	bytes per integer u32 (2, 4 or 8) | count u32 | integers in increasing order
 //
 // All numbers are little-endian. All integers have the same width, which grows with the first integer that needs more
 // and never shrinks. An Intset is never modified: a snapshot may be reading it.
@@ -68,7 +68,8 @@ func (s Intset) Insert(dst []byte, i int, n int64) Intset {
 	dst = slices.Grow(dst[:0], intsetHeader+(s.Len()+1)*width)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(width))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(s.Len()+1))
-	if at := intsetHeader + i*width; width == s.width() {
+	if width == s.width() {
+		at := intsetHeader + i*width
 		dst = appendInt(append(dst, s[intsetHeader:at]...), n, width)
 		return append(dst, s[at:]...)
 	}

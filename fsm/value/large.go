@@ -10,9 +10,9 @@ type Large interface {
 	Bytes() int64
 	// CellBytes returns how many of these bytes lie in cells that the value owns.
 	CellBytes() int64
-	// Fork returns a value with the same contents for its owner to continue with, and leaves the receiver to the
-	// view that sees it. Both share their parts; the fork copies a part before its first change. The fork takes
-	// over the cells, so freeing the receiver does nothing from then on.
+	// Fork returns a value with the same contents, which the owner uses from now on. Only the view that sees the receiver keeps using
+	// it. Both share their parts; the fork copies a part before its first change. The fork takes over the cells, so freeing the receiver
+	// does nothing from then on.
 	Fork(m *Memory) Large
 	// CopyTo returns an independent copy in another Memory, or the same one. from gives access to the receiver's
 	// cells.

@@ -96,7 +96,7 @@ func (l *List) contains(v []byte, backwards bool) (found bool) {
 	return found
 }
 
-// Push adds an element at the front or at the back. It copies the bytes, which may be a view of the list as it was
+// Push adds an element at the front or at the back. It copies the bytes, which may point into the list as it was
 // before its first change.
 func (l *List) Push(v []byte, front bool) {
 	l.Reserve(v)
@@ -104,7 +104,7 @@ func (l *List) Push(v []byte, front bool) {
 		l.pushListpack(front, v)
 		return
 	}
-	p := listChild{bytes: l.pack, elements: -1}
+	p := listChild{bytes: l.pack, elements: -1} // -1: the small form cannot hold the result
 	if l.large == nil && len(l.pack)+listpack.Room(v) <= maxSmallList {
 		p.elements = l.pack.Count()
 	}
@@ -171,7 +171,8 @@ func (l *List) Remove(v []byte, limit int, backwards bool) (removed int) {
 	}
 	if l.isListpack {
 		gone := (&listChild{bytes: l.pack}).find(v, limit, backwards)
-		l.setPack(listpack.Listpack(append(l.m.nextScratch(l.pack, len(l.pack)), l.pack...)).RemoveInPlace(gone))
+		copied := listpack.Listpack(append(l.m.nextScratch(l.pack, len(l.pack)), l.pack...))
+		l.setPack(copied.RemoveInPlace(gone))
 		return len(gone)
 	}
 	removed = l.writableQuicklist().Remove(l.m, v, limit, backwards)
@@ -201,7 +202,7 @@ func (l *List) writableQuicklist() *Quicklist {
 	return q
 }
 
-// convertIfSmall converts a large list to the small form if its nodes are those of a small list.
+// convertIfSmall converts a large list to the small form if it is empty, or consists of one short node that is not plain.
 func (l *List) convertIfSmall() {
 	switch l.large.Nodes() {
 	case 0:

@@ -76,7 +76,7 @@ func (l *List) Compact() { l.convertToListpack(1) }
 // calls it after it has removed or replaced elements.
 func (l *List) Shrink() (converted bool) { return l.convertToListpack(2) }
 
-// convertToListpack converts a quicklist of one node that is within the limit, divided by divisor.
+// convertToListpack converts a quicklist to a listpack if it has a single node that uses at most 1/divisor of the limit.
 func (l *List) convertToListpack(divisor int) bool {
 	if l.isListpack || !l.limits.Listpack {
 		return false

@@ -29,7 +29,7 @@ type Memory struct {
 
 	pins        []*Pin // the pins of all views, oldest first
 	privateFrom uint32 // the epoch of the newest view; 0 if there is none
-	only        *Pin   // see Freeze
+	only        *Pin   // the pin of the view that Freeze has begun, or nil
 
 	scratch [2][]byte // buffers in which small values are built, alternately
 	last    int       // index of the buffer that was written last
@@ -67,8 +67,8 @@ func (m *Memory) Free(r arena.Ref, born uint32) {
 	m.RetiredBytes += int64(len(m.Arena.Bytes(r)))
 }
 
-// nextScratch returns the scratch buffer that was not written last, for building a value of about n bytes from one
-// that may lie in either buffer. It returns nil if from lies in that buffer, or if the buffer is far too large.
+// nextScratch returns the scratch buffer that was not written last, for building a value of about n bytes. from is the old value, which
+// may lie in either buffer. It returns nil if from lies in that buffer, or if the buffer is far too large.
 func (m *Memory) nextScratch(from []byte, n int) []byte {
 	b := m.scratch[1-m.last]
 	if sameMemory(b, from) || cap(b) > maxScratch && n < maxScratch {

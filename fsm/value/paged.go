@@ -58,7 +58,7 @@ func (p *PagedString) stored(i int) []byte {
 	return p.basePage(i)
 }
 
-// Splice does what the function Splice does. No view may see p itself; see Fork.
+// Splice writes v at offset, like the package-level Splice. No view may see p itself; see Fork.
 func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 	p.grow(offset + len(v))
 	for len(v) > 0 {

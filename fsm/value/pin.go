@@ -43,7 +43,7 @@ func (p *Pin) pop() retired {
 	return r
 }
 
-// Pin begins a view. It takes constant time. Others may read values meanwhile, but not call Pin or Private.
+// Pin begins a view. It takes constant time. Other goroutines may read values during the call, but must not call Pin or Private.
 //
 // Pin panics after four billion views. If the epoch wrapped around, everything would count as Private, and views would see changes.
 func (m *Memory) Pin() *Pin {
@@ -65,6 +65,7 @@ func (m *Memory) RetireObject(id, born uint32) { m.pins[len(m.pins)-1].push(reti
 // Unpin ends a view, and goes through up to limit of the cells and objects that were kept for it. It frees those that no other view sees;
 // for an object it calls free. The caller repeats Unpin until it returns false.
 func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) {
+	// m.pins[:older] are the pins that are older than p.
 	older, found := slices.BinarySearchFunc(m.pins, p, func(a, b *Pin) int { return cmp.Compare(a.epoch, b.epoch) })
 	if found {
 		m.pins = slices.Delete(m.pins, older, older+1)

@@ -94,15 +94,14 @@ func (q *Quicklist) Nodes() int { return q.root.asChild().nodes }
 // Bytes estimates the memory that the list takes. The result depends on its nodes alone, so that all replicas
 // agree.
 func (q *Quicklist) Bytes() int64 {
-	const itself, node = 96, 80
-	return itself + node*int64(q.Nodes()) + q.bytes
+	const overhead, perNode = 96, 80
+	return overhead + perNode*int64(q.Nodes()) + q.bytes
 }
 
 // Private reports whether the list may be changed because no view sees it.
 func (q *Quicklist) Private(m *Memory) bool { return m.Private(q.born) }
 
-// Writable returns the list itself if it may be changed, and otherwise one with the same contents for its owner to
-// continue with.
+// Writable returns the list itself if it may be changed, and otherwise a list with the same contents, which the owner uses from now on.
 func (q *Quicklist) Writable(m *Memory) *Quicklist {
 	if q.Private(m) {
 		return q

@@ -12,14 +12,14 @@ func (q *Quicklist) Push(m *Memory, v []byte, front bool, limits ListLimits) {
 	n := q.Nodes()
 	end := n - 1
 	at := 0
-	fresh := n
+	newNode := n
 	if front {
 		end = 0
-		fresh = 0
+		newNode = 0
 	}
 	if n == 0 || !limits.accepts(q.root.at(end), len(v)) {
 		q.releaseCapacity(m, end)
-		q.addElement(m, fresh, v, limits)
+		q.addElement(m, newNode, v, limits)
 		return
 	}
 	if !front {
@@ -42,25 +42,25 @@ func (q *Quicklist) releaseCapacity(m *Memory, k int) {
 func (q *Quicklist) Insert(m *Memory, i int, after bool, v []byte, limits ListLimits) {
 	k, at := q.root.find(i)
 	p := q.root.at(k)
-	beside, fresh := k-1, k // the neighbour on the side of the new element, and the index of a new node there
-	edge := at == 0
+	neighbor, newNode := k-1, k // the neighbour on the side of the new element, and the index of a new node there
+	atEdge := at == 0
 	if after {
 		at++
-		beside = k + 1
-		fresh = k + 1
-		edge = at == p.elements
+		neighbor = k + 1
+		newNode = k + 1
+		atEdge = at == p.elements
 	}
 	switch {
 	case limits.accepts(p, len(v)):
 		q.insertInNode(m, k, at, v)
-	case !edge:
+	case !atEdge:
 		q.insertSplitting(m, k, at, after, v, limits)
-	case beside < 0 || beside == q.Nodes() || !limits.accepts(q.root.at(beside), len(v)):
-		q.addElement(m, fresh, v, limits)
+	case neighbor < 0 || neighbor == q.Nodes() || !limits.accepts(q.root.at(neighbor), len(v)):
+		q.addElement(m, newNode, v, limits)
 	case after:
-		q.insertInNode(m, beside, 0, v)
+		q.insertInNode(m, neighbor, 0, v)
 	default:
-		q.insertInNode(m, beside, q.root.at(beside).elements, v)
+		q.insertInNode(m, neighbor, q.root.at(neighbor).elements, v)
 	}
 }
 
@@ -149,9 +149,9 @@ func (q *Quicklist) Set(m *Memory, i int, v []byte, limits ListLimits) {
 func (q *Quicklist) Delete(m *Memory, i, n int) {
 	for n > 0 {
 		k, at := q.root.find(i)
-		here := min(n, q.root.at(k).elements-at)
-		q.deleteFromNode(m, k, at, here)
-		n -= here
+		inNode := min(n, q.root.at(k).elements-at)
+		q.deleteFromNode(m, k, at, inNode)
+		n -= inNode
 	}
 }
 

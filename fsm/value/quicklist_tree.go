@@ -41,7 +41,7 @@ func (b *listBranch) writable(m *Memory) *listBranch {
 	return &listBranch{children: slices.Clone(b.children), born: m.Epoch}
 }
 
-// asChild returns the reference by which a parent knows the branch.
+// asChild returns the listChild that refers to b in its parent, with the totals of b.
 func (b *listBranch) asChild() listChild {
 	p := listChild{branch: b}
 	for i := range b.children {
@@ -148,7 +148,7 @@ func (b *listBranch) remove(m *Memory, k int) {
 		return
 	}
 	b.children[i] = sub.asChild()
-	i = max(i, 1)
+	i = max(i, 1) // try to merge the children i-1 and i
 	if i == len(b.children) {
 		return
 	}

@@ -138,7 +138,7 @@ func (n *rankNode) size() int {
 	return size
 }
 
-// childOf returns the reference by which a parent knows a node, which must not be empty.
+// childOf returns the rankChild that refers to n in its parent. n must not be empty.
 func childOf(n *rankNode) rankChild {
 	k := rankChild{size: n.size(), node: n}
 	if n.children != nil {
@@ -233,7 +233,7 @@ func (n *rankNode) insert(m *Memory, i int, e rankEntry, last bool) (right *rank
 	return n.split(m, k+1, last)
 }
 
-// split splits a full node, in which i was the last insertion, and returns its upper part. Normally both parts are
+// split splits a full node, whose latest insertion was at index i, and returns its upper part. Normally both parts are
 // halves. Where a set grows at one of its ends, the new entry gets its own node and the others stay in a full one.
 func (n *rankNode) split(m *Memory, i int, last bool) (right *rankNode) {
 	full := n.width()
@@ -272,8 +272,11 @@ func (n *rankNode) remove(m *Memory, i int) {
 		return
 	}
 	n.children[k] = childOf(node)
-	if node.width() < rankMergeWidth && !n.mergeNext(m, k) && k > 0 {
-		n.mergeNext(m, k-1)
+	if node.width() < rankMergeWidth {
+		merged := n.mergeNext(m, k)
+		if !merged && k > 0 {
+			n.mergeNext(m, k-1)
+		}
 	}
 }
 

@@ -127,7 +127,7 @@ func (s *Set) Scan(cursor uint32, count int, visit func(v Value)) (next uint32) 
 	return 0
 }
 
-// Add adds a member and reports whether it is new. It copies the bytes, which may be a view of the set as it was
+// Add adds a member and reports whether it is new. It copies the bytes, which may point into the set as it was
 // before its first change.
 func (s *Set) Add(v Value) (added bool) {
 	if s.ints == nil && s.Has(v) {

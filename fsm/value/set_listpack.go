@@ -30,7 +30,7 @@ func (s *Set) UseLimits(limits SetLimits) { s.packLimits = limits }
 // IsListpack reports whether the set has the encoding listpack.
 func (s *Set) IsListpack() bool { return s.pack != nil }
 
-// Reserve chooses the form for adding members, of which there is at least one, as if all were distinct. It reports whether it has
+// Reserve chooses the form for adding members, as if all were distinct. members must not be empty. It reports whether it has
 // converted the set. It does nothing without SetLimits.Listpack.
 func (s *Set) Reserve(members [][]byte) (converted bool) {
 	if !s.packLimits.Listpack || s.dict != nil {
@@ -62,11 +62,11 @@ func (s *Set) ReserveSubset(of *Set) {
 
 // Rebuilt returns a new set with the same members, which may have a smaller form. The receiver must be unchanged since it was stored.
 func (s *Set) Rebuilt() Set {
-	anew := NewSet(s.m, s.limit)
-	anew.UseLimits(s.packLimits)
-	anew.ReserveSubset(s)
-	s.Each(func(v Value) bool { return anew.addNew(v) })
-	return anew
+	rebuilt := NewSet(s.m, s.limit)
+	rebuilt.UseLimits(s.packLimits)
+	rebuilt.ReserveSubset(s)
+	s.Each(func(v Value) bool { return rebuilt.addNew(v) })
+	return rebuilt
 }
 
 // Compact converts a set that was never stored to an Intset, if its members and the limit allow that.

@@ -18,8 +18,8 @@ func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
 	})
 }
 
-// EncodeListpackSet writes a key whose value is a set in a listpack. A version without a type for that gets the members in their order,
-// after a snapshot.Writer.WideLength.
+// EncodeListpackSet writes a key whose value is a set in a listpack. If the RDB version has no such type, it writes a plain set with the
+// members in their order, and writes the count with snapshot.Writer.WideLength.
 func EncodeListpackSet(w *snapshot.Writer, key []byte, pack listpack.Listpack) {
 	if w.HasListpackSets() {
 		w.Key(snapshot.TypeSetListpack, key)
@@ -46,7 +46,7 @@ func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, 
 	return d.decode(r, t)
 }
 
-// DecodeForeignSet is like DecodeSet for a payload, or a file from another server. With limits.Listpack, the set gets the form
+// DecodeForeignSet is like DecodeSet for a DUMP payload, or a file from another server. With limits.Listpack, the set gets the form
 // that Redis 8.6 gives it. Otherwise all sets except an Intset are large.
 func DecodeForeignSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int, limits SetLimits) (Set, error) {
 	d := setDecoder{set: Set{m: m, limit: limit, packLimits: limits}, converts: limits.Listpack}
@@ -90,7 +90,8 @@ func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err err
 
 // begin chooses the first form.
 func (d *setDecoder) begin(members uint64, wasListpack bool) {
-	switch s := &d.set; {
+	s := &d.set
+	switch {
 	case wasListpack && s.packLimits.Listpack:
 		s.packLimits.Value = math.MaxInt // Redis checks only the number of members
 		s.beginListpack()

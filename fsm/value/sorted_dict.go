@@ -29,11 +29,11 @@ func (z *SortedDict) Len() int { return z.dict.Len() }
 // Bytes estimates the memory that the SortedDict takes. The result depends on the contents alone: entries of the
 // tree count with their average size.
 func (z *SortedDict) Bytes() int64 {
-	const itself, entry = 64, 24
-	return itself + z.dict.Bytes() + entry*int64(z.Len())
+	const overhead, perMember = 64, 24
+	return overhead + z.dict.Bytes() + perMember*int64(z.Len())
 }
 
-// CellBytes does what Dict.CellBytes does.
+// CellBytes returns the total size of the cells, like Dict.CellBytes.
 func (z *SortedDict) CellBytes() int64 { return z.dict.CellBytes() }
 
 // Private reports whether the SortedDict may be changed because no view sees it.
@@ -47,7 +47,7 @@ func (z *SortedDict) Writable(m *Memory) *SortedDict {
 	return z.Clone(m)
 }
 
-// Clone does what Dict.Clone does.
+// Clone returns a writable SortedDict that takes over the cells, like Dict.Clone.
 func (z *SortedDict) Clone(m *Memory) *SortedDict { return &SortedDict{z.dict.Clone(m), z.ranks} }
 
 // Fork is like Clone with the signature that Large requires.
@@ -63,15 +63,15 @@ func (z *SortedDict) CopyTo(to *Memory, from Cells) Large {
 	return c
 }
 
-// Free does what Dict.Free does.
+// Free frees all cells, like Dict.Free.
 func (z *SortedDict) Free(m *Memory) { z.dict.Free(m) }
 
-// FreeSome does what Dict.FreeSome does.
+// FreeSome frees about limit cells, like Dict.FreeSome.
 func (z *SortedDict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	return z.dict.FreeSome(m, limit)
 }
 
-// Defragment does what Dict.Defragment does.
+// Defragment moves cells out of sparsely used slabs, like Dict.Defragment.
 func (z *SortedDict) Defragment(m *Memory, from uint32, limit int) (next uint32, more bool) {
 	return z.dict.defragment(m, from, limit, func(old, to arena.Ref) {
 		member, v := z.dict.pair(m.Arena.Bytes(to))
@@ -89,8 +89,7 @@ func (z *SortedDict) Score(m *Memory, member []byte) (score float64, ok bool) {
 	return scoreOf(v), true
 }
 
-// Set sets the score of a member and reports whether the member is new. It copies the member, which may be a view
-// of the SortedDict itself.
+// Set sets the score of a member and reports whether the member is new. It copies the member, which may point into the SortedDict itself.
 func (z *SortedDict) Set(m *Memory, member []byte, score float64) (added bool) {
 	if old, found := z.Score(m, member); found {
 		if old == score {
@@ -171,7 +170,7 @@ func (z *SortedDict) Range(cells Cells, from, to int, reverse bool, visit func(m
 	})
 }
 
-// Scan does what Dict.Scan does.
+// Scan visits about count members, beginning at a cursor, like Dict.Scan.
 func (z *SortedDict) Scan(m *Memory, cursor uint32, count int, visit func(member []byte, score float64)) (next uint32) {
 	return z.dict.Scan(m, cursor, count, func(member, v []byte) { visit(member, scoreOf(v)) })
 }

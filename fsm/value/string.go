@@ -23,7 +23,7 @@ func (s String) Len() int {
 // Bytes returns all bytes. For a paged string that is a copy.
 func (s String) Bytes() []byte { return s.Range(0, s.Len()) }
 
-// Range returns the bytes from an offset up to, but not including, another, as far as the string has them. It copies them if they are in
+// Range returns the bytes at the offsets in [from, to), clamped to the length of the string. It copies them if they are in
 // several pages.
 func (s String) Range(from, to int) []byte {
 	from, to = min(from, s.Len()), min(to, s.Len())
@@ -85,7 +85,7 @@ func (s String) Field(f BitField, offset uint64) int64 {
 	return f.Get(s.Range(int(first), int(end)), offset&7)
 }
 
-// CountBits does what the function CountBits does.
+// CountBits returns the number of set bits at the positions in [from, to), like the package-level CountBits.
 func (s String) CountBits(from, to uint64) (n int) {
 	start := from &^ 7
 	for piece := range s.Pieces(int(from/8), int((to+7)/8)) {
@@ -96,7 +96,7 @@ func (s String) CountBits(from, to uint64) (n int) {
 	return n
 }
 
-// FindBit does what the function FindBit does.
+// FindBit returns the position of the first bit in [from, to) that equals want, like the package-level FindBit.
 func (s String) FindBit(want byte, from, to uint64) (at uint64, ok bool) {
 	start := from &^ 7
 	for piece := range s.Pieces(int(from/8), int((to+7)/8)) {

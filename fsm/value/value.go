@@ -2,7 +2,7 @@ package value
 
 import "github.com/redraftdb/redraft/fsm/value/listpack"
 
-// Value is one string of a value: an element, a field or a member. It may be held as an integer. See
+// Value is a single string in a collection: a list element, a hash field or value, or a set member. It may be stored as an integer. See
 // listpack.Value.
 type Value = listpack.Value
 

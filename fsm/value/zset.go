@@ -87,7 +87,7 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 }
 
 // Set sets the score of a member and reports whether the member is new. The score must not be NaN. Set copies the
-// member, which may be a view of the value as it was before its first change.
+// member, which may point into the sorted set as it was before its first change.
 func (z *ZSet) Set(member []byte, score float64, limits ZSetLimits) (added bool) {
 	if z.sorted == nil {
 		e, found := z.pack.Find(member, 1)
@@ -125,8 +125,8 @@ func (z *ZSet) Delete(member []byte) bool {
 	return ok
 }
 
-// DeleteRange removes the members with ranks in [from, to). If that is all of them, it leaves a large sorted set as it
-// is and replaces it with an empty small one, so that the owner can free it in steps.
+// DeleteRange removes the members with ranks in [from, to). If that is all of them, z becomes an empty small sorted set. A SortedDict is
+// then left untouched, so that the owner can free it in steps.
 func (z *ZSet) DeleteRange(from, to int) {
 	switch {
 	case from >= to:
@@ -257,8 +257,8 @@ func scoreIn(e listpack.Element) float64 {
 // appendScore appends the text of a score as a listpack contains it. Integral scores up to the same limit as in Redis
 // have the text of an integer, so -0 becomes 0.
 func (z *ZSet) appendScore(dst []byte, score float64) []byte {
-	const whole = 1 << 62
-	if score >= -whole && score <= whole && score == math.Trunc(score) {
+	const maxInteger = 1 << 62
+	if score >= -maxInteger && score <= maxInteger && score == math.Trunc(score) {
 		return strconv.AppendInt(dst, int64(score), 10)
 	}
 	if z.short {

@@ -46,7 +46,7 @@ func DecodeZSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ZSetLimit
 		z = NewZSet(m)
 	}
 	err := r.ZSet(t, func(member []byte, score float64) error {
-		if _, twice := z.Score(member); twice {
+		if _, duplicate := z.Score(member); duplicate {
 			return fmt.Errorf("%w: a sorted set with a duplicate member", snapshot.ErrFormat)
 		}
 		z.Set(member, score, limits)
@@ -63,13 +63,13 @@ func DecodeZSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ZSetLimit
 
 // checkOrder returns an error unless a listpack of pairs contains members and scores in order.
 func checkOrder(pack listpack.Listpack) error {
-	var last float64
-	var before listpack.Element
+	var previousScore float64
+	var previous listpack.Element
 	var digits [2][20]byte
 	for e, ok := pack.First(); ok; {
 		next, _ := pack.Next(e)
 		score, isScore := float64(0), true
-		if n, whole := next.Int(); whole {
+		if n, isInt := next.Int(); isInt {
 			score = float64(n)
 		} else {
 			score, isScore = number.ParseFloat(next.Bytes(nil))
@@ -77,16 +77,16 @@ func checkOrder(pack listpack.Listpack) error {
 		if !isScore {
 			return fmt.Errorf("%w: an invalid score: %.40q", snapshot.ErrFormat, next.String())
 		}
-		hasPrevious := before.End > 0
-		outOfOrder := hasPrevious && score < last
-		if hasPrevious && score == last {
-			outOfOrder = bytes.Compare(before.Bytes(digits[0][:]), e.Bytes(digits[1][:])) > 0
+		hasPrevious := previous.End > 0
+		outOfOrder := hasPrevious && score < previousScore
+		if hasPrevious && score == previousScore {
+			outOfOrder = bytes.Compare(previous.Bytes(digits[0][:]), e.Bytes(digits[1][:])) > 0
 		}
 		if outOfOrder {
 			return fmt.Errorf("%w: a sorted set that is not sorted", snapshot.ErrFormat)
 		}
-		before = e
-		last = score
+		previous = e
+		previousScore = score
 		e, ok = pack.Next(next)
 	}
 	return nil

@@ -32,17 +32,17 @@ type change uint64
 
 // The kinds of changes.
 const (
-	keyChanged      = iota // by a command
-	keyExpired             // and was deleted as a result
+	keyChanged      = iota // a command changed a key
+	keyExpired             // a key expired, and was deleted
 	databaseFlushed        // all keys were deleted
 	databaseSwapped        // the keys were swapped with another database
 	kinds
 )
 
-func (c change) kind() change     { return c % kinds }
-func (c change) isOfKey() bool    { return c.kind() <= keyExpired }
-func (c change) hash() uint64     { return uint64(c &^ (kinds - 1)) }
-func (c change) database() uint64 { return uint64(c / kinds) }
+func (c change) kind() change      { return c % kinds }
+func (c change) isKeyChange() bool { return c.kind() <= keyExpired }
+func (c change) hash() uint64      { return uint64(c &^ (kinds - 1)) }
+func (c change) database() uint64  { return uint64(c / kinds) }
 
 // hashOf returns the hash of a key, without the bits of the kind. Two keys with the same hash can make a transaction fail
 // unnecessarily. That is harmless, and very unlikely except for keys of the same name in databases whose numbers differ by less

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// Keys are the watched keys of a transaction as its item carries them: unchanged up to an index.
+// Keys are the watched keys of a transaction as its item carries them. They are known to be unchanged up to the entry at index.
 type Keys struct {
 	index uint64
 	keys  []hashedKey // in the order of their hashes
@@ -91,8 +91,8 @@ func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
 	return k, !r.Failed()
 }
 
-// Unchanged reports whether the keys are still as they were. It is also false if that is unknown, because more has happened
-// since than changes has kept.
+// Unchanged reports whether the keys are still as they were. It is also false if that is unknown, because some of the changes since then
+// are no longer kept.
 func (k *Keys) Unchanged(changes *Changes, lookup Lookup) bool {
 	if len(k.keys) == 0 {
 		return true
@@ -103,7 +103,7 @@ func (k *Keys) Unchanged(changes *Changes, lookup Lookup) bool {
 	unchanged := true
 	databases := map[change]bool{} // changes of databases that have been compared
 	changes.since(k.index, func(c change) bool {
-		if c.isOfKey() {
+		if c.isKeyChange() {
 			unchanged = !k.hasChanged(c)
 		} else if !databases[c] {
 			databases[c] = true

@@ -29,7 +29,7 @@ type Lookup func(db int, name []byte) (exists, expired bool)
 // A Watcher holds the keys that one client watches. It belongs to the client, and may be used only under the machine's lock.
 // The zero Watcher watches nothing.
 type Watcher struct {
-	keys   []*watching
+	keys   []*watchLink
 	names  map[Key]bool // the same keys, once there are many
 	marked bool
 	place  int // index in Watchers.unmarked, while it is there
@@ -50,11 +50,11 @@ func (k *watchedKey) hasExpired(lookup Lookup) bool {
 	return exists && expired
 }
 
-// A watching is one key of one Watcher, in the list of all Watchers of the key.
-type watching struct {
+// A watchLink is one key of one Watcher. It is an element of the linked list of all Watchers of that key.
+type watchLink struct {
 	watchedKey
 	by         *Watcher // nil once the key has changed and it is no longer in any list
-	next, prev *watching
+	next, prev *watchLink
 }
 
 // Marked reports whether a key has changed. A key that has expired, and is not deleted yet, does not count.
@@ -65,7 +65,7 @@ func (w *Watcher) Len() int { return len(w.keys) }
 
 // Unchanged reports whether all keys are as they were, as far as this node knows.
 func (w *Watcher) Unchanged(lookup Lookup) bool {
-	return !w.marked && !slices.ContainsFunc(w.keys, func(k *watching) bool { return k.hasExpired(lookup) })
+	return !w.marked && !slices.ContainsFunc(w.keys, func(k *watchLink) bool { return k.hasExpired(lookup) })
 }
 
 // watches reports whether w watches a key.
@@ -73,7 +73,7 @@ func (w *Watcher) watches(key Key) bool {
 	if w.names != nil {
 		return w.names[key]
 	}
-	return slices.ContainsFunc(w.keys, func(k *watching) bool { return k.Key == key })
+	return slices.ContainsFunc(w.keys, func(k *watchLink) bool { return k.Key == key })
 }
 
 // fewKeys is how many keys a Watcher has before they are also stored in a map.
@@ -84,11 +84,11 @@ const fewKeys = 16
 // A change goes through the Watchers of its key, each of them once, so it costs the same however many keys they watch. The other
 // keys of a marked Watcher stay in their lists until Remove.
 type Watchers struct {
-	// Budget is how many watched keys Replace may look at. The caller sets it for each entry.
+	// Budget is how many watched keys DatabaseReplaced may look at. The caller sets it for each entry.
 	Budget int
 
 	unmarked []*Watcher
-	byKey    map[Key]*watching // the first in the list of each key
+	byKey    map[Key]*watchLink // the first in the list of each key
 }
 
 // Len returns how many different keys are watched, and have not changed since.
@@ -107,10 +107,10 @@ func (l *Watchers) Add(w *Watcher, key Key, lookup Lookup) {
 		l.unmarked = append(l.unmarked, w)
 	}
 	if l.byKey == nil {
-		l.byKey = map[Key]*watching{}
+		l.byKey = map[Key]*watchLink{}
 	}
 	exists, expired := lookup(key.DB, []byte(key.Name))
-	added := &watching{watchedKey: watchedKey{key, exists && expired}, by: w, next: l.byKey[key]}
+	added := &watchLink{watchedKey: watchedKey{key, exists && expired}, by: w, next: l.byKey[key]}
 	if added.next != nil {
 		added.next.prev = added
 	}
@@ -140,7 +140,7 @@ func (l *Watchers) Remove(w *Watcher) {
 }
 
 // unlink takes k out of the list of its key.
-func (l *Watchers) unlink(k *watching) {
+func (l *Watchers) unlink(k *watchLink) {
 	switch {
 	case k.prev != nil:
 		k.prev.next = k.next
@@ -202,7 +202,7 @@ func (l *Watchers) KeyExpired(key Key) {
 // up in the old database, and after in the new one. When Budget is spent, all keys count as different.
 func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
-		w := l.unmarked[i] // mark moves the last one to its place, which was visited before
+		w := l.unmarked[i] // iterate backwards, because mark replaces w with the last Watcher
 		l.Budget -= len(w.keys)
 		if l.Budget < 0 {
 			l.mark(w)
@@ -236,7 +236,7 @@ func (k *watchedKey) replaced(before, after Lookup) bool {
 	return true
 }
 
-// StateReplaced marks the Watchers that unchanged does not vouch for, after a snapshot has replaced the state.
+// StateReplaced is called after a snapshot has replaced the state. It marks the Watchers for which unchanged returns false.
 func (l *Watchers) StateReplaced(unchanged func(w *Watcher) bool) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
 		w := l.unmarked[i] // see DatabaseReplaced
@@ -249,6 +249,6 @@ func (l *Watchers) StateReplaced(unchanged func(w *Watcher) bool) {
 // MarkIf marks the Watchers that watch a key for which changed returns true.
 func (l *Watchers) MarkIf(changed func(Key) bool) {
 	l.StateReplaced(func(w *Watcher) bool {
-		return !slices.ContainsFunc(w.keys, func(k *watching) bool { return changed(k.Key) })
+		return !slices.ContainsFunc(w.keys, func(k *watchLink) bool { return changed(k.Key) })
 	})
 }

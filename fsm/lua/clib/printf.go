@@ -47,11 +47,11 @@ func (d Conversion) sign(negative bool) string {
 
 // Int formats an integer for the conversions d and i.
 func (d Conversion) Int(n int64) string {
-	size := uint64(n)
+	magnitude := uint64(n)
 	if n < 0 {
-		size = -size
+		magnitude = -magnitude
 	}
-	return d.padNumber(d.sign(n < 0), d.minDigits(strconv.FormatUint(size, 10)), d.Zero && d.Precision < 0)
+	return d.padNumber(d.sign(n < 0), d.minDigits(strconv.FormatUint(magnitude, 10)), d.Zero && d.Precision < 0)
 }
 
 // minDigits adds leading zeros up to the precision. With precision 0 the number 0 has no digits.
@@ -105,9 +105,9 @@ func (d Conversion) Float(f float64) string {
 	} else {
 		digits = strconv.FormatFloat(math.Abs(f), ToLower(d.Letter), precision, 64)
 		if d.Alternate && precision == 0 {
-			mantissa, exponent, has := strings.Cut(digits, "e")
+			mantissa, exponent, hasExponent := strings.Cut(digits, "e")
 			digits = mantissa + "."
-			if has {
+			if hasExponent {
 				digits += "e" + exponent
 			}
 		}

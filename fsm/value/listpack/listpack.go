@@ -193,7 +193,7 @@ func (lp Listpack) At(offset int) Element {
 		end := offset + 1 + int(b&0x3F)
 		return Element{Value{text: lp[offset+1 : end : end]}, offset, end + 1}
 	case b < encText12:
-		n := int16(uint16(b)<<11|uint16(lp[offset+1])<<3) >> 3
+		n := int16(uint16(b)<<11|uint16(lp[offset+1])<<3) >> 3 // shift the 13 bits to the top and back, to extend the sign
 		return Element{Value{number: int64(n)}, offset, offset + 3}
 	case b < encText32:
 		return lp.textAt(offset, offset+2, int(b&0x0F)<<8|int(lp[offset+1]))

@@ -12,7 +12,7 @@ import (
 // the canonical decimal form of a 64-bit integer as that integer; a Value keeps it that way, so that reading
 // one neither formats nor allocates. Both forms stand for the same text, and no caller has to tell them apart.
 //
-// The bytes are a view of the memory that the value was read from. They are valid until that memory changes. The zero
+// The bytes point into the memory that the value was read from. They are valid until that memory changes. The zero
 // Value is the number 0.
 type Value struct {
 	text   []byte // nil: the value is number
@@ -92,7 +92,7 @@ func (v Value) Equal(b []byte) bool {
 	return ok && n == v.number
 }
 
-// Matcher returns a function that does what Equal does with b. It parses b once, for many values.
+// Matcher returns a function that reports whether a value's text is b, like Equal. It parses b once, for many values.
 func Matcher(b []byte) func(v Value) bool {
 	n, ok := number.ParseInt(b)
 	return func(v Value) bool { return v.equalParsed(b, n, ok) }

@@ -18,17 +18,17 @@ import (
 //  3. Find the coarsest decimal grid with a point in the interval, and on it the point nearest to f.
 func grisu(f float64) (n uint64, power int) {
 	low, exact, high, exponent := roundingInterval(f)
-	const mostPlaces = 60 // binary places, so that a fraction can be multiplied by ten
-	s := scales[sort.Search(len(scales), func(i int) bool { return exponent+scales[i].binary >= -mostPlaces })]
+	const maxPlaces = 60 // binary places, so that a fraction can be multiplied by ten
+	s := scales[sort.Search(len(scales), func(i int) bool { return exponent+scales[i].binary >= -maxPlaces })]
 	n, power = coarsestDecimal(s.times(low)+1, s.times(exact), s.times(high)-1, -exponent-s.binary)
 	return n, power - s.decimal
 }
 
 // roundingInterval returns f and the midpoints between f and its neighbours, in units of 2^exponent. The top bit of high is set.
 func roundingInterval(f float64) (low, exact, high uint64, exponent int) {
-	const precision, leastExponent = 53, -1074
+	const precision, minExponent = 53, -1074
 	_, exponent = math.Frexp(f)
-	exponent = max(exponent-precision, leastExponent)
+	exponent = max(exponent-precision, minExponent)
 	mantissa := uint64(math.Ldexp(f, -exponent))
 	shift := bits.LeadingZeros64(mantissa)
 	exact = mantissa << shift

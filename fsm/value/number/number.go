@@ -25,7 +25,7 @@ func ParseInt(b []byte) (n int64, ok bool) {
 	if negative {
 		digits = b[1:]
 	}
-	if len(digits) == 0 || digits[0]-'1' > 8 {
+	if len(digits) == 0 || digits[0]-'1' > 8 { // the first byte is not 1 to 9, so only "0" is valid
 		return 0, len(b) == 1 && b[0] == '0'
 	}
 	var u uint64

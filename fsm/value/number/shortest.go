@@ -6,7 +6,7 @@ import (
 )
 
 // AppendShortest appends f as Redis shows a score since 7.2. An integer up to ±2^62 has all its digits, and NaN is "nan".
-// Other numbers, and -0, have the text of AppendCompact.
+// Other numbers, and -0, are formatted by AppendCompact.
 func AppendShortest(dst []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):

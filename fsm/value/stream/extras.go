@@ -10,7 +10,7 @@ import (
 )
 
 // Extras encodes, a piece at a time, what version 10 of RDB has no place for: the idempotent producers of a stream, and the active
-// times of its consumers. Snapshots and slots that move carry the pieces after the stream. The stream must not change meanwhile.
+// times of its consumers. Snapshots and slot moves carry the pieces after the stream. The stream must not change meanwhile.
 //
 // A piece is a sequence of sections, each with a kind, a name and a body. docs/internals/formats/snapshot.md describes them.
 type Extras struct {
@@ -46,7 +46,8 @@ func (x *Extras) More() bool { return x.totals || len(x.records) > 0 || x.consum
 // Append appends the next piece to dst. It has about size bytes, but at least one element.
 func (x *Extras) Append(dst []byte, size int) []byte {
 	for end := len(dst) + max(size, 1); x.More() && len(dst) < end; {
-		switch t := &x.s.Producers; {
+		t := &x.s.Producers
+		switch {
 		case x.totals:
 			body := appendNumbers(nil, uint64(t.Retention().Seconds), uint64(t.Retention().Records), t.Added, t.Duplicates)
 			dst = appendSection(dst, sectionTotals, "", body)
@@ -71,7 +72,8 @@ func appendNumbers(dst []byte, all ...uint64) []byte {
 	return dst
 }
 
-// appendRecords appends a section. A long name gets an equally long body, so that repeating it at most doubles the size.
+// appendRecords appends a section. The body may grow as long as the producer's name, even beyond size, so that repeating a long name in
+// each section at most doubles the total size.
 func (x *Extras) appendRecords(dst []byte, size int) []byte {
 	var body []byte
 	for ; len(x.records) > 0 && len(body) < max(size, len(x.producer)); x.records = x.records[1:] {
@@ -105,7 +107,8 @@ func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 		kind := r.Byte()
 		name := r.Bytes()
 		body := wire.NewReader(r.Bytes())
-		if r.Failed() || !s.readSection(m, kind, name, &body) || !body.Done() {
+		valid := !r.Failed() && s.readSection(m, kind, name, &body)
+		if !valid || !body.Done() {
 			return formatError("damaged producers or active times")
 		}
 	}

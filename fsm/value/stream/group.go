@@ -127,8 +127,8 @@ func (g *Group) copyTo(m *value.Memory) *Group {
 
 // bytes estimates the memory that the group takes.
 func (g *Group) bytes() int64 {
-	const itself, consumer, pending = 480, 320, 64
-	return itself + int64(len(g.name)) + g.nameBytes + consumer*int64(g.consumers.Len()) + pending*int64(g.pending.len)
+	const overhead, perConsumer, perPending = 480, 320, 64
+	return overhead + int64(len(g.name)) + g.nameBytes + perConsumer*int64(g.consumers.Len()) + perPending*int64(g.pending.len)
 }
 
 // Name returns the group's name.
@@ -209,7 +209,7 @@ func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Cons
 		g.nameBytes += int64(len(text))
 	}
 	c.SeenTime = now
-	c.SetActiveTime(c.ActiveTime()) // the two may be equal now
+	c.SetActiveTime(c.ActiveTime()) // the active time may now equal SeenTime, and is then no longer stored separately
 	return c, created
 }
 

@@ -54,13 +54,13 @@ func ParseID(b []byte, missing uint64, auto *bool) (id ID, ok bool) {
 		return ID{}, false
 	}
 	b, _, _ = bytes.Cut(b, []byte{0})
-	ms, seq, both := bytes.Cut(b, []byte{'-'})
+	ms, seq, hasSeq := bytes.Cut(b, []byte{'-'})
 	id.MS, ok = parseUint(ms)
 	if !ok {
 		return ID{}, false
 	}
 	switch {
-	case !both:
+	case !hasSeq:
 		id.Seq = missing
 	case auto != nil && string(seq) == "*":
 		*auto = true

@@ -12,8 +12,8 @@ import (
 // blockItems is the maximum number of items in a block.
 const blockItems = 64
 
-// index is a sorted sequence of items, each with the given ID. The items lie in blocks, and the blocks in a B-tree by
-// their first items. A fork shares the blocks with the original; a block is copied before its first change. Blocks that
+// index is a sorted sequence of items, ordered by the IDs that the function id returns. The items lie in blocks, and the blocks in a
+// B-tree by their first items. A fork shares the blocks with the original; a block is copied before its first change. Blocks that
 // are filled in the order of IDs become full.
 type index[T any] struct {
 	blocks *btree.BTreeG[*block[T]] // by their first items; no block is empty, and they do not overlap

@@ -24,13 +24,13 @@ func (s *Stream) hasDeletedSince(from ID) bool {
 // it impossible to tell.
 func (s *Stream) Position(id ID) int64 {
 	added := int64(s.EntriesAdded)
-	behind := id.Compare(s.LastID)
+	cmpLast := id.Compare(s.LastID)
 	switch {
 	case added == 0:
 		return 0
-	case behind == 0 || s.length == 0 && behind < 0:
+	case cmpLast == 0 || s.length == 0 && cmpLast < 0:
 		return added
-	case behind > 0:
+	case cmpLast > 0:
 		return ReadUnknown
 	case s.MaxDeletedID != ID{} && s.MaxDeletedID.Compare(s.FirstID) >= 0:
 		return ReadUnknown
@@ -61,7 +61,7 @@ func (g *Group) AdvanceOverGaps(s *Stream, id ID) {
 	if id.Compare(g.LastID) <= 0 {
 		return
 	}
-	if g.LastID.Compare(s.FirstID) >= 0 && g.countsOn(s) {
+	if g.LastID.Compare(s.FirstID) >= 0 && g.canKeepCounting(s) {
 		g.EntriesRead++
 	} else if s.EntriesAdded > 0 {
 		g.EntriesRead = s.positionAfterGaps(id)
@@ -78,14 +78,14 @@ func (g *Group) LagOverGaps(s *Stream) (lag int64, ok bool) {
 		return int64(s.length), true
 	}
 	read := g.EntriesRead
-	if !g.countsOn(s) {
+	if !g.canKeepCounting(s) {
 		read = s.positionAfterGaps(g.LastID)
 	}
 	return int64(s.EntriesAdded) - read, read != ReadUnknown
 }
 
-// countsOn reports whether the group knows how many entries it has read, and has passed all deleted ones.
-func (g *Group) countsOn(s *Stream) bool {
+// canKeepCounting reports whether the group knows how many entries it has read, and has passed all deleted ones.
+func (g *Group) canKeepCounting(s *Stream) bool {
 	passedDeleted := s.MaxDeletedID == ID{} || s.MaxDeletedID.Compare(g.LastID) < 0
 	return g.EntriesRead != ReadUnknown && passedDeleted
 }

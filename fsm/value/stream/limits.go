@@ -12,12 +12,16 @@ type Limits struct {
 // TrimWork returns how many entries an approximate trim removes at most unless the client gives a LIMIT: the entries of
 // a hundred nodes.
 func (l Limits) TrimWork() int64 {
-	const nodes, unlimited, most = 100, 10_000, 1_000_000
+	const (
+		nodes          = 100
+		defaultEntries = 10_000 // used if the entries per node are not limited
+		maxEntries     = 1_000_000
+	)
 	if l.Entries > math.MaxInt64/nodes {
-		return most
+		return maxEntries
 	}
 	if n := nodes * l.Entries; n > 0 {
-		return min(n, most)
+		return min(n, maxEntries)
 	}
-	return unlimited
+	return defaultEntries
 }

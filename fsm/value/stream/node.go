@@ -200,21 +200,21 @@ func (h *nodeHead) hasFields(pairs [][]byte) bool {
 // append adds an entry. The node must be writable.
 func (n *node) append(id ID, pairs [][]byte) {
 	h := n.counts()
-	same := h.hasFields(pairs)
+	sameFields := h.hasFields(pairs)
 	h.setCounts(h.live+1, h.deleted)
 	flags, added := int64(flagSameFields), 4+len(pairs)/2
-	if !same {
+	if !sameFields {
 		flags = 0
 		added = 5 + len(pairs)
 	}
 	b := listpack.AppendInt(n.pack.Open(), flags)
 	b = listpack.AppendInt(b, int64(id.MS-n.id.MS))
 	b = listpack.AppendInt(b, int64(id.Seq-n.id.Seq))
-	if !same {
+	if !sameFields {
 		b = listpack.AppendInt(b, int64(len(pairs)/2))
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		if !same {
+		if !sameFields {
 			b = listpack.AppendText(b, pairs[i])
 		}
 		b = listpack.AppendText(b, pairs[i+1])
@@ -237,9 +237,9 @@ func (h *nodeHead) delete(e *Entry) {
 
 // fits reports whether an entry whose names and values have the given total size may go into the node.
 func (h *nodeHead) fits(bytes int, limits Limits) bool {
-	most := limits.Bytes
-	if most == 0 || most > listpack.MaxSize {
-		most = listpack.MaxSize
+	maxBytes := limits.Bytes
+	if maxBytes == 0 || maxBytes > listpack.MaxSize {
+		maxBytes = listpack.MaxSize
 	}
-	return len(h.pack)+bytes < most && (limits.Entries == 0 || h.live+h.deleted < limits.Entries)
+	return len(h.pack)+bytes < maxBytes && (limits.Entries == 0 || h.live+h.deleted < limits.Entries)
 }

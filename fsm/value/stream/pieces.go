@@ -27,10 +27,10 @@ func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
 // AppendSlice takes over the nodes of a slice that Decode has returned. It returns an error unless they follow those of s.
 func (s *Stream) AppendSlice(slice *Stream) error {
 	first, hasNodes := slice.nodes.Min()
-	last, had := s.nodes.Max()
-	newest, live := s.LastEntryID()
+	last, hadNodes := s.nodes.Max()
+	newest, hasEntries := s.LastEntryID()
 	startsAfter := func(id ID) bool { return first.id.Compare(id) > 0 }
-	follows := hasNodes && (!had || startsAfter(last.id)) && (!live || startsAfter(newest))
+	follows := hasNodes && (!hadNodes || startsAfter(last.id)) && (!hasEntries || startsAfter(newest))
 	if slice.LastID != s.LastID || !follows {
 		return formatError("slices that do not follow each other")
 	}

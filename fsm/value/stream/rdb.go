@@ -80,8 +80,8 @@ type builder struct {
 }
 
 func (b *builder) Node(id ID, pack []byte) error {
-	const readerReuses = 1 << 20 // see snapshot.StreamParts
-	if len(pack) <= readerReuses {
+	const maxReusedBytes = 1 << 20 // the reader reuses buffers up to this size; see snapshot.StreamParts
+	if len(pack) <= maxReusedBytes {
 		pack = bigcopy.Clone(pack)
 	}
 	n := &node{id: id, pack: pack, elements: uint32(listpack.Listpack(pack).Count()), born: b.m.Epoch}

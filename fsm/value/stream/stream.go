@@ -63,8 +63,8 @@ func (s *Stream) Nodes() int { return s.nodes.Len() }
 
 // Bytes estimates the memory that the stream takes. The result depends on its contents alone.
 func (s *Stream) Bytes() int64 {
-	const itself, node = 320, 96
-	n := itself + s.packedBytes + node*int64(s.nodes.Len()) + s.Producers.Bytes()
+	const overhead, perNode = 320, 96
+	n := overhead + s.packedBytes + perNode*int64(s.nodes.Len()) + s.Producers.Bytes()
 	s.groups.Scan(func(g *Group) bool {
 		n += g.bytes()
 		return true
@@ -145,7 +145,7 @@ func (s *Stream) NextIDIn(ms uint64) (id ID, ok bool) {
 	return ID{MS: ms, Seq: s.LastID.Seq + 1}, s.LastID.Seq < math.MaxUint64
 }
 
-// Add adds an entry with alternating fields and values, of which there must be at least one pair. The error is
+// Add adds an entry with alternating fields and values. There must be at least one pair. The error is
 // ErrIDTooSmall or ErrTooLarge.
 func (s *Stream) Add(m *value.Memory, id ID, pairs [][]byte, limits Limits) error {
 	bytes := 0
@@ -275,9 +275,9 @@ func (s *Stream) Count(from, to ID, limit int) int {
 	}
 	var last *node // counted once the next one is known
 	s.nodes.Ascend(s.nodeOf(from), func(n *node) bool {
-		going := last == nil || count(last, n)
+		proceed := last == nil || count(last, n)
 		last = n
-		return going
+		return proceed
 	})
 	if total < limit && last != nil {
 		count(last, nil)
@@ -320,8 +320,8 @@ func (s *Stream) HasAfter(id ID) bool {
 	if s.LastID.Compare(id) <= 0 {
 		return false
 	}
-	newest, any := s.LastEntryID()
-	return any && newest.Compare(id) > 0
+	newest, found := s.LastEntryID()
+	return found && newest.Compare(id) > 0
 }
 
 // findFirst sets FirstID after entries were deleted.

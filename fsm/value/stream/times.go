@@ -5,8 +5,8 @@ import "github.com/tidwall/btree"
 // NeverActive is the active time of a consumer that has not received an entry yet.
 const NeverActive = -1
 
-// activeTime is when a consumer last received an entry. The zero value follows the consumer's SeenTime, because Redis 7.0 has one
-// time for both.
+// activeTime is when a consumer last received an entry. The zero value means that it equals the consumer's SeenTime, because Redis 7.0
+// has one time for both.
 type activeTime struct {
 	own bool // at is valid, and differs from SeenTime
 	at  int64

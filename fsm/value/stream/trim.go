@@ -77,8 +77,7 @@ func (s *Stream) nodeAfter(n *node) (next *node) {
 	return next
 }
 
-// trimsWhole reports whether all entries of a node are to be removed. By ID, deleted entries count as
-// well.
+// trimsWhole reports whether all entries of a node are to be removed. When trimming by ID, the IDs of deleted entries count as well.
 func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 	if !t.ByID {
 		return s.length-uint64(h.live) >= uint64(t.Max)

@@ -43,8 +43,8 @@ func Compact(p *lua.FunctionProto) {
 
 func exact[T any](s []T) []T { return append([]T(nil), s...) }
 
-// PrepareLongTables returns the body of a function for NumberBlocks. The compiler mistakes a block number for a move to register 0,
-// and may remove it unless a variable has that register.
+// PrepareLongTables prepares the body of a function for NumberBlocks, by declaring a dummy variable that occupies register 0. The
+// compiler mistakes a block number for a move to register 0, and may remove it if no variable has that register.
 func PrepareLongTables(body []ast.Stmt) []ast.Stmt {
 	return slices.Insert(body, 0, ast.Stmt(&ast.LocalAssignStmt{Names: []string{"(table)"}}))
 }

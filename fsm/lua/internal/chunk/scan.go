@@ -51,7 +51,7 @@ type nesting struct {
 	afterOperand bool
 }
 
-// level is the inside brackets or of a block.
+// level is the inside of a pair of brackets, or of a block.
 type level struct {
 	base    int // depth at its beginning
 	concats int // number of .. operators whose right operand is not complete
@@ -85,7 +85,7 @@ func (n *nesting) add(token int) {
 		n.unary++
 	case '-', '+', '*', '/', '%':
 		n.unary++
-		if afterOperand {
+		if afterOperand { // the operator is binary
 			n.unary = 0
 		}
 	case parse.T2Comma:

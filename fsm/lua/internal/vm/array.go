@@ -13,8 +13,8 @@ import (
 //
 // Set does not maintain them, so numeric keys must not be added to one table with both Set and Put.
 const (
-	nearStart  = 1024 // keys up to this one are near,
-	nearPerKey = 8    // plus this many for each key of the hash part;
+	nearStart  = 1024 // keys up to this value are near
+	nearPerKey = 8    // nearStart grows by this much for each key in the hash part
 	nearEnd    = 16   // this many keys after the array are also near
 )
 

@@ -121,7 +121,7 @@ func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 var instructions [lua.OP_NOP + 1]func(L *lua.LState, inst uint32, base *Frame) int
 
 // Execute lets gopher-lua execute an instruction of the current call, whose PC already points past it. It reports whether the
-// main loop must end, because the call base has returned or the thread has yielded.
+// main loop must end, because the frame base has returned or the thread has yielded.
 func Execute(L *lua.LState, inst uint32, base *Frame) bool {
 	return instructions[inst>>26](L, inst, base) == 1
 }
@@ -159,7 +159,8 @@ func (n *Numbers) Value(f lua.LNumber) lua.LValue {
 	return pointTo(lua.LNumber(0), unsafe.Pointer(p))
 }
 
-// pointTo returns the value at p, which has the type of v and never changes. An interface is a type and a pointer to the value.
+// pointTo returns an interface value that has the dynamic type of v and refers to the data at p, which must never change. It relies on
+// an interface being a pair of a type and a pointer.
 func pointTo(v lua.LValue, p unsafe.Pointer) lua.LValue {
 	(*[2]unsafe.Pointer)(unsafe.Pointer(&v))[1] = p
 	return v

@@ -57,13 +57,13 @@ loop:
 				break loop
 			}
 			pc++
-			if holds == (a == 0) {
+			if holds == (a == 0) { // the result differs from operand A, so skip the jump that follows
 				pc++
 			}
 			continue
 		case lua.OP_TEST:
 			pc++
-			if isTrue(regs[a]) == (inst>>9&0x1ff == 0) {
+			if isTrue(regs[a]) == (inst>>9&0x1ff == 0) { // the value differs from operand C, so skip the jump that follows
 				pc++
 			}
 			continue
@@ -138,7 +138,8 @@ func element(op int, object, key lua.LValue) lua.LValue {
 	return nil
 }
 
-// calculate returns the result of an arithmetic instruction, and x for MOD, which is too long to be inlined.
+// calculate returns the result of an arithmetic instruction, except for MOD, where it returns x. The caller computes MOD itself, because
+// that code would keep calculate from being inlined.
 func calculate(op int, x, y lua.LNumber) lua.LNumber {
 	switch op {
 	case lua.OP_ADD:
@@ -157,12 +158,12 @@ func calculate(op int, x, y lua.LNumber) lua.LNumber {
 // math.Mod, and just as exact: the rounded quotient is right or too large by one, and FMA rounds only the remainder, which needs no
 // rounding.
 func modulo(x, y float64) float64 {
-	size := math.Abs(x)
-	if quotient := size / y; y > 0 && quotient < 1<<52 {
+	magnitude := math.Abs(x)
+	if quotient := magnitude / y; y > 0 && quotient < 1<<52 {
 		whole := float64(int64(quotient))
-		r := math.FMA(-whole, y, size)
+		r := math.FMA(-whole, y, magnitude)
 		if r < 0 {
-			r = math.FMA(1-whole, y, size)
+			r = math.FMA(1-whole, y, magnitude)
 		}
 		if x < 0 && r > 0 {
 			return y - r

@@ -181,7 +181,9 @@ func Set(table *lua.LTable, key, value lua.LValue) {
 
 // setHash sets the value of a key in the hash part.
 func setHash(table *lua.LTable, key, value lua.LValue) {
-	if t := TableOf(table); t.k2i != nil || !t.setSmall(key, value) {
+	t := TableOf(table)
+	stored := t.k2i == nil && t.setSmall(key, value)
+	if !stored {
 		Index(table)
 		table.RawSetH(key, value)
 	}
@@ -206,7 +208,8 @@ func (t *Table) setSmall(key, value lua.LValue) bool {
 
 // Replace is a faster Set for a key that has a position in an indexed table.
 func Replace(table *lua.LTable, name string, value lua.LValue) {
-	if t := TableOf(table); IsNil(value) {
+	t := TableOf(table)
+	if IsNil(value) {
 		delete(t.strdict, name)
 	} else {
 		t.strdict[name] = value
@@ -235,7 +238,7 @@ func Index(table *lua.LTable) {
 	}
 }
 
-// All returns the keys whose values are not nil, in the order of pairs. The table must not change meanwhile.
+// All returns the keys whose values are not nil, in the same order as Lua's pairs(). The table must not change during the iteration.
 func All(table *lua.LTable) iter.Seq2[lua.LValue, lua.LValue] {
 	return func(yield func(key, value lua.LValue) bool) {
 		t := TableOf(table)
