@@ -6,7 +6,8 @@ import (
 	"syscall"
 )
 
-// Advice says what to do about an operating system error, as a text to append. flags are the flags that avoid it.
+// Advice says what to do about an operating system error, as text to append to the error message. flags names the command-line flags
+// with which the user can avoid the error.
 func Advice(err error, flags string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

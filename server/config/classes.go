@@ -54,7 +54,8 @@ func (d *Directive) markInvalid(err error) {
 
 // String returns the name and the value. It leaves out values that may be passwords.
 func (d *Directive) String() string {
-	switch p := d.Parameter; {
+	p := d.Parameter
+	switch {
 	case p == nil || d.written == "" && d.Class == Invalid:
 		return d.Name
 	case p.Is(parameter.Secret) && p.Name != includeDirective || p.Is(parameter.Sensitive):
@@ -82,7 +83,8 @@ func (r *Reader) Classify() Report {
 	for _, read := range slices.Backward(r.directives) {
 		d := *read
 		report = append(report, &d)
-		switch source, overridden := overriddenAt[d.Parameter]; {
+		source, overridden := overriddenAt[d.Parameter]
+		switch {
 		case d.Class == Invalid:
 		case overridden:
 			d.Class, d.Note = Overridden, "by "+source
@@ -183,12 +185,12 @@ func (r Report) String() string {
 	}
 	var b strings.Builder
 	for class := InForce; class <= Invalid; class++ {
-		members := slices.DeleteFunc(slices.Clone(r), func(d *Directive) bool { return d.Class != class })
-		if len(members) == 0 {
+		directives := slices.DeleteFunc(slices.Clone(r), func(d *Directive) bool { return d.Class != class })
+		if len(directives) == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, "%s (%d):\n", class, len(members))
-		for _, d := range members {
+		fmt.Fprintf(&b, "%s (%d):\n", class, len(directives))
+		for _, d := range directives {
 			line := fmt.Sprintf("  %-*s  %-36s", width, d.Source, d)
 			if d.Note != "" {
 				line += "  # " + d.Note

@@ -151,16 +151,17 @@ func (c *Config) Given(name string) bool {
 // InitialSettings returns the values of the replicated parameters for a new cluster. It leaves out credentials that this node does not have
 // and other nodes may have (masterauth), and parameters with the flag parameter.Explicit that were not given.
 func (c *Config) InitialSettings() []fsm.Setting {
-	var seeds []fsm.Setting
+	var settings []fsm.Setting
 	for _, p := range c.table {
 		if p.Is(parameter.Explicit) && !c.Given(p.Name) {
 			continue
 		}
-		if p.Is(parameter.Replicated) && !(p.Is(parameter.OwnFirst|parameter.Sensitive) && c.Get(p.Name) == "") {
-			seeds = append(seeds, fsm.Setting{Name: p.Name, Value: c.Get(p.Name)})
+		missingCredential := p.Is(parameter.OwnFirst|parameter.Sensitive) && c.Get(p.Name) == ""
+		if p.Is(parameter.Replicated) && !missingCredential {
+			settings = append(settings, fsm.Setting{Name: p.Name, Value: c.Get(p.Name)})
 		}
 	}
-	return seeds
+	return settings
 }
 
 // Cluster provides the values of the replicated parameters. *fsm.Machine implements it.
@@ -221,7 +222,9 @@ func (c *Config) Match(patterns [][]byte) []string {
 		}
 		for _, p := range c.table {
 			for _, name := range p.Names() {
-				hidden := p.Is(parameter.Hidden) || p.Is(parameter.Sensitive) && name != p.Name // exporters hide passwords by name
+				// Exporters recognize passwords by the parameter's name, and would not redact them under an alias.
+				sensitiveAlias := p.Is(parameter.Sensitive) && name != p.Name
+				hidden := p.Is(parameter.Hidden) || sensitiveAlias
 				if !hidden && glob.Match([]byte(text), []byte(name)) {
 					add(name, p)
 				}

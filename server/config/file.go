@@ -157,7 +157,7 @@ func flagWords(value string) []string {
 	return words
 }
 
-// set checks the value of a directive, and stores it unless the parameter is a constant. Classify deals with those.
+// set checks the value of a directive, and stores it unless the parameter is a constant. Classify handles constants.
 func (r *Reader) set(d *Directive, words []string) {
 	c, p := r.config, d.Parameter
 	d.written = strings.Join(words, " ")
@@ -172,7 +172,7 @@ func (r *Reader) set(d *Directive, words []string) {
 			value = c.Get(p.Name) + "\n" + value
 		}
 		d.overrides = !r.seen[p.Name] && p.Accepted == nil // each line of a refused directive is reported
-	case addsUp(p) && r.seen[p.Name] && value != "":
+	case accumulates(p) && r.seen[p.Name] && value != "":
 		value = strings.TrimSpace(c.Get(p.Name) + " " + value)
 	default:
 		d.overrides = true
@@ -188,8 +188,10 @@ func (r *Reader) set(d *Directive, words []string) {
 	}
 }
 
-// addsUp reports whether the words of several lines form one list.
-func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.LastWins) }
+// accumulates reports whether the words of several lines form one list.
+func accumulates(p *parameter.Spec) bool {
+	return p.Is(parameter.MultiArg) && !p.Is(parameter.LastWins)
+}
 
 // include reads a file, or all files that match a pattern, in the order of their names. A pattern need not match anything.
 func (r *Reader) include(d *Directive, pattern string) {

@@ -33,16 +33,16 @@ func unsupported() []*parameter.Spec {
 		p.Help = reason
 		return p
 	}
-	always := func(name, reason, advice string) *parameter.Spec {
+	refused := func(name, reason, advice string) *parameter.Spec {
 		p := withRefusal(directive(name, "refused: "+reason), "always", reason+". "+advice, nil)
 		p.Line = func(words []string) string { return strings.Join(words, " ") } // each line counts
 		return p
 	}
 	const obsolete = "Redis 7 ignores it too"
 	return []*parameter.Spec{
-		always("loadmodule", "JSON, Bloom filters and search are built in, and no module can be loaded",
+		refused("loadmodule", "JSON, Bloom filters and search are built in, and no module can be loaded",
 			"Remove the line if nothing needs the module; --restore-skip-unsupported leaves its keys out of an old file"),
-		always("sentinel", "this is the file of a Sentinel, and a node would serve data at its port",
+		refused("sentinel", "this is the file of a Sentinel, and a node would serve data at its port",
 			"Start the node with the file of the data server, and write `sentinel-port 26379` there"),
 		directive("gopher-enabled", "there is no Gopher protocol"),
 		directive("lua-replicate-commands", obsolete),

@@ -75,7 +75,7 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 		if !c.differs(file.config, p) {
 			continue
 		}
-		if addsUp(p) && file.config.Given(p.Name) && c.valueToSave(p) != "" { // an included file has begun the list
+		if accumulates(p) && file.config.Given(p.Name) && c.valueToSave(p) != "" { // an included file has begun the list
 			lines = append(lines, formatLine(p.Name, ""))
 		}
 		lines = append(lines, formatLine(p.Name, c.valueToSave(p)))
@@ -154,8 +154,8 @@ func ReplaceFile(path string, content []byte, mode fs.FileMode) (err error) {
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()
 	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path = real
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {

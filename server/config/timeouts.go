@@ -16,7 +16,7 @@ const (
 // profile has longer timeouts; its followers also learn of commits less often.
 type timeout struct {
 	name, lan, wan string
-	least, most    int64
+	min, max       int64
 	help           string
 }
 
@@ -34,13 +34,13 @@ func timeouts() []timeout {
 	}
 }
 
-// timeoutParameters lists the profile and the timeouts. The defaults are those of the lan profile.
+// timeoutParameters lists the profile and the timeouts. The defaults come from the lan profile.
 func timeoutParameters() []*parameter.Spec {
 	list := []*parameter.Spec{{Name: "profile", Kind: parameter.Enum, Default: profileLAN, Values: []string{profileLAN, profileWAN},
 		Flags: parameter.Immutable, Help: "preset timeouts for nodes that are close together or far apart; must be the same on all " +
 			"nodes"}}
 	for _, t := range timeouts() {
-		list = append(list, &parameter.Spec{Name: t.name, Kind: parameter.Int, Default: t.lan, Min: t.least, Max: t.most,
+		list = append(list, &parameter.Spec{Name: t.name, Kind: parameter.Int, Default: t.lan, Min: t.min, Max: t.max,
 			Flags: parameter.Immutable, Usage: "ms", Help: t.help + fmt.Sprintf("; %s with profile %s", t.wan, profileWAN)})
 	}
 	return list

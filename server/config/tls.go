@@ -70,7 +70,7 @@ type TLS struct {
 
 var (
 	errNoCertificate = errors.New("tls-cert-file and tls-key-file are needed")
-	errNoAuthority   = errors.New("tls-ca-cert-file or tls-ca-cert-dir is needed, unless tls-auth-clients, tls-cluster and tls-replication are all 'no'")
+	errNoCA          = errors.New("tls-ca-cert-file or tls-ca-cert-dir is needed, unless tls-auth-clients, tls-cluster and tls-replication are all 'no'")
 	errReplicaTLS    = errors.New("tls-replication needs tls-cluster, because nodes replicate through the cluster port")
 )
 
@@ -81,7 +81,8 @@ func (c *Config) TLS() (*TLS, error) {
 	if !clients && !https && !cluster && !replication {
 		return nil, nil
 	}
-	auth := map[string]identity.Auth{"no": identity.AuthNone, "optional": identity.AuthOptional, "yes": identity.AuthRequired}[c.Get("tls-auth-clients")]
+	authModes := map[string]identity.Auth{"no": identity.AuthNone, "optional": identity.AuthOptional, "yes": identity.AuthRequired}
+	auth := authModes[c.Get("tls-auth-clients")]
 	verifiesPeers := cluster || clients && auth != identity.AuthNone
 	hasCA := c.Get("tls-ca-cert-file") != "" || c.Get("tls-ca-cert-dir") != ""
 	switch {
@@ -90,7 +91,7 @@ func (c *Config) TLS() (*TLS, error) {
 	case c.Get("tls-cert-file") == "" || c.Get("tls-key-file") == "":
 		return nil, errNoCertificate
 	case verifiesPeers && !hasCA:
-		return nil, errNoAuthority
+		return nil, errNoCA
 	}
 	own, err := identity.Load(identity.Options{
 		Own:    identity.Pair{Cert: c.Get("tls-cert-file"), Key: c.Get("tls-key-file"), Pass: c.Get("tls-key-file-pass")},

@@ -19,10 +19,10 @@ func TestTLS(t *testing.T) {
 	}{
 		{"tls-port 1", errNoCertificate.Error()},
 		{"tls-port 1 tls-cert-file CERT", errNoCertificate.Error()},
-		{"tls-port 1 tls-cert-file CERT tls-key-file KEY", errNoAuthority.Error()},
-		{"tls-port 1 tls-cert-file CERT tls-key-file KEY tls-auth-clients optional", errNoAuthority.Error()},
+		{"tls-port 1 tls-cert-file CERT tls-key-file KEY", errNoCA.Error()},
+		{"tls-port 1 tls-cert-file CERT tls-key-file KEY tls-auth-clients optional", errNoCA.Error()},
 		{"tls-port 1 tls-cert-file CERT tls-key-file KEY tls-auth-clients no", ""},
-		{"tls-cluster yes tls-cert-file CERT tls-key-file KEY tls-auth-clients no", errNoAuthority.Error()},
+		{"tls-cluster yes tls-cert-file CERT tls-key-file KEY tls-auth-clients no", errNoCA.Error()},
 		{"tls-cluster yes tls-cert-file CERT tls-key-file KEY tls-ca-cert-file CA", ""},
 		{"tls-replication yes tls-cert-file CERT tls-key-file KEY tls-ca-cert-file CA", errReplicaTLS.Error()},
 		{"tls-cluster yes tls-cert-file CERT tls-key-file KEY tls-ca-cert-file CA tls-client-cert-file CERT", identity.ErrPair.Error()},

@@ -97,7 +97,8 @@ var (
 // checkClientMemory checks maxmemory-clients: bytes, or a percentage of maxmemory.
 func checkClientMemory(value string) (string, error) {
 	if number, percent := strings.CutSuffix(value, "%"); percent {
-		switch n, ok := fsm.ParseInt([]byte(number)); {
+		n, ok := fsm.ParseInt([]byte(number))
+		switch {
 		case !ok || n < 0:
 			return "", errMemoryOrPercent
 		case n > 100:
@@ -133,13 +134,13 @@ func checkLevel(value string) (string, error) {
 	return l.String(), nil
 }
 
-// leastMaxLog is the smallest limit that the log can stay within, in bytes.
-const leastMaxLog = 8 << 20
+// minMaxLogBytes is the smallest limit that the log can stay within, in bytes.
+const minMaxLogBytes = 8 << 20
 
-var errMaxLog = fmt.Errorf("argument must be 0, or %d at least", leastMaxLog)
+var errMaxLog = fmt.Errorf("argument must be 0, or %d at least", minMaxLogBytes)
 
 func checkMaxLog(value string) (string, error) {
-	if bytes, err := strconv.ParseInt(value, 10, 64); err != nil || bytes != 0 && bytes < leastMaxLog {
+	if bytes, err := strconv.ParseInt(value, 10, 64); err != nil || bytes != 0 && bytes < minMaxLogBytes {
 		return "", errMaxLog
 	}
 	return value, nil
@@ -169,7 +170,7 @@ func checkJoin(value string) (string, error) {
 }
 
 // userLine returns the value of a user line: the name and the rules of the user. Passwords are replaced by their hashes.
-// The value is one line, and a rule with a first argument is one word of it.
+// The result is a single line. A rule that restricts a command's first argument is quoted if necessary, so that it stays one word.
 func userLine(words []string) string {
 	for i, w := range words {
 		if i > 0 && strings.HasPrefix(w, ">") {

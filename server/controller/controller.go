@@ -117,7 +117,7 @@ type Config struct {
 	View func(group int) View
 	// NewCopy prepares a copy of a data group.
 	NewCopy func(number int) Copy
-	// Propose is mover.Config.Propose.
+	// Propose proposes items to a group, and returns their replies and the entry's index. It is also used as mover.Config.Propose.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
 	// Name returns a node's name for log messages.
 	Name func(id string) string
@@ -217,25 +217,27 @@ func (c *Controller) Run(ctx context.Context) {
 		h.start(ctx, number, false)
 	}
 	var p pace
-	for led := false; ctx.Err() == nil; {
+	wasLeader := false
+	for ctx.Err() == nil {
 		var elected <-chan struct{}
 		m := c.Map()
 		active := m.IsSpread() || len(c.copies.byGroup) > 0 || c.Root.AutoBalance()
 		if active || m.LastGroup > 0 {
 			elected = c.Cluster.LeaderChanged(0)
-			if leads := c.Cluster.Leads(0); leads != led {
-				led = leads
+			if leads := c.Cluster.Leads(0); leads != wasLeader {
+				wasLeader = leads
 				c.rootMover.Wake()
 			}
 			if c.Ready() && !c.Cluster.Removed(0) {
 				h.round(ctx)
 			}
 		}
-		p.wait(ctx, c.wake, elected, active || m.LastGroup > 0 && !p.slowest())
+		timed := active || m.LastGroup > 0 && !p.slowest()
+		p.wait(ctx, c.wake, elected, timed)
 	}
 }
 
-// Salvage is mover.Mover.Salvage for an abandoned group, with the keys of a machine.
+// Salvage runs mover.Mover.Salvage on behalf of an abandoned group, taking the keys from machine.
 func (c *Controller) Salvage(ctx context.Context, number int, machine *fsm.Machine, available slots.Set) (mover.Salvaged, error) {
 	config := c.moverConfig(number, machine)
 	config.Leads = func() bool { return true }

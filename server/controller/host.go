@@ -15,7 +15,7 @@ import (
 // host is the state of the Run goroutine.
 type host struct {
 	*Controller
-	running                  sync.WaitGroup // the goroutines of the copies, and that of the mover of group 0
+	running                  sync.WaitGroup // the goroutines of the copies and of group 0's mover
 	moverStarted             bool           // the mover of group 0 is running
 	dropping, home, planning problem
 }
@@ -30,9 +30,12 @@ func (h *host) round(ctx context.Context) {
 		h.running.Go(panics.Guard(h.Fatal, func() { h.rootMover.Run(ctx) }))
 	}
 	m := h.Map()
-	h.dropping.note(h.Log, "a copy of a group cannot be deleted", h.dropCopies(m))
-	h.home.note(h.Log, "the home group of this node cannot be added", h.openCopies(ctx, m))
-	h.planning.note(h.Log, "the groups cannot be rearranged", h.plan(ctx))
+	err := h.dropCopies(m)
+	h.dropping.note(h.Log, "a copy of a group cannot be deleted", err)
+	err = h.openCopies(ctx, m)
+	h.home.note(h.Log, "the home group of this node cannot be added", err)
+	err = h.plan(ctx)
+	h.planning.note(h.Log, "the groups cannot be rearranged", err)
 }
 
 // dropCopies deletes the copies that the map does not assign to this node, and those that have to join their group again.
@@ -93,7 +96,8 @@ func (c *Controller) UnknownGroups() (numbers []int) {
 func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	var steps []clustermap.Step
 	for i := range m.Groups {
-		switch g := &m.Groups[i]; {
+		g := &m.Groups[i]
+		switch {
 		case !slices.Contains(g.Members, h.NodeID) || m.IsAbandoned(g.Number):
 		case h.lost(g):
 			steps = append(steps, clustermap.Step{DropUnsealed: &g.Number})
@@ -109,7 +113,8 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	if !placement.WantsHome(m, self) || len(h.UnknownGroups()) > 0 { // a new group could get the number of an unknown one
 		return nil
 	}
-	// No epoch: all nodes add their groups at the same moment. A group that is added late has no slots, and the planner drops it.
+	// The change has no IfEpoch, because all nodes add their groups at the same moment. A group that is added late has no slots, and the
+	// planner drops it.
 	return h.change(ctx, clustermap.Do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: h.NodeID, Founder: h.Incarnation}}))
 }
 

@@ -52,30 +52,38 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	defer panics.Catch(hc.Fatal, nil) // before the wait, which lasts until ctx ends
 	var p pace
 	var catchingUp, leading, leaving, passing problem
-	for led := false; ctx.Err() == nil; {
+	isLeader := false
+	for ctx.Err() == nil {
 		elected := hc.Cluster.LeaderChanged(hc.number)
 		if hc.Cluster.Removed(hc.number) && !hc.removed.Swap(true) {
 			hc.withdraw()
 			hc.Controller.wake.raise()
 		}
-		if g := hc.group(); g != nil && hc.vacate(g) && hc.Ready() {
-			leaving.note(hc.log, "this node cannot report that it is ready to leave a group", hc.reportVacated(ctx, g))
+		if g := hc.group(); g != nil {
+			vacated := hc.vacate(g)
+			if vacated && hc.Ready() {
+				err := hc.reportVacated(ctx, g)
+				leaving.note(hc.log, "this node cannot report that it is ready to leave a group", err)
+			}
 		}
 		if g := hc.group(); g != nil && !hc.served.Load() && !hc.removed.Load() {
-			catchingUp.note(hc.log, "this node cannot catch up with a group: check that a majority of its members runs", hc.serve(ctx))
+			err := hc.serve(ctx)
+			catchingUp.note(hc.log, "this node cannot catch up with a group: check that a majority of its members runs", err)
 		}
 		if g := hc.group(); g != nil && hc.Ready() {
 			if hc.mover.Load() == nil {
 				hc.mover.Store(hc.newMover(hc.number, hc.copy.Machine))
 				moving.Go(panics.Guard(hc.Fatal, func() { hc.mover.Load().Run(ctx) }))
 			}
-			if leads := hc.Cluster.Leads(hc.number); leads != led {
-				led = leads
+			if leads := hc.Cluster.Leads(hc.number); leads != isLeader {
+				isLeader = leads
 				hc.mover.Load().Wake()
 			}
-			leading.note(hc.log, "a group cannot be brought in line with the cluster map", hc.round(ctx, g, led))
+			err := hc.round(ctx, g, isLeader)
+			leading.note(hc.log, "a group cannot be brought in line with the cluster map", err)
 		}
-		passing.note(hc.log, "this node is not ready, and cannot pass a group on", hc.passIfUnready(ctx))
+		err := hc.passIfUnready(ctx)
+		passing.note(hc.log, "this node is not ready, and cannot pass a group on", err)
 		p.wait(ctx, hc.wake, elected, true)
 	}
 }
@@ -137,7 +145,7 @@ func (hc *hostedCopy) admit(id string) error {
 	return nil
 }
 
-// serve lets sessions use the copy if it catches up.
+// serve waits for the copy to catch up, and then lets sessions use it.
 func (hc *hostedCopy) serve(ctx context.Context) error {
 	if err := hc.catchUp(ctx, hc.number); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 
 // This file contains the steps that the leader of a data group takes.
 
-// copyAndReport copies the shared state into the group, and reports the group's status. The first report waits for the copy, so a group
-// that has made a report has the shared state.
+// copyAndReport copies the shared state into the group, and reports the group's status. The first report is made only after that copy
+// has succeeded, so a group that has made a report has the shared state.
 func (hc *hostedCopy) copyAndReport(ctx context.Context, g *clustermap.Group) error {
 	err := hc.copyShared(ctx)
 	if err != nil && g.Founder != 0 {
@@ -31,11 +31,11 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 	return hc.Root.ProposeInParts("shared-"+rand.Text(), item, hc.MaxItem, func(part []byte) error { return hc.apply(ctx, hc.number, part) })
 }
 
-// A change in a group's size alone is reported only if it is at least one eighth and at least leastBytes, and the last report is at least
-// bytesInterval old.
+// A change in a group's size alone is reported only if it is at least one eighth and at least minReportedBytes, and the last report is
+// at least bytesInterval old.
 const (
-	leastBytes    = 256 << 10
-	bytesInterval = 3 * time.Second
+	minReportedBytes = 256 << 10
+	bytesInterval    = 3 * time.Second
 )
 
 // report sets the group's status in the map, if it has changed.
@@ -44,30 +44,30 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	if v.Leader != hc.NodeID || v.Term < g.Status.Term {
 		return nil
 	}
-	now := clustermap.Status{Term: v.Term, Leader: hc.NodeID, Bytes: hc.copy.Machine.Used(), Sealed: hc.copy.Machine.Ownership().Sealed}
+	current := clustermap.Status{Term: v.Term, Leader: hc.NodeID, Bytes: hc.copy.Machine.Used(), Sealed: hc.copy.Machine.Ownership().Sealed}
 	for _, m := range v.Members {
 		if m.Voter {
-			now.Voters = append(now.Voters, m.ID)
+			current.Voters = append(current.Voters, m.ID)
 		}
 	}
-	slices.Sort(now.Voters)
+	slices.Sort(current.Voters)
 	age := time.Since(hc.reported)
-	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
+	if !worthReporting(g.Status, current, age) && !affectsShares(current.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
 		return nil
 	}
-	if now.Sealed { // the group is dropped next. After a power failure, no node would replay its log to rebuild the feed
+	if current.Sealed { // the group is dropped next. After a power failure, no node would replay its log to rebuild the feed
 		fsm.ChangeFeedOf(hc.copy.Machine).Sync()
 	}
 	hc.reported = time.Now()
-	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: now}}))
+	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: current}}))
 }
 
-// worthReporting reports whether the status now should replace old, the status in the map. age is the time since this node's last report.
-func worthReporting(old, now clustermap.Status, age time.Duration) bool {
-	if old.Term != now.Term || old.Leader != now.Leader || old.Sealed != now.Sealed || !slices.Equal(old.Voters, now.Voters) {
+// worthReporting reports whether current should replace old, the status in the map. age is the time since this node's last report.
+func worthReporting(old, current clustermap.Status, age time.Duration) bool {
+	if old.Term != current.Term || old.Leader != current.Leader || old.Sealed != current.Sealed || !slices.Equal(old.Voters, current.Voters) {
 		return true
 	}
-	return age >= bytesInterval && max(now.Bytes-old.Bytes, old.Bytes-now.Bytes) >= max(leastBytes, old.Bytes/8)
+	return age >= bytesInterval && max(current.Bytes-old.Bytes, old.Bytes-current.Bytes) >= max(minReportedBytes, old.Bytes/8)
 }
 
 // affectsShares reports whether a change of a group's size is large enough to matter to the leaders of other groups, which divide maxmemory
@@ -79,10 +79,10 @@ func affectsShares(change, limit int64, age time.Duration) bool {
 // surplus returns a node that should be removed from a group now, or an empty string. A voter stays until all members are voters, so that
 // the group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
 func surplus(g *clustermap.Group, v View) (id string) {
-	complete := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
+	allVoters := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
 	for _, m := range v.Members {
 		switch {
-		case slices.Contains(g.Members, m.ID), m.Voter && !complete:
+		case slices.Contains(g.Members, m.ID), m.Voter && !allVoters:
 		case m.Down:
 			return m.ID
 		case id == "" || id == v.Leader:
@@ -120,9 +120,9 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 	if steps := departed(g, v); steps != nil {
 		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
 		err := withStepTimeout(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
-		now := hc.View(hc.number)
-		joined := slices.ContainsFunc(steps, func(s clustermap.Step) bool { return now.member(s.Left.Node).ID != "" })
-		if err != nil || joined || now.Term != v.Term || now.Leader != hc.NodeID {
+		current := hc.View(hc.number)
+		joined := slices.ContainsFunc(steps, func(s clustermap.Step) bool { return current.member(s.Left.Node).ID != "" })
+		if err != nil || joined || current.Term != v.Term || current.Leader != hc.NodeID {
 			return err
 		}
 		return hc.change(ctx, clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})

@@ -75,7 +75,8 @@ const homeClaimTime = 2 * longestPause
 
 // ClaimHome makes this node ask for the leadership of its home group, even in cluster mode. The caller repeats it until the node leads.
 func (c *Controller) ClaimHome() {
-	if !within(c.homeClaimed.Swap(new(time.Now())), homeClaimTime) {
+	previous := c.homeClaimed.Swap(new(time.Now()))
+	if !within(previous, homeClaimTime) {
 		c.Wake()
 	}
 }
@@ -123,8 +124,8 @@ const (
 
 // A promotion is an election that has given slots to a node that had none.
 type promotion struct {
-	at    time.Time
-	after string // the group's previous leader
+	at             time.Time
+	previousLeader string // the group's previous leader
 }
 
 // isRecent reports whether the node is a new master. p may be nil.
@@ -145,16 +146,17 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	claimed := e.claimedIn != 0 && term == e.claimedIn+1
 	preferred := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
 	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || preferred
-	p, last := hc.promotion.Load(), g.Status.Leader
+	p, lastLeader := hc.promotion.Load(), g.Status.Leader
 	switch {
 	case g.Slots.IsEmpty():
 	case wanted:
 		hc.promotion.Store(nil)
 	case !hc.isMaster(m, hc.NodeID):
-		hc.promotion.Store(&promotion{at: e.at, after: last})
+		hc.promotion.Store(&promotion{at: e.at, previousLeader: lastLeader})
 		e.pass = true
-	case p.isRecent() && last != p.after && last < hc.NodeID:
-		// Another new master has passed the group on. The one with the higher ID stays, or the two would keep swapping groups.
+	case p.isRecent() && lastLeader != p.previousLeader && lastLeader < hc.NodeID:
+		// Another new master has passed the group on. The node with the higher ID remains a master, because otherwise the two would keep
+		// swapping groups.
 		hc.promotion.Store(nil)
 	default:
 		e.pass = p.isRecent()
@@ -189,7 +191,9 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 	if !e.pass {
 		hc.keptIn.Store(e.term)
 		return nil
-	} else if wait := time.Until(e.at.Add(time.Duration(1+turn) * passPause)); wait > 0 {
+	}
+	wait := time.Until(e.at.Add(time.Duration(1+turn) * passPause))
+	if wait > 0 {
 		time.AfterFunc(wait, hc.wake.raise)
 		return nil
 	}
@@ -230,7 +234,7 @@ type claimBackoff struct {
 	hurried bool
 }
 
-// hurry ends the pause when urgent becomes true.
+// hurry ends the current pause when urgent changes from false to true.
 func (c *claimBackoff) hurry(urgent bool) {
 	if urgent && !c.hurried {
 		c.pause = 0

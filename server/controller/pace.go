@@ -24,8 +24,8 @@ const (
 	longestPause  = time.Second
 )
 
-// A pace sets the pauses between the rounds of one goroutine. Some changes wake nobody, such as a member becoming a voter. Most of them
-// follow an event that does. So the pause is short after an event, and doubles with each round.
+// A pace sets the pauses between the rounds of one goroutine. Some changes, such as a member becoming a voter, do not wake the
+// goroutine. But most of them come soon after an event that does. So the pause is short after an event, and doubles with each round.
 type pace struct{ pause time.Duration }
 
 // slowest reports whether the last event was a long time ago.
@@ -33,18 +33,18 @@ func (p *pace) slowest() bool { return p.pause == longestPause }
 
 // wait returns after an event on one of the channels, or when ctx ends. With timed, it also returns after the pause.
 func (p *pace) wait(ctx context.Context, wake, elected <-chan struct{}, timed bool) {
-	var over <-chan time.Time
+	var pauseOver <-chan time.Time
 	if timed {
 		p.pause = min(max(2*p.pause, shortestPause), longestPause)
 		now := time.Now()
-		over = time.After(now.Truncate(p.pause).Add(p.pause).Sub(now)) // together with the other periodic tasks of the process
+		pauseOver = time.After(now.Truncate(p.pause).Add(p.pause).Sub(now)) // together with the other periodic tasks of the process
 	}
 	select {
 	case <-wake:
 		p.pause = 0
 	case <-elected:
 		p.pause = 0
-	case <-over:
+	case <-pauseOver:
 	case <-ctx.Done():
 	}
 }

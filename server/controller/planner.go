@@ -45,8 +45,8 @@ func (c *Controller) plan(ctx context.Context) error {
 	p.waits.note(c.Log, c.waits(m, v), now)
 	sizesKnown := now.Sub(p.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
 	members := nodes(m, v)
-	afterFailure := p.retries.lasts(&m.Failure, now)
-	forSuccessor := p.successor.lasts(m, members, now)
+	afterFailure := p.retries.mustWait(&m.Failure, now)
+	forSuccessor := p.successor.mustWait(m, members, now)
 	o := placement.Options{AutoBalance: c.Root.AutoBalance() && sizesKnown, PauseMoves: afterFailure || forSuccessor}
 	d := o.Plan(m, members)
 	var err error
@@ -131,9 +131,11 @@ func (c *Controller) CheckSpread() error {
 func (c *Controller) CheckRemove(id string) error {
 	m, v := c.Map(), c.View(0)
 	hosted := hostedBy(m, id)
-	if n := v.member(id); len(hosted) == 0 || n.ID == "" {
+	n := v.member(id)
+	if len(hosted) == 0 || n.ID == "" {
 		return nil
-	} else if !n.Down {
+	}
+	if !n.Down {
 		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS lists it only in group 0",
 			hosted, c.Name(id))
 	}

@@ -18,8 +18,8 @@ type successorWait struct {
 	since time.Time // zero while there is nothing to wait for
 }
 
-// lasts reports whether moves must wait. nodes are the members of group 0.
-func (w *successorWait) lasts(m *clustermap.Map, nodes []placement.Node, now time.Time) bool {
+// mustWait reports whether moves must wait. nodes are the members of group 0.
+func (w *successorWait) mustWait(m *clustermap.Map, nodes []placement.Node, now time.Time) bool {
 	homeless := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool {
 		return g.Number != 0 && !g.Slots.IsEmpty() && !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == g.Home })
 	})

@@ -24,7 +24,7 @@ func TestSuccessorWait(t *testing.T) {
 		{"a b d?", time.Hour, true},
 		{"a b d?", time.Hour + successorTimeout, false},
 	} {
-		if got := w.lasts(m, nodes(m, viewOf(c.members)), began.Add(c.after)); got != c.want {
+		if got := w.mustWait(m, nodes(m, viewOf(c.members)), began.Add(c.after)); got != c.want {
 			t.Errorf("step %d, with the members %s: got %v", i, c.members, got)
 		}
 	}

@@ -72,8 +72,8 @@ type retryPause struct {
 	until   time.Time
 }
 
-// lasts reports whether moves must wait because of the failure in the map.
-func (r *retryPause) lasts(f *clustermap.Failure, now time.Time) bool {
+// mustWait reports whether moves must wait because of the failure in the map.
+func (r *retryPause) mustWait(f *clustermap.Failure, now time.Time) bool {
 	if f.Slots.IsEmpty() {
 		*r = retryPause{}
 	} else if f.Epoch != r.failure && !now.Before(r.until) {

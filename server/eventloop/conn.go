@@ -86,7 +86,8 @@ func (c *Conn) announce() {
 func (c *Conn) Rearm(more bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
-	if more || c.disconnected || c.state == servedNotified { // no further event will announce the end of the client's input
+	// A disconnected client needs another turn, because no further event will announce the end of its input.
+	if more || c.disconnected || c.state == servedNotified {
 		c.enqueue()
 		c.loop.wakeWorkerIfNeeded()
 	} else {
@@ -120,7 +121,7 @@ func (c *Conn) Suspend() {
 	}
 }
 
-// Resume is like Wake, but does not count for Worker.HasInput.
+// Resume is like Wake, but does not make Worker.HasInput return true.
 func (c *Conn) Resume() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()

@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	watchEvery   = time.Millisecond
-	parallelFrom = 4   // with this many connections ready at once, several workers serve them
-	helpFrom     = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
-	maxIdle      = 256 // maximum number of idle workers to keep
+	watchEvery          = time.Millisecond
+	minReadyForParallel = 4   // with this many connections ready at once, several workers serve them
+	minQueuedForHelp    = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
+	maxIdle             = 256 // maximum number of idle workers to keep
 )
 
 // Loop polls connections, and serves those that are ready. Any goroutine may use it.
@@ -43,7 +43,7 @@ type Loop struct {
 	idle     []*Worker
 	waking   int         // workers that have been woken, and are going to look for work
 	polling  bool        // a worker is polling, or there is no poller
-	round    int         // turns until the next poll if connections are ready: as many as there were after the last one
+	round    int         // turns left before the next poll; starts at the number of connections that were ready after the last poll
 	timer    *time.Timer // calls watch
 	watching bool        // the timer is set
 	closed   bool
@@ -218,7 +218,7 @@ func (w *Worker) activate() {
 	l := w.loop
 	w.turn++
 	l.active = append(l.active, w)
-	if l.ready.length+l.deferred.length >= helpFrom {
+	if l.ready.length+l.deferred.length >= minQueuedForHelp {
 		l.wakeWorkerIfNeeded()
 	}
 	if !l.watching {
@@ -247,7 +247,7 @@ func (l *Loop) poll() {
 func (l *Loop) beginRound() {
 	l.round = l.ready.length
 	l.limit = 1
-	if l.round >= parallelFrom {
+	if l.round >= minReadyForParallel {
 		l.limit = l.processors
 	}
 }

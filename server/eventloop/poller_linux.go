@@ -77,8 +77,8 @@ func (p *poller) get(wait bool) []event {
 	return p.events[:p.count]
 }
 
-// poll returns the current number of events. It does not tell Go's scheduler about the system call, which returns immediately (see package
-// socket).
+// poll reads the pending events into p.events without waiting, and returns how many there are. It does not tell Go's scheduler about the
+// system call, which returns immediately (see package socket).
 func (p *poller) poll(fd uintptr) int {
 	n, _, err := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, fd, uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)
 	if err != 0 {
