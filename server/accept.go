@@ -51,7 +51,7 @@ func (s *Server) updateListeners() error {
 	return s.listeners.Open(endpoints, fs.FileMode(s.node.Config.Int("unixsocketperm")))
 }
 
-// Addrs returns the addresses at which the server listens for clients, except those of plain-port.
+// Addrs returns the addresses at which the server listens for clients, except for the plain-port addresses.
 func (s *Server) Addrs() []net.Addr { return s.listeners.Addrs() }
 
 // port returns the TCP port for clients, or 0 if there is none. If there are two ports, it returns the one without TLS.
@@ -148,10 +148,10 @@ func (l *connections) Accept() (net.Conn, error) {
 	if !l.TLS {
 		return conn, nil
 	}
-	now := l.srv.node.Settings.TLS.Current()
-	if now == nil { // CONFIG SET is closing this listener
+	certs := l.srv.node.Settings.TLS.Current()
+	if certs == nil { // CONFIG SET is closing this listener
 		_ = conn.Close()
 		return nil, net.ErrClosed
 	}
-	return clientconn.NewTLS(conn, now.Clients), nil
+	return clientconn.NewTLS(conn, certs.Clients), nil
 }

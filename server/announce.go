@@ -31,8 +31,8 @@ func (a *announcer) announceItem() []byte {
 	return fsm.SetNode(a.node.ID, net.JoinHostPort(host, wanted))
 }
 
-// announcePort proposes a new entry in the node table if the client port has changed: after a CONFIG SET, or at the first start after one.
-// It does not wait for the result; tick calls it repeatedly.
+// announcePort proposes an update to the node table if the client port has changed. That happens after a CONFIG SET, or at the first
+// start after a CONFIG SET. It does not wait for the result; tick calls it repeatedly.
 func (a *announcer) announcePort() {
 	if !a.node.Ready.Load() || !a.listeners.Started() || a.announcing.Load() {
 		return

@@ -15,14 +15,14 @@ import (
 	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
-// others is the cluster as package peers sees it.
-type others struct {
+// peerCluster adapts a core.Cluster to the interface peers.Cluster.
+type peerCluster struct {
 	cluster core.Cluster
 	self    string
 }
 
 // Others implements peers.Cluster.
-func (o others) Others() []string {
+func (o peerCluster) Others() []string {
 	var ids []string
 	for _, m := range o.cluster.Members(core.RootGroup) {
 		if m.ID != o.self {
@@ -33,17 +33,18 @@ func (o others) Others() []string {
 }
 
 // Ask implements peers.Cluster.
-func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
+func (o peerCluster) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return o.cluster.Ask(ctx, core.RootGroup, id, request)
 }
 
 // HandleAsk answers a request that the server on another node sent with core.Cluster.Ask. The first byte identifies the kind of request.
 // Requests of any other kind are about subscriptions.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
-	err = core.ErrPanicked
+	err = core.ErrPanicked // the result if Catch recovers from a panic
 	defer panics.Catch(s.node.Fatal, nil)
 	if len(request) > 0 {
-		switch rest := request[1:]; request[0] {
+		rest := request[1:]
+		switch request[0] {
 		case admin.AskRemove:
 			return nil, s.families.members.AnswerRemove(ctx, string(rest))
 		case admin.AskMembers:

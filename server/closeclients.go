@@ -32,17 +32,17 @@ func (s *Server) closeClients() {
 	began := time.Now()
 	s.node.Stopping.Store(true)
 	for s.node.Grace.Err() == nil {
-		passed := time.Since(began)
-		if passed > s.closeTimes.hurry {
+		elapsed := time.Since(began)
+		if elapsed > s.closeTimes.hurry {
 			s.sessions.Hurry()
 		}
 		left := s.relayHost.EndIdle() + s.sessions.EndQuiet(began, s.closeTimes.quiet)
-		if left == 0 || passed > s.closeTimes.finish {
+		if left == 0 || elapsed > s.closeTimes.finish {
 			return
 		}
 		for _, g := range s.groups.HostedGroups() {
 			if s.node.Cluster() != nil && s.node.Ready.Load() && g.Machine.Waits(s.node.ID, 0) {
-				s.node.StartTask(&g.Dropping, func() { g.TryItems(s.closeTimes.finish-passed, fsm.DropWaiting(s.node.ID, 0)) })
+				s.node.StartTask(&g.Dropping, func() { g.TryItems(s.closeTimes.finish-elapsed, fsm.DropWaiting(s.node.ID, 0)) })
 			}
 		}
 		time.Sleep(time.Millisecond)

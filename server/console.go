@@ -24,8 +24,8 @@ func (c Console) Serve(l net.Listener, maxReply int64) {
 
 // TLS returns the current configuration for HTTPS. It is nil without http-tls, and before Server.Listen.
 func (c Console) TLS() *tls.Config {
-	if now := c.server.node.Settings.TLS.Current(); now != nil {
-		return now.HTTP
+	if certs := c.server.node.Settings.TLS.Current(); certs != nil {
+		return certs.HTTP
 	}
 	return nil
 }

@@ -54,9 +54,9 @@ type (
 
 // HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the items to the group
 // with the given number, and returns the encoded answer. It never forwards the items again. from is the ID of the sending node, as
-// authenticated by the connection. The call takes ownership of b, which passes to the log entry if the outcome is unknown. HandleForward
-// returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the outcome and the
-// replies from its own log.
+// authenticated by the connection. The call takes ownership of b, because the log entry may still refer to it if the outcome is unknown.
+// HandleForward returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the
+// outcome and the replies from its own log.
 func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	return s.groups.HandleForward(ctx, number, from, b)
 }

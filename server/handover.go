@@ -21,8 +21,8 @@ type Handover struct {
 	connections []session.KeptConn
 }
 
-// Handover returns what the next Server needs, or nil unless CLUSTER MEET has ended this one. It is called once, after Close. The caller
-// must pass the result to Resume, or close it.
+// Handover returns what the next Server needs, or nil if this Server was not stopped by CLUSTER MEET. It is called once, after Close.
+// The caller must pass the result to Resume, or close it.
 func (s *Server) Handover() *Handover {
 	kept, ok := s.sessions.TakeKept()
 	if !ok {

@@ -65,7 +65,9 @@ func (l *clientLimits) possibleClients() int64 {
 
 // lowerMaxclients lowers maxclients to possibleClients, as Redis does at startup.
 func (l *clientLimits) lowerMaxclients() {
-	if wanted, possible := l.node.Config.Int("maxclients"), l.possibleClients(); wanted > possible {
+	wanted := l.node.Config.Int("maxclients")
+	possible := l.possibleClients()
+	if wanted > possible {
 		l.node.Log.Warn("maxclients was lowered, because of the limit on open files", "wanted", wanted, "maxclients", possible)
 		l.node.Config.Adjust("maxclients", strconv.FormatInt(possible, 10))
 	}
@@ -74,7 +76,8 @@ func (l *clientLimits) lowerMaxclients() {
 // applyMaxclients rejects values above possibleClients.
 func (l *clientLimits) applyMaxclients(value string) error {
 	n, err := strconv.ParseInt(value, 10, 64)
-	if possible := l.possibleClients(); err == nil && n > possible {
+	possible := l.possibleClients()
+	if err == nil && n > possible {
 		err = fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d", possible)
 	}
 	return err

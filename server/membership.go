@@ -6,7 +6,7 @@ import (
 )
 
 // ticksToLeave is how many ticks after its removal a node disconnects its clients. By then, the client that sent the removal command has
-// its reply.
+// received its reply.
 const ticksToLeave = 10
 
 // ticksToReset replaces ticksToLeave for clients that have sent CLUSTER NODES. redis-cli sends CLUSTER RESET to a node that it has deleted,
@@ -14,23 +14,23 @@ const ticksToLeave = 10
 const ticksToReset = 100
 
 // noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. Whatever they wait for,
-// subscribe to or cache would never change again, and a client that reconnects can find another node. tick calls noteRemoval. The number of
-// calls after the removal is kept in *since.
-func (s *Server) noteRemoval(since *int) {
+// subscribe to or cache would never change again, and a client that reconnects can find another node. tick calls noteRemoval.
+// *ticksSinceRemoval counts the calls after the removal.
+func (s *Server) noteRemoval(ticksSinceRemoval *int) {
 	c := s.node.Cluster()
 	removed := c != nil && c.Removed(core.RootGroup)
 	s.node.Removed.Store(removed)
 	if !removed {
-		*since = 0
+		*ticksSinceRemoval = 0
 		return
 	}
-	*since++
-	if *since == ticksToLeave {
+	*ticksSinceRemoval++
+	if *ticksSinceRemoval == ticksToLeave {
 		s.node.Log.Warn("all clients are disconnected, because this node was removed from the cluster")
 		s.relayHost.Disconnect()
 	}
-	if *since == ticksToLeave || *since == ticksToReset {
-		s.sessions.DisconnectSoon(*since == ticksToReset)
+	if *ticksSinceRemoval == ticksToLeave || *ticksSinceRemoval == ticksToReset {
+		s.sessions.DisconnectSoon(*ticksSinceRemoval == ticksToReset)
 	}
 }
 

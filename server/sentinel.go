@@ -62,13 +62,13 @@ func (s *Server) ListenSentinel() error {
 func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 	s := p.srv
 	s.acceptEach(listener, resp.Options{}, func(accepted *resp.Conn) {
-		conn, secure := accepted.Conn, s.node.Settings.TLS.Current()
-		usesTLS := secure != nil && s.node.Config.AnnouncedPort() == s.node.Config.Int("tls-port")
+		conn, certs := accepted.Conn, s.node.Settings.TLS.Current()
+		usesTLS := certs != nil && s.node.Config.AnnouncedPort() == s.node.Config.Int("tls-port")
 		switch {
 		case !s.hasRoomForClient():
 			s.rejectClient(conn, usesTLS)
 		case usesTLS:
-			p.protocol.Serve(clientconn.NewTLS(conn, secure.Clients))
+			p.protocol.Serve(clientconn.NewTLS(conn, certs.Clients))
 		default:
 			p.protocol.Serve(conn)
 		}

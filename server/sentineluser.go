@@ -39,12 +39,16 @@ func (u *sentinelUser) Name() string { return u.rules.Name() }
 
 // Valid implements sentinel.User. A user without a password cannot be used to bypass sentinel-password.
 func (u *sentinelUser) Valid() bool {
-	now := u.node.Access().Users.Named(u.Name())
-	if now == nil || now != u.rules && !now.CheckPassword(u.password) {
+	current := u.node.Access().Users.Named(u.Name())
+	if current == nil {
 		return false
 	}
-	u.rules = now
-	return !now.NoPass() || u.node.Config.Get("sentinel-password") == ""
+	changed := current != u.rules
+	if changed && !current.CheckPassword(u.password) {
+		return false
+	}
+	u.rules = current
+	return !current.NoPass() || u.node.Config.Get("sentinel-password") == ""
 }
 
 // Refusal implements sentinel.User.
@@ -67,5 +71,7 @@ func (u *sentinelUser) MayFailOver() bool { return mayTransfer(u.node, u.rules) 
 
 // mayTransfer reports whether a user may send RAFT TRANSFER.
 func mayTransfer(node *core.Node, u *acl.User) bool {
-	return u.Check(node.Commands.Specs.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")}).Reason == acl.Allowed
+	spec := node.Commands.Specs.Named("raft|transfer")
+	args := [][]byte{[]byte("raft"), []byte("transfer")}
+	return u.Check(spec, args).Reason == acl.Allowed
 }

@@ -66,7 +66,7 @@ type Options struct {
 	// member of this cluster. Alternatively it returns leave, which ends this Server so that the node joins the other cluster; see
 	// Handover. If Meet is nil, the command is refused.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
-	// Events calls its argument for each event of INFO events, the oldest first; nil means that there are none.
+	// Events calls the function each for every event of INFO events, the oldest first; nil means that there are none.
 	Events func(each func(number uint64, at time.Time, kind, text string))
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
 	// are not available for clients.
@@ -191,9 +191,9 @@ func (s *Server) applyConfig() error {
 
 // prepareClients creates the components that talk to clients, Redis servers and other nodes.
 func (s *Server) prepareClients(rules session.Rules) (err error) {
-	patience := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
+	heartbeatTimeout := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
 	s.replicaFeed = replicafeed.New(s.node, s.groups)
-	s.router = router.New(s.node, s.groups, s.leaders, rules.Tasks(s.node.Commands), patience)
+	s.router = router.New(s.node, s.groups, s.leaders, rules.Tasks(s.node.Commands), heartbeatTimeout)
 	if !s.options.SharedProcess {
 		s.node.Stats.MemoryAtStart = heapBytes()
 	}
@@ -207,8 +207,8 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 	}
 	s.sessions = session.NewHost(session.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Rules: rules,
 		Loop: s.loop})
-	s.relayHost = relayhost.NewHost(relayhost.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.NewID,
-		Patience: patience})
+	s.relayHost = relayhost.NewHost(relayhost.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router,
+		NewID: s.sessions.NewID, Patience: heartbeatTimeout})
 	return nil
 }
 
@@ -226,7 +226,7 @@ func (s *Server) Attach(c Cluster) {
 	s.groups.Controller.Store(s.groups.NewController(c, s.leaders.AnyClusterMode))
 	s.node.Attach(c)
 	s.node.Go(func() { s.groups.Controller.Load().Run(s.node.Ctx) })
-	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, others{c, st.NodeID}) })
+	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, peerCluster{c, st.NodeID}) })
 	s.node.Go(func() { s.replicaFeed.Hub.Run(s.node.Ctx) })
 	c.KeepLog(s.node.Config.Int("repl-backlog-size"))
 }

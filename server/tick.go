@@ -40,8 +40,11 @@ func (s *Server) tick() {
 		now := time.Now()
 		s.sessions.SetClock(now)
 		interval := idleTickEvery
-		if !s.families.debug.CronPaused() && s.doPeriodicWork(now, &state) {
-			interval = tickEvery
+		if !s.families.debug.CronPaused() {
+			busy := s.doPeriodicWork(now, &state)
+			if busy {
+				interval = tickEvery
+			}
 		}
 		// Wake at the same moments as the periodic tasks of package cluster, so that an idle process wakes up less often.
 		now = time.Now()
@@ -96,9 +99,12 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.node.Peers.RefreshMembers()
 		s.leaders.SearchLeaders(now)
 		s.leaders.WatchClusterMode()
-		state.checkedRDBVersion = state.checkedRDBVersion || checkRDBVersion(s.node)
+		if !state.checkedRDBVersion {
+			state.checkedRDBVersion = checkRDBVersion(s.node)
+		}
 	}
-	return s.node.Stats.Throughput.Rates() != stats.Rates{} || busy || s.node.Removed.Load()
+	clientsActive := s.node.Stats.Throughput.Rates() != stats.Rates{}
+	return clientsActive || busy || s.node.Removed.Load()
 }
 
 // noteSpread tells the backups if group 0 does not have all slots. tick calls it once a second.

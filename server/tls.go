@@ -7,8 +7,8 @@ import (
 
 // ClusterTLS returns the current TLS configurations for incoming and outgoing connections between nodes. Both are nil without tls-cluster.
 func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
-	if now := s.node.Settings.TLS.Current(); now != nil && s.node.Config.Bool("tls-cluster") {
-		return now.Nodes, now.Connector
+	if certs := s.node.Settings.TLS.Current(); certs != nil && s.node.Config.Bool("tls-cluster") {
+		return certs.Nodes, certs.Connector
 	}
 	return nil, nil
 }
@@ -16,8 +16,8 @@ func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
 // JoinTLS returns the configuration for the connection to the client port of a member, to join its cluster; nil without
 // tls-replication.
 func (s *Server) JoinTLS() *tls.Config {
-	if now := s.node.Settings.TLS.Current(); now != nil && s.node.Config.Bool("tls-replication") {
-		return now.Connector
+	if certs := s.node.Settings.TLS.Current(); certs != nil && s.node.Config.Bool("tls-replication") {
+		return certs.Connector
 	}
 	return nil
 }

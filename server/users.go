@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	errTwoKinds      = errors.New("there are both an aclfile and user lines in the configuration: define users in one of them")
-	errDuplicateUser = errors.New("Duplicate user found. A user can only be defined once in config files")
+	errFileAndUserLines = errors.New("there are both an aclfile and user lines in the configuration: define users in one of them")
+	errDuplicateUser    = errors.New("Duplicate user found. A user can only be defined once in config files")
 )
 
 // ConfiguredUsers returns the users with which a new cluster starts, from aclfile or from the user lines of the configuration; nil if there
@@ -28,12 +28,12 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 
 func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error) {
 	path, lines := c.Get("aclfile"), c.Get("user")
-	channels := c.Get(fsm.ParamChannels) == "allchannels"
+	allChannels := c.Get(fsm.ParamChannels) == "allchannels"
 	switch {
 	case path != "" && lines != "":
-		return nil, errTwoKinds
+		return nil, errFileAndUserLines
 	case path != "":
-		return admin.LoadUsers(path, table, channels)
+		return admin.LoadUsers(path, table, allChannels)
 	case lines == "":
 		return nil, nil
 	}
@@ -50,7 +50,7 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 			return nil, fmt.Errorf("user %s: %w", name, errDuplicateUser)
 		}
 		seen[name] = true
-		u, _, err := acl.NewUser(name, 0, channels).Set(words[1:], table, channels)
+		u, _, err := acl.NewUser(name, 0, allChannels).Set(words[1:], table, allChannels)
 		if err != nil {
 			return nil, fmt.Errorf("user %s: %w", name, err)
 		}
@@ -59,7 +59,8 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	return users, nil
 }
 
-// CheckUsers returns the error with which New refuses the aclfile, the user lines or the rename-command lines of a configuration, or nil.
+// CheckUsers checks the aclfile, the user lines and the rename-command lines of a configuration. It returns the error that New would
+// return for them, or nil.
 func CheckUsers(c *config.Config) error {
 	table, _, err := new(families).table()
 	if err == nil {
