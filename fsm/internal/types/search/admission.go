@@ -7,12 +7,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write.
-// They stop the command by an estimate. catalog.Catalog.Update handles what the estimates miss.
+// By the time a write's keys are indexed, it is too late to undo the write. So the machine first calls the functions in this file,
+// which stop the command if its estimated cost is too high. catalog.Catalog.Update handles what the estimates miss.
 
 // affordWork stops a write that names so many indexed keys that updating the indexes would probably exceed the limit of work.
 func affordWork(ctx *call.Context) {
-	if ctx.Spec.LastKey() > 0 {
+	if ctx.Spec.LastKey() > 0 { // the command has a fixed number of keys
 		return
 	}
 	var work int64
@@ -36,7 +36,7 @@ const (
 	groupKeys = "generic"
 )
 
-// writesDocuments reports whether a command may add to what an index has of a key.
+// writesDocuments reports whether a command may add indexed content to a key.
 func writesDocuments(spec *command.Spec) bool {
 	switch spec.Group {
 	case groupHash, groupJSON:
@@ -50,14 +50,15 @@ func writesDocuments(spec *command.Spec) bool {
 // writesAnyKey reports whether a command changes keys of any type, as EXPIRE does.
 func writesAnyKey(spec *command.Spec) bool { return spec.Group == groupKeys && spec.IsWrite() }
 
-// copiesKey reports whether a command gives its last key the value of its first, possibly in another database.
+// copiesKey reports whether a command copies or moves the value of its first key to its last key, possibly in another database.
 func copiesKey(spec *command.Spec) bool {
 	return writesAnyKey(spec) && (spec.LastKey() == 2 || spec.Spread.CrossesDatabase0 != nil)
 }
 
 // storesInDatabase0 reports whether the destination of a write is the database that has the indexes.
 func storesInDatabase0(ctx *call.Context) bool {
-	if crosses := ctx.Spec.Spread.CrossesDatabase0; crosses != nil && crosses(ctx.DBNumber, ctx.Args) {
+	crosses := ctx.Spec.Spread.CrossesDatabase0
+	if crosses != nil && crosses(ctx.DBNumber, ctx.Args) {
 		return ctx.DBNumber != 0
 	}
 	return ctx.DBNumber == 0

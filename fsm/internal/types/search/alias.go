@@ -6,19 +6,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 )
 
-// longestAlias is in bytes. Each change of the shared state copies all aliases to all groups.
-const longestAlias = 4096
+// maxAliasLen limits an alias, in bytes, because each change of the shared state copies all aliases to all groups.
+const maxAliasLen = 4096
 
 func aliasCommands() []*command.Spec {
 	shared, hooks := command.Spread{Scope: command.ScopeShared}, &call.IndexHooks{}
 	return []*command.Spec{
 		{Name: "ft.aliasadd", Usage: "alias index:string", Since: "8.0.0", Summary: "Give a search index another name", Complexity: "O(1)",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand)},
+			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand)},
 		{Name: "ft.aliasupdate", Usage: "alias index:string", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Give a search index another name, and take it from the index that has it",
-			Flags:   defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasUpdateCommand)},
+			Flags:   defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasUpdateCommand)},
 		{Name: "ft.aliasdel", Usage: "alias", Since: "8.0.0", Summary: "Delete an alias of a search index", Complexity: "O(1)",
-			Flags: defines, Spread: shared, Hooks: hooks, Handler: redefining(aliasDelCommand)},
+			Flags: defineFlags, Spread: shared, Hooks: hooks, Handler: redefining(aliasDelCommand)},
 		{Name: "ft.aliaslist", Usage: "index:string", Since: "8.10.0", Summary: "List the aliases of a search index",
 			Complexity: "O(N) for N aliases", Flags: command.ReadOnly, Spread: shared, Hooks: hooks, Handler: call.Handler(aliasListCommand)},
 	}
@@ -40,11 +40,12 @@ func aliasUpdateCommand(ctx *call.Context) {
 		conflict(ctx, errUnknownToAlias)
 	case indexes.Named(alias) != nil:
 		conflict(ctx, errAliasIsIndex)
-	case len(alias) > longestAlias:
+	case len(alias) > maxAliasLen:
 		ctx.Out.Error(errLongAlias())
 	case old == nil && len(indexes.Aliases()) >= catalog.MaxIndexes:
 		ctx.Out.Error(errTooMany("aliases"))
 	case old != nil && !permitted(ctx, old.Definition(), command.Access):
+	// permitted has replied with the error.
 	case permitted(ctx, x.Definition(), command.Access):
 		ctx.NeedRoom(int64(len(alias)))
 		indexes.SetAlias(alias, x)
@@ -64,10 +65,12 @@ func aliasDelCommand(ctx *call.Context) {
 
 func aliasListCommand(ctx *call.Context) {
 	indexes, name := indexesFor(ctx), string(ctx.Args[1])
-	if x := indexes.Named(name); x == nil {
+	x := indexes.Named(name)
+	if x == nil {
 		ctx.Out.Error(errUnknownToAlias)
 		return
-	} else if !permitted(ctx, x.Definition(), command.Access) {
+	}
+	if !permitted(ctx, x.Definition(), command.Access) {
 		return
 	}
 	ctx.Spend(int64(len(indexes.Aliases())))

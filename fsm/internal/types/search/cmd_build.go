@@ -35,9 +35,9 @@ const errStalled = headroom.ErrOOM + " Reason: the index "
 // only those indexes are incomplete. No index stalls below call.LevelProduction, so earlier versions can apply the item.
 func BuildOtherIndexes(stalls []string) []byte {
 	words := []string{nameBuildIndexes}
-	for _, text := range stalls {
+	for _, problem := range stalls {
 		var name string
-		_, err := fmt.Sscanf(strings.TrimPrefix(text, errStalled), "%q", &name)
+		_, err := fmt.Sscanf(strings.TrimPrefix(problem, errStalled), "%q", &name)
 		if err == nil {
 			words = append(words, name)
 		}
@@ -62,7 +62,7 @@ func buildIndexesCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// DropIndexes returns the item that deletes all search indexes. It ends a flush of a sharded cluster, and answers OK.
+// DropIndexes returns the item that deletes all search indexes. It is the last step in flushing a sharded cluster, and replies OK.
 func DropIndexes() []byte { return machine.Item(nameDropIndexes) }
 
 func dropIndexesCommand(ctx *machine.Context) {

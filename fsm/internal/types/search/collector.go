@@ -9,8 +9,8 @@ import (
 // An IndexCollector finds the search indexes in an RDB file of Redis or redraft.
 type IndexCollector struct{ found []foreign.Index }
 
-// CollectIndexes makes rd read the indexes of Redis. It reports those that redraft cannot build as unsupported content. The caller passes
-// all auxiliary fields to ReadAux.
+// CollectIndexes makes rd read Redis' index definitions. An index that redraft cannot build is reported as unsupported content.
+// The caller must pass all auxiliary fields to ReadAux.
 func CollectIndexes(rd *snapshot.Reader) *IndexCollector {
 	c := new(IndexCollector)
 	rd.ReadModuleData(foreign.Accepts, func(r *snapshot.ModuleReader) (unsupported []string, err error) {
@@ -27,7 +27,7 @@ func CollectIndexes(rd *snapshot.Reader) *IndexCollector {
 	return c
 }
 
-// ReadAux reads the auxiliary field that has the indexes of redraft, and ignores all others.
+// ReadAux reads the auxiliary field that holds redraft's indexes, and ignores all others.
 func (c *IndexCollector) ReadAux(name string, value []byte) error {
 	if name != FieldIndexes {
 		return nil

@@ -21,7 +21,7 @@ const (
 
 // Component declares search. It has no keys of its own.
 //
-// It must be the last component that adds to the shared state, because its definitions reach to the end of that item.
+// It must be the last component that adds to the shared state, because its definitions extend to the end of the encoded shared state.
 func Component() machine.Component {
 	return machine.Component{
 		Name: "search",
@@ -66,7 +66,7 @@ func Definitions(st *state.State) []byte {
 	return indexesOf(st).Encode()
 }
 
-// Rebuild empties all indexes, and lets them be built again from database 0.
+// Rebuild empties all indexes, and restarts their scans of database 0.
 func Rebuild(st *state.State) { indexesOf(st).Rebuild(st.Databases[0]) }
 
 // DropAll deletes all indexes.
@@ -98,7 +98,7 @@ func loadContent(st *state.State, piece []byte) error {
 	return nil
 }
 
-// fillIndexes loads the contents of the indexes, which needs the keys of the snapshot.
+// fillIndexes loads the contents of the indexes, once the snapshot's keys have been loaded.
 func fillIndexes(st *state.State) error {
 	s := state.Of[store](st)
 	contents := s.contents

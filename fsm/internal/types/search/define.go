@@ -12,31 +12,31 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// defines are the flags of the commands that change definitions or aliases.
-const defines = command.Write | command.AllGroups
+// defineFlags are the flags of the commands that change definitions or aliases.
+const defineFlags = command.Write | command.AllGroups
 
 func defineCommands() []*command.Spec {
 	shared := command.Spread{Scope: command.ScopeShared}
 	return []*command.Spec{
 		{Name: "ft.create", Usage: "index:string [option [option ...]] SCHEMA field definition [definition ...]", Since: "8.0.0",
 			Summary: "Create a search index over hashes or JSON documents", Complexity: "O(N) for N keys, in the background",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(createCommand),
+			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(createCommand),
 			Differs: "Queries wait until the existing keys are indexed. [Some options](search-queries.md) are refused."},
 		{Name: "ft.alter", Usage: "index:string [SKIPINITIALSCAN] SCHEMA ADD field definition [definition ...]", Since: "8.0.0",
 			Summary: "Add fields to a search index", Complexity: "O(N) for N keys, in the background",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(alterCommand),
+			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(alterCommand),
 			Differs: "Queries wait until the existing keys are indexed."},
 		{Name: "ft.dropindex", Usage: "index:string [DD]", Since: "8.0.0",
 			Summary: "Delete a search index and, with DD, its keys", Complexity: "O(1), or O(N) for N deleted keys",
-			Flags: defines, Categories: command.CatDangerous, Spread: shared, Hooks: &call.IndexHooks{DeletesKeys: deletesKeys},
+			Flags: defineFlags, Categories: command.CatDangerous, Spread: shared, Hooks: &call.IndexHooks{DeletesKeys: deletesKeys},
 			Handler: call.Handler(dropCommand), Differs: "In a sharded cluster, DD is not atomic."},
 		{Name: "ft._list", Since: "8.0.0", Summary: "List the search indexes", Complexity: "O(N) for N indexes",
 			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand)},
 	}
 }
 
-// redefining returns the handler of a command that changes the catalog. It counts the work, and fails outside group 0, where a transaction
-// or a script can bring the command.
+// redefining returns the handler of a command that changes the catalog. The handler counts the work, and fails in any group
+// but group 0. The command can reach another group as part of a transaction or a script.
 func redefining(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if machine.ContextOf(ctx).State.Ownership.Group != 0 {
@@ -48,7 +48,7 @@ func redefining(do call.Handler) call.Handler {
 	}
 }
 
-// redefined ends a command that has changed definitions or aliases.
+// redefined finishes a command that has changed definitions or aliases: it starts building the indexes, and replies OK.
 func redefined(ctx *call.Context) {
 	outer := machine.ContextOf(ctx)
 	outer.State.SharedChanged()

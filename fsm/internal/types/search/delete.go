@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
-// deleteCommands declares FT.DEL. It is routed and permitted by its key, like DEL. The index only has to exist.
+// deleteCommands declares FT.DEL. As for DEL, its key determines routing and permissions. The index only has to exist.
 func deleteCommands() []*command.Spec {
 	return []*command.Spec{{Name: "ft.del", Usage: "index:string key [DD]", Since: "8.0.0", Complexity: "O(N) for N elements of the key",
 		Summary: "Delete a key, and so remove it from all search indexes", Flags: command.Write,
@@ -22,7 +22,8 @@ func deleteCommand(ctx *call.Context) {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errDatabase)
 	default:
-		if _, found := ctx.LookupWrite(ctx.Args[2]); !found {
+		_, found := ctx.LookupWrite(ctx.Args[2])
+		if !found {
 			ctx.Out.Int(0)
 			return
 		}

@@ -29,7 +29,7 @@ func drop(ctx *call.Context) {
 	x := lookup(ctx, ctx.Args[1], errUnknownToDrop)
 	switch {
 	case x == nil:
-	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py has sent an empty word in the place of DD
+	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py may send an empty string instead of DD
 		remove(ctx, x)
 	case !deletesKeys(ctx.Args):
 		ctx.Out.Error(errArgument)
@@ -82,8 +82,9 @@ func mayDeleteKeys(ctx *call.Context, x *catalog.Index) bool {
 	return permitted(ctx, x.Definition(), command.Delete)
 }
 
-// deleteInSlots is one group's share of FT.DROPINDEX DD. As for FLUSHDB, a last argument names slots. It deletes the keys of the index in some of
-// them, and answers with those. The server drops the index when all slots are done.
+// deleteInSlots is one group's share of FT.DROPINDEX DD. As with FLUSHDB, an extra last argument lists slots. It deletes
+// the index's keys in as many of those slots as its work limit allows, and replies with the slots that it has finished.
+// The server drops the index when all slots are done.
 func deleteInSlots(ctx *call.Context) {
 	wanted, err := slots.Parse(string(ctx.Args[len(ctx.Args)-1]))
 	if err != nil {
@@ -95,12 +96,12 @@ func deleteInSlots(ctx *call.Context) {
 		return
 	}
 	var done slots.Set
-	end := ctx.Budget - min(deleteWork, ctx.Budget/2)
+	stopBudget := ctx.Budget - min(deleteWork, ctx.Budget/2)
 	for slot := range wanted.Intersect(machine.ContextOf(ctx).State.Ownership.Writable()).Slots() {
 		deleteKeys(ctx, keysInSlot(ctx, x, slot))
 		updateForCommand(machine.ContextOf(ctx))
 		done.Add(slot)
-		if ctx.Budget < end {
+		if ctx.Budget < stopBudget {
 			break
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 )
 
-// The texts of RediSearch. Most have no code.
+// RediSearch's error replies. Most have no error code.
 const (
 	errExists         = "Index already exists"
 	errUnknown        = "Unknown index name"
@@ -23,16 +23,17 @@ const (
 )
 
 func errNoIndex(name []byte) string {
-	return "No such index " + call.Quoted(name[:min(len(name), longestAlias)])
+	return "No such index " + call.Quoted(name[:min(len(name), maxAliasLen)])
 }
 
-// Errors after which the server retries a query. Redis has neither these nor the following ones.
+// Errors after which the server retries a query. These errors, and the rest in this file, do not exist in Redis.
 const (
 	ErrBuilding = "TRYAGAIN The index is being built, which needs free memory; FT.INFO shows the progress"
 	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
 )
 
-// errBuilding returns ErrBuilding. In a transaction or a script it has another code, because a client must not retry the writes around it.
+// errBuilding returns ErrBuilding. In a transaction or a script the code is ERR instead of TRYAGAIN, because a client
+// must not retry the surrounding writes.
 func errBuilding(ctx *call.Context) string {
 	if isNested(ctx) {
 		return strings.Replace(ErrBuilding, "TRYAGAIN", "ERR", 1)
@@ -54,5 +55,5 @@ func errTooMany(what string) string {
 }
 
 func errLongAlias() string {
-	return fmt.Sprintf("ERR An alias may have at most %d bytes", longestAlias)
+	return fmt.Sprintf("ERR An alias may have at most %d bytes", maxAliasLen)
 }

@@ -21,8 +21,8 @@ func limits(st *state.State, room int64) catalog.Limits {
 	return catalog.Limits{Room: room, CountsOverhead: true}
 }
 
-// roomOfItem returns by how many bytes the running item may let the indexes grow. It may be negative. The limit also holds for a move or a
-// migration, whose commands must not be refused: a key that does not fit is stored, and only makes the index incomplete.
+// roomOfItem returns by how many bytes the running item may let the indexes grow. It may be negative. The limit also applies to
+// a slot move or a migration, whose commands must not be rejected: a key that does not fit is stored, and leaves the index incomplete.
 func roomOfItem(ctx *machine.Context) int64 {
 	entry := ctx.Machine.Entry()
 	return entry.FirstGrowth.Room(ctx.State) - entry.Growth.Upload
@@ -46,7 +46,7 @@ func finishCommand(ctx *machine.Context) {
 }
 
 // advance indexes the keys that have changed, and then takes a step in building the incomplete indexes that skip does not name. It
-// returns nil unless that step meets a key that needs more than room bytes.
+// returns a Stall if that step meets a key that needs more than room bytes, and nil otherwise.
 func advance(ctx *machine.Context, room int64, skip ...string) *catalog.Stall {
 	st := ctx.State
 	if !HasIndexes(st) {

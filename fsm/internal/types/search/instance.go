@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// Search is the component's instance. It keeps the indexes equal to the keys; package catalog has the rules.
+// Search is the component's instance. It keeps the indexes in sync with the keys; package catalog has the rules.
 type Search struct {
 	machine *machine.Machine
 
@@ -22,7 +22,7 @@ type Search struct {
 	indexed  atomic.Bool // there are indexes
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Search component.
 func Of(m *machine.Machine) *Search { return machine.Find[*Search](m) }
 
 // Hooks implements machine.Instance.

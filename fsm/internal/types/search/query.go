@@ -58,7 +58,7 @@ func onDefinition(answer func(*call.Context, request.Target)) call.Handler {
 type reader struct {
 	request.Command
 	missing       func(name []byte) string // returns the error for an unknown index
-	cursor        call.CursorOption        // nil if the command has none
+	cursor        call.CursorOption        // nil if the command has no cursor option
 	whileBuilding bool                     // it does not need a complete index
 }
 
@@ -77,7 +77,7 @@ func (r reader) handle(ctx *call.Context) {
 	if x == nil {
 		return
 	}
-	target := (request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)})
+	target := request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)}
 	switch {
 	case x.Building() && !r.whileBuilding:
 		ctx.Out.Error(errBuilding(ctx))
@@ -116,7 +116,8 @@ func (s revisionSink) Bulk(result []byte) {
 	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), result...))
 }
 
-// merge is call.IndexHooks.Merge.
+// merge combines the groups' partial results into one reply, provided that all have the same revision. It is the command's
+// call.IndexHooks.Merge.
 func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
 	first, _ := binary.Uvarint(results[0])
 	for i, result := range results {
@@ -130,7 +131,7 @@ func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
 	m := call.Meter{Budget: work}
 	defer func() {
 		if m.Stopped != call.NotStopped {
-			_ = recover()
+			_ = recover() // the meter panics when the budget runs out
 			out.Error(errMergeWork)
 		}
 	}()

@@ -16,7 +16,7 @@ func HooksOf(spec *command.Spec) *call.IndexHooks {
 }
 
 // IsBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
-func IsBusy(text string) bool { return text == ErrBuilding || text == ErrChanging }
+func IsBusy(problem string) bool { return problem == ErrBuilding || problem == ErrChanging }
 
 // Merge writes the reply to a command with command.JoinByCommand. results are the groups' replies to it as a Partial call. There is
 // at least one, and together they cover each slot once. Merge takes no lock.

@@ -47,8 +47,8 @@ func isPartial(ctx *call.Context) bool { return machine.ContextOf(ctx).Partial }
 // isNested reports whether the command is part of a transaction or a script.
 func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested }
 
-// lookup returns the index with a name or an alias. If there is none, it answers with missing and returns nil. It also does so, with another
-// error, if the user must not read the keys of the index.
+// lookup returns the index with a name or an alias. It replies with an error and returns nil if the index does not exist
+// (the error is then missing), if the database is not 0, or if the user may not read the index's keys.
 func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
 	x := indexesFor(ctx).Find(string(name))
 	switch {
@@ -75,13 +75,14 @@ func permitted(ctx *call.Context, def *schema.Definition, use command.KeyFlags) 
 	return ok
 }
 
-// conflict answers that a name is taken or unknown. A command of another server succeeds instead: RediSearch replicates "if it does not
-// exist" and "if it exists", and an index that cannot be built here may have been skipped.
-func conflict(ctx *call.Context, text string) {
+// conflict replies with an error saying that a name is taken or unknown. A command from another server's replication stream gets OK
+// instead, because RediSearch replicates conditional forms ("if not exists", "if exists"), and because an index that cannot be built
+// here may have been skipped.
+func conflict(ctx *call.Context, problem string) {
 	if ctx.State.Foreign {
 		ctx.Out.Status("OK")
 	} else {
-		ctx.Out.Error(text)
+		ctx.Out.Error(problem)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// A builder makes a Node from its parts, in the order of its text. Each value becomes a field of one run. When a value ends and
+// A builder assembles a Node from its values, in document order. Each value becomes a field of one run. When a value ends and
 // turns out to be large, it moves to its own memory.
 type builder struct {
 	run
@@ -26,9 +26,10 @@ func (b *builder) begin(tag ...byte) mark {
 	return at
 }
 
-// since returns what follows the length of the value that begins at a mark.
+// since returns the contents of the value that begins at a mark, without its length byte.
 func (b *builder) since(at mark) run { return run{b.data[at.data+1:], b.large[at.large:]} }
 
+// end finishes the value that begins at a mark. It fills in the length, or moves a large value out of the run.
 func (b *builder) end(at mark) {
 	value := b.since(at)
 	tag, contents := value.data[0], run{value.data[1:], value.large}
@@ -40,7 +41,7 @@ func (b *builder) end(at mark) {
 		b.replace(at, newTree(tagArray, contents))
 	case size > maxPacked:
 		b.replace(at, Node{packed: bytes.Clone(value.data)})
-	case size >= 0x80:
+	case size >= 0x80: // the length needs a two-byte uvarint, but begin reserved only one byte
 		b.data = slices.Replace(b.data, at.data, at.data+1, byte(size)|0x80, byte(size>>7))
 	default:
 		b.data[at.data] = byte(size)
@@ -98,7 +99,7 @@ func (b *builder) sortByName(r run) []*entry {
 	return distinct
 }
 
-// newObject returns an object with members that are sorted by name.
+// newObject builds an object from the given members, which must be sorted by name.
 func newObject(sorted []*entry) Node {
 	var r run
 	size := 1
@@ -117,7 +118,7 @@ func newObject(sorted []*entry) Node {
 	return Node{packed: r.data}
 }
 
-// result returns the value that was built. Unless it is large, it lies in the builder's memory.
+// result returns the value that was built. Unless it is large, it points into the builder's memory.
 func (b *builder) result() Node {
 	r := b.run
 	return r.field()

@@ -47,6 +47,7 @@ func (p *cborParser) take(n uint64) (b []byte, ok bool) {
 }
 
 func (p *cborParser) head() (h cborHead, ok bool) {
+	// The top three bits hold the major type. The low five hold the argument itself (0 to 23), or select its width (24 to 27).
 	b, ok := p.take(1)
 	if !ok || b[0]&31 > 27 {
 		return h, false
@@ -166,14 +167,14 @@ func (p *cborParser) typedArray(tag uint64) error {
 	}
 	at := p.begin(tagArray)
 	for ; len(data) > 0; data = data[t.width:] {
-		u, unused := unsignedOf(data[:t.width], t.littleEndian), 64-8*t.width
+		u, spareBits := unsignedOf(data[:t.width], t.littleEndian), 64-8*t.width
 		switch {
 		case t.float != FloatFormat{}:
 			if err := p.checkedFloat(t.float.shortest(u, p.meter)); err != nil {
 				return err
 			}
 		case t.signed:
-			p.int(int64(u) << unused >> unused)
+			p.int(int64(u) << spareBits >> spareBits) // extend the sign
 		default:
 			p.uint(u)
 		}

@@ -22,7 +22,7 @@ func Codec() module.Codec {
 	return module.Codec{Name: "ReJSON-RL", Version: versionText, Newest: versionCBOR, Load: load, AddPiece: addPiece}
 }
 
-// Codec returns the result of the function Codec.
+// Codec returns the codec that all documents share.
 func (*Document) Codec() module.Codec { return Codec() }
 
 // Save writes the text of the document.
@@ -56,7 +56,7 @@ func readRoot(r *snapshot.ModuleReader, m Meter) (Node, error) {
 		return b.result(), nil
 	case versionIndexed:
 		root, err := Parse(r.String(), m)
-		if r.Unsigned() > 0 {
+		if r.Unsigned() > 0 { // skip the names of the index
 			_ = r.String()
 			_ = r.String()
 		}

@@ -20,7 +20,8 @@ func (n Node) layout() layout {
 	return sortedMembers
 }
 
-// resolve returns a step without a negative index, and reports whether it suits the kind of n.
+// resolve converts a negative index in s to one that counts from the start. It also reports whether s applies to n:
+// a name needs an object, and an index needs an array.
 func (n Node) resolve(s Step) (_ Step, suits bool) {
 	if s.Name != nil {
 		return s, n.tag() == tagObject

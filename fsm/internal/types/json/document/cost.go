@@ -20,7 +20,7 @@ const (
 
 	scannedPerUnit = 32 // bytes that are compared, or skipped in a run
 	writtenPerUnit = 8  // bytes of new memory
-	visitedPerUnit = 4  // bytes of a container, whose values may be as small as two
+	visitedPerUnit = 4  // bytes of a container, whose values may be as small as two bytes
 )
 
 // Estimates of the memory that large values take beyond their Size, in bytes.
@@ -63,8 +63,8 @@ func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked
 // WorkChild returns the work of Child.
 func (n Node) WorkChild(s Step) int64 { return n.WorkLen() + int64(len(s.Name)/scannedPerUnit) }
 
-// WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. Calling it costs as
-// much as Work returns.
+// WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. WorkDecoding
+// itself costs n.Work() to call.
 func (n Node) WorkDecoding() int64 {
 	switch {
 	case n.Kind() == Float && bytes.HasPrefix(n.packed[max(0, len(n.packed)-len("e-308")):], []byte("e-3")): // perhaps subnormal

@@ -14,5 +14,5 @@
 // change. A command computes a new root, and gives it to the Document once nothing can fail. A view keeps the old root.
 // Document.Overwrite is the one exception: it changes bytes in place, in pages that no view sees.
 //
-// The shape of a tree depends on its history, and differs between nodes. Nothing that this package returns or counts depends on it.
+// The shape of a tree depends on its history, and differs between cluster nodes. No result or work count depends on the shape.
 package document

@@ -29,7 +29,7 @@ func New(root Node) *Document {
 // Root returns the whole value.
 func (d *Document) Root() Node { return d.root }
 
-// SetRoot replaces the whole value with a new one, or with what an Editor has made of Root.
+// SetRoot replaces the whole value with a new one, or with an edited copy of Root.
 func (d *Document) SetRoot(root Node) {
 	size, room := root.Size(), cap(d.root.packed)
 	switch {
@@ -90,7 +90,7 @@ func (g generation) ownPage(link **page) *page {
 	return *link
 }
 
-// Len returns the number of elements used to count the work of copying or saving the document.
+// Len returns a nominal number of elements, from which the work of copying or saving the document is computed.
 func (d *Document) Len() int { return 1 + d.root.Size()/scannedPerUnit }
 
 // Bytes estimates the memory of the document.

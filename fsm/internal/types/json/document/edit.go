@@ -43,7 +43,8 @@ func (ed Editor) Insert(array Node, index int, v Node) Node {
 func (ed Editor) Slice(array Node, from, to int) Node {
 	kept := to - from
 	length := array.Len()
-	if length-kept <= kept/(workPages/workValue) {
+	removingIsCheaper := length-kept <= kept/(workPages/workValue)
+	if removingIsCheaper {
 		for range length - to {
 			array = ed.Remove(array, Step{Index: to})
 		}

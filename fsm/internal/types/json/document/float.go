@@ -43,7 +43,7 @@ func ieeeFormat(width int) FloatFormat {
 
 // value returns the number with the given bits, or NaN if that is not finite.
 func (ff FloatFormat) value(bits uint64) float64 {
-	infinite := 1<<ff.exponent - 1
+	infinite := 1<<ff.exponent - 1 // the exponent field of infinity and NaN; half of it is the bias
 	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
 	if exponent == infinite {
 		return math.NaN()
@@ -58,8 +58,8 @@ func (ff FloatFormat) value(bits uint64) float64 {
 	return f
 }
 
-// shortest is like value, but for an element of a typed array. Redis shows that with the fewest digits that distinguish it from its
-// neighbours in the format: 0.3, not 0.30000001192092896. Clients should see the same here.
+// shortest is like value, but for an element of a typed array. Redis shows such an element with the fewest digits that distinguish it
+// from its neighbours in the format: 0.3, not 0.30000001192092896. Clients should see the same here.
 func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 	f := ff.value(bits)
 	rounded := func(decimals int) float64 {
@@ -91,7 +91,8 @@ func (ff FloatFormat) nearest(f float64) uint64 {
 	}
 	exponent := max(1, math.Ilogb(f)+infinite/2)
 	significand := uint64(math.RoundToEven(math.Ldexp(math.Abs(f), ff.fraction+infinite/2-exponent)))
-	return sign | min(uint64(exponent-1)<<ff.fraction+significand, uint64(infinite)<<ff.fraction) // its leading bit adds 1 to the exponent
+	magnitude := uint64(exponent-1)<<ff.fraction + significand // the significand's leading bit adds 1 to the exponent
+	return sign | min(magnitude, uint64(infinite)<<ff.fraction)
 }
 
 // Round returns n with some numbers rounded to a format: the leading numbers of each array, which Redis would store in a typed array.

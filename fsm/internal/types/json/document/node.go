@@ -86,7 +86,7 @@ func stringTag(s []byte) byte {
 	return tagString
 }
 
-// NotifyIfEmpty returns an empty array for an array, and an empty object for an object.
+// Emptied returns an empty array for an array, and an empty object for an object.
 func (n Node) Emptied() Node { return Node{packed: []byte{n.tag()}} }
 
 func (n Node) tag() byte {
@@ -121,7 +121,7 @@ func (n Node) Kind() Kind {
 // IsNumber reports whether the value is an Int or a Float.
 func (n Node) IsNumber() bool { return n.Kind() == Int || n.Kind() == Float }
 
-// IsInteger reports whether the value is an Int, or a Float that was written as an integer and fits uint64. Its text has all digits.
+// IsInteger reports whether the value is an Int, or a Float that was written as an integer and fits uint64. Both print exactly.
 func (n Node) IsInteger() bool { return n.Kind() == Int || n.tag() == tagUnsigned }
 
 // IsContainer reports whether the value is an array or an object.
@@ -166,7 +166,7 @@ func (n Node) Len() int {
 	return len(n.Text())
 }
 
-// Size returns the bytes that the value has, or would have, when packed. That is about the length of its text. It takes constant time.
+// Size returns the value's size in bytes when packed, which is about the length of its text. It takes constant time.
 func (n Node) Size() int {
 	if n.tree != nil {
 		return n.tree.size

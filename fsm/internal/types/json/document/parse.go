@@ -17,8 +17,8 @@ func Parse(text []byte, m Meter) (Node, error) {
 	return ParseInto(&scratch, text, m)
 }
 
-// ParseInto is like Parse with a buffer, which it may enlarge. The result is valid until the buffer is used again. An Editor and a
-// Document copy what they need of it.
+// ParseInto is like Parse, but builds the value in scratch, which it may grow. The result is valid until scratch is used again.
+// Editors and Documents copy the parts that they keep.
 func ParseInto(scratch *[]byte, text []byte, m Meter) (Node, error) {
 	m.Spend(int64(len(text) / writtenPerUnit))
 	if !utf8.Valid(text) {
@@ -201,13 +201,14 @@ func (p *parser) escape() (rune, error) {
 	switch {
 	case err != nil || !utf16.IsSurrogate(high):
 		return high, err
-	case high >= 0xdc00:
+	case high >= 0xdc00: // a low surrogate cannot come first
 		return 0, p.fail(errSurrogate)
 	case !p.accept('\\') || !p.accept('u'):
 		return 0, p.unexpected(errNoSurrogate, errEndInString)
 	}
 	low, err := p.hex()
-	if r := utf16.DecodeRune(high, low); err != nil || r != utf8.RuneError {
+	r := utf16.DecodeRune(high, low)
+	if err != nil || r != utf8.RuneError {
 		return r, err
 	}
 	return 0, p.fail(errSurrogate)
@@ -263,7 +264,7 @@ func (p *parser) number() error {
 	return p.decimal(p.text[from:p.at])
 }
 
-// integer adds an integer, and reports whether it fits int64 or uint64. -0 does not.
+// integer adds the number if it fits int64 or uint64, and reports whether it did. It rejects -0, which is stored as a float.
 func (p *parser) integer(digits []byte) bool {
 	if digits[0] != '-' {
 		u, err := strconv.ParseUint(string(digits), 10, 64)
@@ -297,8 +298,8 @@ func (p *parser) decimal(digits []byte) error {
 // parseFloat returns the same result as strconv.ParseFloat, but is fast for subnormal numbers as appendFloat writes them
 // (BenchmarkText). A short command can store millions of these, and no work limit protects the loading of a snapshot.
 //
-// It reads a number that is 1e300 times as large, and scales that down. This guess is off by at most two steps. The right one among its
-// neighbours prints as the same digits.
+// It reads a number that is 1e300 times as large, and scales that down. This guess is off by at most two units in the last place,
+// so it tries the neighbours until one of them prints as the given digits.
 func parseFloat(digits []byte) (float64, error) {
 	if at := len(digits) - len("e-308"); at > 0 && bytes.HasPrefix(digits[at:], []byte("e-3")) {
 		large, _ := strconv.ParseFloat(string(digits[:at])+"e-"+string(digits[at+len("e-3"):]), 64) // a wrong guess does no harm

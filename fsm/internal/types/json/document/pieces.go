@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A piece is the tag of the root, followed by operations that continue the document in the order of its text. Each piece starts at
+// A piece is the tag of the root, followed by operations that extend the document in document order. Each piece starts at
 // the root, so the target needs nothing but the document. In an array, the names are empty.
 const (
 	opAdd   = '+' // followed by a name and a text: appends a child
@@ -136,8 +136,8 @@ func addPiece(v module.Value, piece []byte, _ *value.Memory, work Meter) (_ modu
 	return d, true
 }
 
-// A pieceReader runs the operations of a piece. Its methods return a modified copy of a container, whose depth is given by the
-// argument nesting.
+// A pieceReader runs the operations of a piece. Its methods take a container and its nesting depth, and return a modified copy
+// of the container.
 type pieceReader struct {
 	wire.Reader
 	ed      Editor
@@ -161,7 +161,7 @@ func (r *pieceReader) fill(container Node, nesting int) (_ Node, ok bool) {
 	return container, ok
 }
 
-// location reads a name, and returns the path to that member or to the last element.
+// location reads a name, and returns the step to that member or to the last element.
 func (r *pieceReader) location(container Node) (_ Location, ok bool) {
 	name := r.Bytes()
 	if container.Kind() == Array {
@@ -181,7 +181,7 @@ func (r *pieceReader) add(container Node, nesting int) (_ Node, ok bool) {
 		return r.ed.Insert(container, container.Len(), v), true
 	}
 	grown := r.ed.Set(container, at, v)
-	return grown, grown.Len() > container.Len()
+	return grown, grown.Len() > container.Len() // a duplicate name is invalid
 }
 
 func (r *pieceReader) enter(container Node, nesting int) (_ Node, ok bool) {

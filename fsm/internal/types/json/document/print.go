@@ -126,6 +126,7 @@ func appendFloat(dst []byte, f float64) []byte {
 		return dst
 	}
 	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
+	// Remove the plus sign and leading zeros from the exponent.
 	at := bytes.LastIndexByte(dst, 'e') + 1
 	if dst[at] == '-' {
 		at++
@@ -133,7 +134,7 @@ func appendFloat(dst []byte, f float64) []byte {
 	return append(dst[:at], bytes.TrimLeft(dst[at:], "+0")...)
 }
 
-// A Style is the white space of a text. The zero Style has none.
+// A Style defines the white space in JSON text. The zero Style adds no white space.
 type Style struct {
 	Indent  []byte // written once per level, before a child and before a closing bracket
 	Newline []byte // before the indentation
@@ -162,7 +163,7 @@ func (p *Printer) Measuring() bool { return p.omitted > 0 }
 // Overflowed reports whether the text is longer than Limit. If so, it is incomplete.
 func (p *Printer) Overflowed() bool { return p.Len() > p.Limit }
 
-// keeps reports whether about size more bytes go into Text.
+// keeps reports whether the next size bytes should be stored in Text, rather than only measured. size may be an estimate.
 func (p *Printer) keeps(size int) bool {
 	return p.Keep == 0 || !p.Measuring() && len(p.Text)+size <= p.Keep
 }

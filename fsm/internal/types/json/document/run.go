@@ -33,12 +33,12 @@ type entry struct {
 // size returns what the entry adds to the Size of its container.
 func (e entry) size() int { return fieldSize(e.name.Size()) + fieldSize(e.value.Size()) }
 
-// fieldSize returns the bytes of a packed value together with its length, and 0 for 0.
+// fieldSize returns the size of a packed value plus its uvarint length prefix, or 0 if size is 0.
 func fieldSize(size int) int { return (bits.Len(uint(size))+6)/7 + size }
 
 func (r *run) more() bool { return len(r.data) > 0 }
 
-// fieldAt returns where the packed bytes of the field at an offset begin and end. Its length has at most two bytes.
+// fieldAt returns where the packed bytes of the field at an offset begin and end. The length prefix has at most two bytes.
 func fieldAt(data []byte, offset int) (from, to int) {
 	size := int(data[offset])
 	if size >= 0x80 {
@@ -133,7 +133,7 @@ func (r *run) seek(l layout, name []byte) (skipped int) {
 	return skipped
 }
 
-// sameName compares the last bytes first, because the names in an object often begin alike.
+// sameName reports whether a equals b. It compares the last bytes first, because the names in an object often share a prefix.
 func sameName(a, b []byte) bool {
 	if len(a) != len(b) {
 		return false
@@ -176,7 +176,7 @@ func (r run) append(l layout, e entry) run {
 	return r
 }
 
-// clone returns a copy that keeps none of the arrays of r alive.
+// clone returns a copy that does not keep r's backing arrays alive.
 func (r run) clone() run { return run{slices.Concat(r.data), slices.Concat(r.large)} }
 
 // A splice removes the entry at a position, inserts one there, or both.

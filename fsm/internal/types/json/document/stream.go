@@ -2,7 +2,7 @@ package document
 
 import "slices"
 
-// streamJSON passes the text of AppendJSON to emit in short pieces, each of which is valid during the call.
+// streamJSON passes the text of AppendJSON to emit in short pieces. Each piece is valid only until emit returns.
 func (n Node) streamJSON(emit func([]byte)) {
 	s := textStream{emit: emit}
 	s.value(n)

@@ -64,8 +64,10 @@ func (t *tree) account(e entry, sign int) {
 // leaves copies a run into pages of about equal weight.
 func leaves(l layout, r run) (pages []*page) {
 	for r.more() {
+		pagesLeft := max(1, r.weight()/usualWeight)
+		restWeight := r.weight() - r.weight()/pagesLeft // what should remain after this page
 		rest, count := r, int32(0)
-		for goal := r.weight() - r.weight()/max(1, r.weight()/usualWeight); rest.weight() > goal; count++ {
+		for ; rest.weight() > restWeight; count++ {
 			rest.skip(l, 1)
 		}
 		pages = append(pages, &page{run: r.before(rest).clone(), count: count})
@@ -94,7 +96,7 @@ func rootOf(level []*page) *page {
 	return level[0]
 }
 
-// redistribute returns pages of the usual weight that have the contents of some adjacent pages.
+// redistribute copies the contents of adjacent pages into new pages of the usual weight.
 func redistribute(l layout, pages ...*page) []*page {
 	var all page
 	for _, p := range pages {
@@ -130,7 +132,7 @@ func (p *page) firstName() []byte {
 	return r.field().packed[1:]
 }
 
-// descend returns the child to which a step leads, and the step from there. Its Index must not be negative.
+// descend returns the child to which a step leads, and the step from there. s.Index must not be negative.
 func (p *page) descend(s Step) (i int, next Step) {
 	if s.Name != nil {
 		return p.childFor(s.Name), s
@@ -152,6 +154,7 @@ func (p *page) rank(name []byte) (position int) {
 	if skipped := r.seek(sortedMembers, name); r.more() {
 		return position + skipped
 	}
+	// The name is not in the leaf, so count the smaller names.
 	for r = p.run; r.more() && bytes.Compare(r.next(sortedMembers).name.Text(), name) < 0; {
 		position++
 	}
@@ -189,7 +192,7 @@ func (p *page) spliced(l layout, s splice) *page {
 	switch {
 	case children[i].isHeavy():
 		children = slices.Concat(children[:i], redistribute(l, children[i]), children[i+1:])
-	case children[i].weight() < min(minWeight, p.children[i].weight()):
+	case children[i].weight() < min(minWeight, p.children[i].weight()): // it shrank and is too light, so merge it with a neighbour
 		i = max(0, i-1)
 		children = slices.Concat(children[:i], redistribute(l, children[i:i+2]...), children[i+2:])
 	}

@@ -54,7 +54,7 @@ func (t *term) contains(w *walker, current document.Node, test func(document.Nod
 		current = w.root
 	}
 	inner := walker{root: current, meter: w.meter, visit: func(_ document.Location, n document.Node) bool { return !test(n) }}
-	return !inner.walk(current, t.segments)
+	return !inner.walk(current, t.segments) // the walk stops early if a value passes the test
 }
 
 // An operator is a comparison operator, as it is written.
@@ -85,7 +85,7 @@ func (c *comparison) relates(a, b document.Node, m module.Meter) bool {
 		}
 		p := c.pattern
 		if c.right.origin != fromConstant {
-			p, _ = compile(b.Text(), m) // what a document contains cannot make a path invalid
+			p, _ = compile(b.Text(), m) // an invalid pattern in a document is not an error; it matches nothing
 		}
 		return p != nil && p.matches(a.Text(), m)
 	}

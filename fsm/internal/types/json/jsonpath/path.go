@@ -94,13 +94,13 @@ func Parse(text []byte, m module.Meter) (*Path, error) {
 	return path, nil
 }
 
-// Simple appends the steps of a path such as $.a["b"][0] to dst. They refer to text. If ok is false, the path needs Parse, or has more steps
-// than dst has room for.
+// Simple appends the steps of a path such as $.a["b"][0] to dst. The names in the steps point into text. If ok is false,
+// the path needs Parse, or has more steps than dst has room for.
 func Simple(dst document.Location, text []byte) (_ document.Location, ok bool) {
-	const longest = 256 // so that there is no work to count
+	const maxLen = 256 // short enough that the work need not be counted
 	s := scanner{text: text}
 	switch {
-	case len(text) == 0 || len(text) > longest:
+	case len(text) == 0 || len(text) > maxLen:
 		return nil, false
 	case !IsLegacy(text) || IsRoot(text):
 		s.at++

@@ -22,7 +22,8 @@ type pattern struct {
 	size       int64
 }
 
-// compile returns nil for an invalid expression, which in Redis matches nothing. For an unsupported expression, it also says why.
+// compile compiles a regular expression. It returns nil for an invalid expression, which in Redis matches nothing.
+// For an unsupported expression, it returns nil and the reason.
 func compile(text []byte, m module.Meter) (_ *pattern, unsupported string) {
 	m.Spend(int64(len(text)))
 	size := patternSize(text)
@@ -56,10 +57,10 @@ func patternSize(text []byte) int64 {
 			continue
 		}
 		s := scanner{text: text, at: i + 1}
-		least, _ := s.integer()
+		minCount, _ := s.integer()
 		s.accept(",")
-		most, _ := s.integer()
-		if count := int64(min(max(1, least, most), maxRepeats)); text[i-1] == ')' {
+		maxCount, _ := s.integer()
+		if count := int64(min(max(1, minCount, maxCount), maxRepeats)); text[i-1] == ')' {
 			size = min(size*count, int64(i)*maxRepeats)
 		} else {
 			size += count
@@ -68,9 +69,10 @@ func patternSize(text []byte) int64 {
 	return size
 }
 
+// unsupportedIn returns an error text if the meaning of an expression may depend on the version of Unicode, and "" otherwise.
 func unsupportedIn(text []byte) string {
 	const beyondLatin = 0xc6 // the first byte of U+0180; Unicode still adds cases to letters from that point on
-	folds, wide := false, false
+	ignoresCase, mayBeWide := false, false
 	for i := 0; i < len(text); i++ {
 		rest := text[i+1:]
 		switch {
@@ -78,15 +80,15 @@ func unsupportedIn(text []byte) string {
 			if rest[0] == 'p' || rest[0] == 'P' || rest[0] == 'Q' {
 				return errPatternEscape
 			}
-			wide = wide || isDigit(rest[0]) || bytes.HasPrefix(rest, []byte("x{"))
+			mayBeWide = mayBeWide || isDigit(rest[0]) || bytes.HasPrefix(rest, []byte("x{"))
 			i++
 		case text[i] == '(' && bytes.HasPrefix(rest, []byte("?")):
-			folds = folds || bytes.HasPrefix(bytes.TrimLeft(rest, "?msU"), []byte("i"))
+			ignoresCase = ignoresCase || bytes.HasPrefix(bytes.TrimLeft(rest, "?msU"), []byte("i"))
 		case text[i] >= beyondLatin:
-			wide = true
+			mayBeWide = true
 		}
 	}
-	if folds && wide {
+	if ignoresCase && mayBeWide {
 		return errPatternFolding
 	}
 	return ""

@@ -58,14 +58,14 @@ func (s *scanner) name() []byte {
 	return s.text[from:s.at]
 }
 
-// quoted reads a string in single or double quotes, or returns nil. Only its quote and the backslash can be escaped.
+// quoted reads a string in single or double quotes, or returns nil. Only the enclosing quote and the backslash can be escaped.
 func (s *scanner) quoted() []byte {
 	s.skipSpace()
 	quote := s.peek()
 	if quote != '"' && quote != '\'' {
 		return nil
 	}
-	var unescaped []byte // the text before from
+	var unescaped []byte // the part of the string before index from, once an escape has been seen
 	for from, i := s.at+1, s.at+1; i < len(s.text); i++ {
 		switch s.text[i] {
 		case quote:

@@ -1,11 +1,11 @@
-// Package catalog has the search indexes of a machine: their names and aliases, and the work that keeps them equal to database 0.
+// Package catalog has the search indexes of a machine: their names and aliases, and the work that keeps them in sync with database 0.
 //
 // An index is replicated state, and changes only while an entry is applied:
 //
 //  1. The machine reports each key that changes (KeyChanged), and calls Update before the next command runs.
-//  2. A new or altered index has a scan over the keys that exist. The leader proposes one Build after another. Rule 1 holds meanwhile,
+//  2. A new or altered index scans the existing keys. The leader proposes one Build after another. Rule 1 holds meanwhile,
 //     and it does no harm to index a key twice. So the index is complete when the scan ends.
-//  3. Indexes also have the keys of hidden slots, which searches leave out. So giving or taking slots costs no indexing.
+//  3. Indexes also contain the keys of hidden slots, which searches skip. So handing over slots requires no indexing.
 //  4. A key for which there is no memory stays out of an index. The scan begins again, and does not pass the key until it fits.
 //
 // In a sharded cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
@@ -43,7 +43,7 @@ type Index struct {
 // revisions are values of Catalog.revision. They are the same in all groups.
 type revisions struct {
 	created uint64
-	altered uint64 // or created
+	altered uint64 // equal to created if the index was never altered
 	scanned uint64 // of the last change that has asked for a scan; 0 if none has
 }
 
@@ -105,7 +105,7 @@ func (c *Catalog) Create(def *schema.Definition) {
 	c.addUp()
 }
 
-// Alter gives an index a definition with more fields. Without rescan, a key gets them only when it changes.
+// Alter gives an index a definition with more fields. Without rescan, a key's new fields are indexed only when it next changes.
 func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
 	x.Extend(def)
 	c.revise(x, rescan)

@@ -54,7 +54,7 @@ func Decode(b []byte) (c Catalog, err error) {
 		if err != nil {
 			return Catalog{}, err
 		}
-		if i, _ := c.findIndex(x.Name()); i < len(c.indexes) {
+		if i, _ := c.findIndex(x.Name()); i < len(c.indexes) { // a duplicate, or out of order
 			return Catalog{}, errFormat
 		}
 		c.indexes = append(c.indexes, x)
@@ -74,7 +74,7 @@ func Decode(b []byte) (c Catalog, err error) {
 }
 
 func decodeIndex(r *wire.Reader) (*Index, error) {
-	at := revisions{r.Uvarint(), r.Uvarint(), r.Uvarint()}
+	revs := revisions{created: r.Uvarint(), altered: r.Uvarint(), scanned: r.Uvarint()}
 	var args [][]byte
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		args = append(args, r.Bytes())
@@ -86,12 +86,12 @@ func decodeIndex(r *wire.Reader) (*Index, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the definition of the index %.64q: %w", args[0], err)
 	}
-	x := &Index{Index: index.New(def), revisions: at, scan: scan{running: at.scanned != 0}}
+	x := &Index{Index: index.New(def), revisions: revs, scan: scan{running: revs.scanned != 0}}
 	x.measure()
 	return x, nil
 }
 
-// Adopt replaces the definitions and aliases with those of next, a result of Decode. An index that both have keeps its contents.
+// Adopt replaces the definitions and aliases with those of next, a result of Decode. An index that is in both keeps its contents.
 func (c *Catalog) Adopt(next Catalog) {
 	for _, x := range next.indexes {
 		old := c.Named(x.Name())
@@ -111,7 +111,7 @@ func (c *Catalog) Adopt(next Catalog) {
 }
 
 // SaveContents calls emit with the pieces from which LoadContents restores the indexes. A piece is valid during the call. It begins with the
-// position of its index. The first piece of an index has its scan, and the others are those of index.Index.Save.
+// position of its index. An index's first piece holds the state of its scan, and the others come from index.Index.Save.
 func (c *Catalog) SaveContents(emit func(piece []byte)) {
 	var b []byte
 	for i, x := range c.indexes {
@@ -153,7 +153,7 @@ func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
 	r := wire.NewReader(pieces[0])
 	x.scan = scan{}
 	if r.Len() > 0 {
-		x.scan = scan{true, r.Uvarint(), r.Uvarint()}
+		x.scan = scan{running: true, cursor: r.Uvarint(), visited: r.Uvarint()}
 	}
 	if !r.Done() {
 		return errFormat

@@ -61,8 +61,8 @@ func (c *Catalog) Outdated() bool { return len(c.changed) > 0 || c.overhead > 0 
 
 // Update indexes the keys that have changed, and returns its work.
 //
-// The keys cannot be changed back, and one command can change many large ones that are in many indexes. So after updateWork, each index that
-// is still behind is emptied, and built again in steps. Its searches wait meanwhile, but the other commands do not.
+// The changes cannot be undone, and one command can change many large keys that are in many indexes. So once the work exceeds
+// updateWork, each index that is still out of date is emptied and rebuilt in steps. Searches on it wait, but other commands do not.
 func (c *Catalog) Update(db *keyspace.Database, l Limits) (work int64) {
 	if len(c.changed) > 0 {
 		work = c.updateWithin(db, l, updateWork)
@@ -92,7 +92,7 @@ func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (
 	return p.work
 }
 
-// A pass is one call of Update or Build. Its Room is what is left.
+// A pass is one call of Update or Build. Its Room shrinks as the indexes grow.
 type pass struct {
 	Limits
 	catalog *Catalog
@@ -116,7 +116,7 @@ func (p *pass) update(x *Index, key []byte) (fits bool) {
 	return fits
 }
 
-// Estimate returns the work of Update for a typical document with a key.
+// Estimate returns the work of Update for a typical document stored under key.
 func (c *Catalog) Estimate(key []byte) (work int64) {
 	const perField, perGraph = 100, 20_000
 	for _, x := range c.indexes {
@@ -152,7 +152,7 @@ func (c *Catalog) Building() bool { return slices.ContainsFunc(c.indexes, (*Inde
 // A Stall names an index whose scan cannot advance, and the key for which there is no room.
 type Stall struct{ Index, Key string }
 
-// Build advances the scans by a bounded step, and returns its work. They share the step, so a small index need not wait for a large one.
+// Build advances the scans by a bounded step, and returns its work. The scans share it, so a small index need not wait for a large one.
 // It leaves out the indexes named in skip. If scans meet keys for which there is no room, it returns the first such Stall.
 func (c *Catalog) Build(db *keyspace.Database, l Limits, skip ...string) (work int64, first *Stall) {
 	p := pass{catalog: c, db: db, Limits: l}

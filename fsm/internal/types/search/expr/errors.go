@@ -41,8 +41,8 @@ func errArgumentType(name string, i int) error {
 }
 
 func errArgumentCount(f *function, n int) error {
-	if f.least == f.most {
-		return errorf("Function '%s' expects %d arguments, but got %d", f.name, f.least, n)
+	if f.minArgs == f.maxArgs {
+		return errorf("Function '%s' expects %d arguments, but got %d", f.name, f.minArgs, n)
 	}
-	return errorf("Function '%s' expects between %d and %d arguments, but got %d", f.name, f.least, f.most, n)
+	return errorf("Function '%s' expects between %d and %d arguments, but got %d", f.name, f.minArgs, f.maxArgs, n)
 }

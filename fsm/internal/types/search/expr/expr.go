@@ -65,7 +65,7 @@ type node interface {
 	eval(ev *evaluation) (Value, error)
 }
 
-// eval evaluates a node. It also counts what the node's parent may do with the result: one pass over its bytes, and a conversion.
+// eval evaluates a node. It also counts the work that the node's parent may do on the result: one pass and a conversion.
 func (ev *evaluation) eval(n node) (Value, error) {
 	ev.meter.Spend(workNode)
 	v, err := n.eval(ev)

@@ -11,10 +11,10 @@ import (
 const workCall = 16
 
 type function struct {
-	name        string
-	least, most int    // number of arguments
-	kinds       string // kinds of the first arguments: s for a string, n for a number, and a dot for anything
-	run         body
+	name             string
+	minArgs, maxArgs int    // number of arguments
+	kinds            string // kinds of the first arguments: s for a string, n for a number, and a dot for anything
+	run              body
 }
 
 // A body calculates a function. The number and the kinds of the arguments have been checked.

@@ -33,7 +33,7 @@ func (n not) eval(ev *evaluation) (Value, error) {
 // logical is && or ||.
 type logical struct {
 	left, right node
-	decisive    bool // the value of left for which right is not evaluated
+	decisive    bool // the value of left that short-circuits: true for ||, false for &&
 }
 
 func (n logical) eval(ev *evaluation) (Value, error) {
@@ -104,7 +104,8 @@ func (n comparison) eval(ev *evaluation) (Value, error) {
 	case order == 0:
 		return Bool(strings.HasSuffix(n.operator, "=")), nil
 	}
-	return Bool((order < 0) == (n.operator[0] == '<')), nil
+	wantsLess := n.operator[0] == '<'
+	return Bool((order < 0) == wantsLess), nil
 }
 
 // compareOperands compares two values for the comparison operators. If one is a number, the other is converted to a number, which

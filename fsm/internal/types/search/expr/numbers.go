@@ -29,7 +29,7 @@ func (ev *evaluation) calculate(operator byte, x, y float64) float64 {
 	return elementary.Pow(x, y)
 }
 
-// ofNumber makes a function that returns NaN for anything but a number.
+// ofNumber turns f into the body of a function. The body returns NaN if its argument is not a number.
 func ofNumber(f func(float64) float64) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		if x, ok := args[0].Float(); ok {
@@ -39,7 +39,7 @@ func ofNumber(f func(float64) float64) body {
 	}
 }
 
-// log2 is exact for powers of two.
+// log2 returns the binary logarithm of x. It is exact for powers of two.
 func log2(x float64) float64 {
 	if fraction, exponent := math.Frexp(x); fraction == 0.5 {
 		return float64(exponent - 1)

@@ -50,7 +50,7 @@ func precedence(operator string) int {
 	return 0
 }
 
-// A parser works by precedence climbing. After the first error it sees only the end of the text, so all its methods return soon.
+// A parser works by precedence climbing. After the first error it jumps to the end of the text, so all its methods return soon.
 type parser struct {
 	text          string
 	meter         module.Meter
@@ -97,13 +97,13 @@ func (p *parser) expect(text string) {
 }
 
 // expression parses operands that are joined by operators of at least the given precedence.
-func (p *parser) expression(least int) node {
+func (p *parser) expression(minPrecedence int) node {
 	p.depth++
 	if p.depth > maxDepth {
 		return p.fail(errTooComplex)
 	}
 	left := p.operand()
-	for binds := precedence(p.next.text); binds >= least; binds = precedence(p.next.text) {
+	for binds := precedence(p.next.text); binds >= minPrecedence; binds = precedence(p.next.text) {
 		operator := p.advance().text
 		right := p.expression(min(binds+1, bindsPower)) // only ^ is right-associative
 		switch binds {
@@ -173,7 +173,7 @@ func (p *parser) invocation(name string) node {
 		args = append(args, p.expression(bindsOr))
 	}
 	p.expect(")")
-	if len(args) < f.least || len(args) > f.most {
+	if len(args) < f.minArgs || len(args) > f.maxArgs {
 		return p.fail(errArgumentCount(f, len(args)))
 	}
 	switch f.name {

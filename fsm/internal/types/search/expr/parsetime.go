@@ -48,7 +48,7 @@ func (r *timeReader) dateVerb(verb byte) (known bool) {
 	case 'Y':
 		r.year = r.number(0, 9999)
 	case 'y':
-		r.year = 1969 + (r.number(0, 99)+31)%100
+		r.year = 1969 + (r.number(0, 99)+31)%100 // 69 to 99 are in the 1900s, and 0 to 68 in the 2000s
 	case 'm':
 		r.month = r.number(1, 12)
 	case 'b', 'B':
@@ -97,16 +97,16 @@ func (r *timeReader) clockVerb(verb byte) (known bool) {
 	return true
 }
 
-// number reads a number that has no more digits than most has.
-func (r *timeReader) number(least, most int) int {
+// number reads a number from minValue to maxValue. It consumes at most as many digits as maxValue has.
+func (r *timeReader) number(minValue, maxValue int) int {
 	r.skip(isSpace)
 	n, i := 0, 0
-	for room := most; room > 0 && i < len(r.rest) && isDigit(r.rest[i]); room /= 10 {
+	for room := maxValue; room > 0 && i < len(r.rest) && isDigit(r.rest[i]); room /= 10 {
 		n = 10*n + int(r.rest[i]-'0')
 		i++
 	}
 	r.rest = r.rest[i:]
-	r.failed = r.failed || i == 0 || n < least || n > most
+	r.failed = r.failed || i == 0 || n < minValue || n > maxValue
 	return n
 }
 

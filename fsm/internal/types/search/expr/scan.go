@@ -59,7 +59,7 @@ func numberLength(s string) int {
 		n = skip(s, n+1, isDigit)
 	}
 	if n+1 < len(s) && lower(s[n]) == 'e' {
-		n = skip(s, n+2, isDigit) // after the sign or the first digit; the conversion rejects any other byte
+		n = skip(s, n+2, isDigit) // s[n+1] should be a sign or a digit; if it is not, the conversion fails later
 	}
 	return n
 }

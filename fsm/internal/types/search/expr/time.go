@@ -22,7 +22,7 @@ func toTime(v Value) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// ofTime makes a function that returns null for anything but a time in 1970 or later.
+// ofTime turns f into the body of a function. The body returns null unless its argument is a time in 1970 or later.
 func ofTime[T ~int | ~int64](f func(time.Time) T) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		t, ok := toTime(args[0])
@@ -93,7 +93,7 @@ func formatTime(ev *evaluation, args []Value) (Value, error) {
 	return String(b.String()), err
 }
 
-// formatVerb returns "" for an unknown verb.
+// formatVerb formats t according to one strftime verb. It returns "" for an unknown verb.
 func formatVerb(t time.Time, verb byte) string {
 	isoYear, isoWeek := t.ISOWeek()
 	sinceSunday, sinceMonday := int(t.Weekday()), int(t.Weekday()+6)%7

@@ -127,8 +127,8 @@ func (v Value) WorkFloat() (units int64) {
 	return units
 }
 
-// Text returns a string, or a number as replies show it: an integer with all digits, and any other with 12. For other values it
-// returns "".
+// Text returns a string as it is, or formats a number as replies show it: an integer in full, and any other number with 12
+// significant digits. For other values it returns "".
 func (v Value) Text() string {
 	if v.kind != KindNumber {
 		return v.text

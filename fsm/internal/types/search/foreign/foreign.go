@@ -1,7 +1,8 @@
 // Package foreign reads index definitions that come from RediSearch: from its RDB files, and from its replication stream.
 //
-// RediSearch stores only definitions, and indexes the keys again when it loads them. So an index becomes the commands that create it. This
-// package translates every option that affects results. Package schema then decides whether redraft can build the index.
+// RediSearch stores only definitions, and indexes the keys again when it loads them. So an index is converted to the commands that
+// create it. This package translates every option that affects results. Package schema then decides whether redraft
+// can build the index.
 package foreign
 
 import (

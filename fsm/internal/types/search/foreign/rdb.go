@@ -36,7 +36,7 @@ const (
 	isTemporary       = 0x200
 )
 
-// languages are in the order of their numbers.
+// languages lists the languages in the order in which RediSearch numbers them.
 const languages = `english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian irish
 	lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish tagalog malay`
 
@@ -130,7 +130,7 @@ func (d decoder) skip(n int) {
 	}
 }
 
-// text reads a string. Most are stored with the zero byte that ends them in C.
+// text reads a string. Most strings are stored with their terminating NUL byte, which text removes.
 func (d decoder) text() string { return strings.TrimSuffix(string(d.String()), "\x00") }
 
 func (d decoder) texts() (list []string) {
@@ -158,7 +158,7 @@ func counted(option string, list []string) []string {
 	return append([]string{option, strconv.Itoa(len(list))}, list...)
 }
 
-// A flag is a bit of the format, and the words of its option.
+// A flag pairs a bit in the RDB encoding with the FT.CREATE option that it stands for.
 type flag struct {
 	bit   uint64
 	words string

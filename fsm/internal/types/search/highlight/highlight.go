@@ -71,7 +71,10 @@ func (o Summary) Of(s string, matches []Span, tags Tags) string {
 		if i+1 < len(best) {
 			limit = best[i+1].start()
 		}
-		passage := Span{wordsStart(s, max(written, f.start()-context), f.start()), wordsEnd(s, f.end(), min(limit, f.end()+context+1))}
+		passage := Span{
+			Start: wordsStart(s, max(written, f.start()-context), f.start()),
+			End:   wordsEnd(s, f.end(), min(limit, f.end()+context+1)),
+		}
 		tags.write(&b, s, passage, f)
 		b.WriteString(o.Separator)
 		written = passage.End
@@ -79,6 +82,7 @@ func (o Summary) Of(s string, matches []Span, tags Tags) string {
 	return b.String()
 }
 
+// choose groups the matches into fragments, and returns the fragments with the most matches, in their original order.
 func (o Summary) choose(matches []Span) []fragment {
 	var all []fragment
 	for len(matches) > 0 {
@@ -111,8 +115,8 @@ func wordsStart(s string, from, to int) int {
 	return to - len(strings.TrimLeftFunc(context, isSeparator))
 }
 
-// wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is none, one separator stays,
-// as in Redis.
+// wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is no such word, it keeps
+// one separator, as Redis does.
 func wordsEnd(s string, from, to int) int {
 	context := strings.TrimRightFunc(s[from:to], isLetter)
 	return from + max(len(strings.TrimRightFunc(context, isSeparator)), min(1, len(context)))

@@ -41,7 +41,7 @@ const (
 	present
 )
 
-// cell returns a cell of a record, which may be nil.
+// cell returns the cell at a position, or a zero cell if r is nil or has no such cell.
 func (r *record) cell(position int) cell {
 	if r == nil || position >= len(r.cells) {
 		return cell{}
@@ -49,7 +49,7 @@ func (r *record) cell(position int) cell {
 	return r.cells[position]
 }
 
-// bytes estimates the memory of the record, and of its places in documents.
+// bytes estimates the memory of the record, including its entries in the tables of type documents.
 func (r *record) bytes() int64 {
 	const perRecord, perCell = 144, 64
 	n := perRecord + len(r.key) + len(r.payload)
@@ -106,29 +106,30 @@ func (d *documents) newID() uint32 {
 	return d.free.Minimum()
 }
 
-// replace stores the record of an id. One of old and now may be nil.
-func (d *documents) replace(id uint32, old, now *record) (work int64) {
-	d.records.Set(id, now)
-	var from, to int64 // deadlines
+// replace stores the record of an id. Either old or updated may be nil, but not both.
+func (d *documents) replace(id uint32, old, updated *record) (work int64) {
+	d.records.Set(id, updated)
+	var oldDeadline, newDeadline int64
 	if old != nil {
-		from = old.deadline
+		oldDeadline = old.deadline
 		d.length -= old.length
 		d.bytes -= old.bytes()
 		d.words -= old.words()
 	} else {
-		d.ids.Set(now.key, id)
+		d.ids.Set(updated.key, id)
 		d.free.Remove(id)
 	}
-	if now != nil {
-		to = now.deadline
-		d.length += now.length
-		d.bytes += now.bytes()
-		d.words += now.words()
+	if updated != nil {
+		newDeadline = updated.deadline
+		d.length += updated.length
+		d.bytes += updated.bytes()
+		d.words += updated.words()
 	} else {
 		d.ids.Delete(old.key)
 		d.free.Add(id)
 	}
-	return changePresence(d.all, id, old != nil, now != nil) + d.deadlines.Replace(id, deadlineTerms(from), deadlineTerms(to))
+	work = changePresence(d.all, id, old != nil, updated != nil)
+	return work + d.deadlines.Replace(id, deadlineTerms(oldDeadline), deadlineTerms(newDeadline))
 }
 
 func deadlineTerms(at int64) posting.List {
@@ -147,7 +148,7 @@ type failures struct {
 	lastKey, lastReason string                     // kept even after the key is repaired
 }
 
-// set records why a key has failed, or that it has not.
+// set records why a key could not be indexed. A nil err clears the key's failure.
 func (f *failures) set(key string, err error) {
 	const perFailure = 64
 	old, had := f.reasons.Get(key)

@@ -31,13 +31,13 @@ func parsePoint(s string, m module.Meter) geo.Point {
 	return p
 }
 
-// pointBits returns the number of a point. A point on the eastern or northern limit would be beyond the grid.
+// pointBits returns the geohash of a point. A point on the eastern or northern limit would fall outside the grid, so it is moved in.
 func pointBits(p geo.Point) uint64 {
 	const margin = 1e-9 // degrees; less than the precision of a point
 	return geo.Encode(geo.Point{Longitude: min(p.Longitude, geo.MaxLongitude-margin), Latitude: min(p.Latitude, geo.MaxLatitude-margin)})
 }
 
-// circleIntervals covers a circle with at most nine squares of a grid. The numbers of the points in a square have the same upper bits.
+// circleIntervals covers a circle with at most nine squares of a grid. The geohashes of the points in a square share their upper bits.
 // geo.Shape.Ranges would not do: like GEOSEARCH in Redis, it misses points near the poles.
 func circleIntervals(circle *geo.Shape) intervals {
 	in := intervals{work: 15, contains: func(term string) bool {
@@ -46,6 +46,7 @@ func circleIntervals(circle *geo.Shape) intervals {
 	}}
 	east, north := extent(circle)
 	lowBits := uint64(1)<<52 - 1 // the bits in which the points of a square differ
+	// Halve the square for as long as the halves are still larger than the circle's extent.
 	for width, height := geo.MaxLongitude, geo.MaxLatitude; lowBits > 0 && width > east && height > north; lowBits >>= 2 {
 		width, height = width/2, height/2
 	}
@@ -55,7 +56,8 @@ func circleIntervals(circle *geo.Shape) intervals {
 				Longitude: math.Remainder(circle.Center.Longitude+x, 360),
 				Latitude:  max(circle.Center.Latitude+y, -geo.MaxLatitude),
 			})
-			if ends := [2]string{posting.UintTerm(n &^ lowBits), posting.UintTerm(n | lowBits)}; !slices.Contains(in.ends, ends) {
+			ends := [2]string{posting.UintTerm(n &^ lowBits), posting.UintTerm(n | lowBits)}
+			if !slices.Contains(in.ends, ends) {
 				in.ends = append(in.ends, ends)
 			}
 		}

@@ -24,7 +24,7 @@ const WorstGrowth = bytesPerTerm + valueCopies
 
 // recordWithin reads all fields, unless the record would exceed old by more than room bytes. old may be nil. A key that cannot
 // be indexed with any amount of memory needs no room: it fits, and err says why it has failed.
-func (r *reader) recordWithin(key string, old *record, room int64) (now *record, fits bool, err error) {
+func (r *reader) recordWithin(key string, old *record, room int64) (updated *record, fits bool, err error) {
 	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
 	var oldTerms, oldBytes int64
 	if old != nil {
@@ -35,18 +35,19 @@ func (r *reader) recordWithin(key string, old *record, room int64) (now *record,
 		}
 	}
 	r.maxKept = min(MaxTerms, oldTerms+room/bytesPerTerm)
-	now, err = r.record(key, len(r.def.Fields), old)
+	updated, err = r.record(key, len(r.def.Fields), old)
 	if r.quota.keptTerms.Reached {
+		// The terms don't fit. Read the key again without keeping them, to find out whether it could be indexed at all.
 		r.checkOnly = true
 		_, err = r.record(key, len(r.def.Fields), nil)
 		r.vectors = nil
 		return nil, err != nil, err
 	}
-	if now != nil && now.bytes()-oldBytes+r.newVectorBytes(old) > room {
+	if updated != nil && updated.bytes()-oldBytes+r.newVectorBytes(old) > room {
 		r.vectors = nil
 		return nil, false, nil
 	}
-	return now, true, err
+	return updated, true, err
 }
 
 // newVectorBytes returns the size of the vectors that were read for fields in which old has none.
@@ -93,7 +94,7 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// EstimateDump is like EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field has all their
+// EstimateDump is like EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field contains all their
 // words, unless the index has only vectors.
 func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)
@@ -127,7 +128,7 @@ func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 	if f.NoStem {
 		return distinct.count
 	}
-	return 2 * distinct.count
+	return 2 * distinct.count // each word may also have a stem
 }
 
 // A sketch counts the distinct hashes of terms, which takes little memory. Collisions make the count a few percent too low.

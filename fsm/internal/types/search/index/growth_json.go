@@ -50,7 +50,8 @@ func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 // being estimated.
 func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 	words := newSketch(len(json))
-	var numbers, inArray int // outside vectors, and since the last bracket
+	var numbers int // numbers outside vectors
+	var inArray int // numbers since the last bracket
 	for len(json) > 0 {
 		n := tokenLen(json)
 		switch c := json[0]; {

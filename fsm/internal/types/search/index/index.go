@@ -56,7 +56,8 @@ func New(def *schema.Definition) *Index {
 	return x
 }
 
-// Extend replaces the definition with a result of its Alter method. A document gets the new fields with its next Update.
+// Extend replaces the definition with def, which must come from Definition.Alter. A document gains the new fields
+// at its next Update.
 func (x *Index) Extend(def *schema.Definition) {
 	for _, f := range def.Fields[len(x.columns):] {
 		c := column{terms: posting.NewTable(), missing: posting.NewTable()}
@@ -112,14 +113,14 @@ func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
 	return work
 }
 
-// UpdateWithin is like Update with room bytes of memory. If the key needs more, it is removed from the index, and fits is false.
+// UpdateWithin is like Update, but may use only room bytes. If the key needs more, it is removed from the index, and fits is false.
 func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (work int64, fits bool) {
 	if !x.def.Covers(key) {
 		return 1, true
 	}
 	name := string(key)
 	id, old := x.documents.find(name)
-	var now *record
+	var updated *record
 	var err error
 	r, ok := newReader(x.def, db, key)
 	if ok {
@@ -127,17 +128,17 @@ func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (wor
 	}
 	fits = true
 	if ok {
-		now, fits, err = r.recordWithin(name, old, room)
+		updated, fits, err = r.recordWithin(name, old, room)
 	}
 	x.failures.set(name, err)
 	work = 2*posting.WorkSeek + int64(len(key)/call.DigitsPerUnit) + r.work
-	if old == nil && now == nil {
+	if old == nil && updated == nil {
 		return work, fits
 	}
 	if old == nil {
 		id = x.documents.newID()
 	}
-	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, now), fits
+	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, updated), fits
 }
 
 // replaceVectors gives a document new vectors, by the position of their field. old may be nil.
@@ -155,15 +156,15 @@ func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.
 }
 
 // replace changes everything about a document except its vectors. Either record may be nil.
-func (x *Index) replace(id uint32, old, now *record) (work int64) {
+func (x *Index) replace(id uint32, old, updated *record) (work int64) {
 	for i, c := range x.columns {
-		from, to := old.cell(i), now.cell(i)
+		from, to := old.cell(i), updated.cell(i)
 		work += 1 + c.terms.Replace(id, from.terms, to.terms)
 		if x.def.Fields[i].IndexMissing {
 			work += changePresence(c.missing, id, from.state == absent, to.state == absent)
 		}
 	}
-	return work + x.documents.replace(id, old, now)
+	return work + x.documents.replace(id, old, updated)
 }
 
 // changePresence adds a document to a set or removes it, if that has changed.

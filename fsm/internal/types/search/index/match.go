@@ -28,11 +28,11 @@ func (m *match) bytes() int64 {
 	if m.docs.IsEmpty() {
 		return n
 	}
-	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192)
+	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192) // a bitmap grows in steps of 8 KB
 }
 
-// match evaluates a node for the documents within a set. The result may include hidden and expired documents, but none that match
-// by an expired field.
+// match evaluates a node over the documents in within. The result may include hidden and expired documents, but no document that
+// matches only because of an expired field.
 func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	s.meter.Spend(call.WorkCopy)
 	m := &match{Node: n, docs: roaring.New()}
@@ -73,8 +73,8 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	return m
 }
 
-// intersect evaluates each child within the result of those before it. Children that benefit from having few candidates
-// come last.
+// intersect evaluates each child within the result of the previous children. Children that benefit from having few
+// candidates come last.
 func (s *search) intersect(m *match, within *roaring.Bitmap) {
 	m.operands = make([]*match, len(m.Children))
 	for pass := range passes {
@@ -93,6 +93,7 @@ func (s *search) intersect(m *match, within *roaring.Bitmap) {
 
 const passes = 4
 
+// passOf returns the pass in which intersect evaluates a child with the given operator.
 func passOf(op query.Op) int {
 	switch op {
 	case query.Tags, query.Words, query.Missing, query.Nothing:

@@ -24,7 +24,7 @@ func (c candidate) matches(m *match) bool {
 // workFind returns the work of finding a term in a list.
 func workFind(term string) int64 { return call.WorkFind + int64(len(term)/call.DigitsPerUnit) }
 
-// eachWord calls visit with the number of each term in a list that m stands for. It goes through the shorter of the two.
+// eachWord calls visit with the index of each term in terms that is also in m.words. It iterates over the shorter of the two lists.
 func (c candidate) eachWord(m *match, terms posting.List, visit func(i int)) {
 	c.meter.Spend(1)
 	if len(m.words) <= terms.Len() {
@@ -100,8 +100,8 @@ func (c candidate) isClose(m *match) bool {
 }
 
 // narrowest chooses a position from each list so that the first and the last are as close as possible, and returns their distance.
-// With inOrder the positions must ascend, which may be impossible. It consumes the lists: the choice is always their first
-// elements, and the lowest of these is dropped, because no narrower choice can begin with it.
+// With inOrder the positions must ascend, which may be impossible. It consumes the lists. In each round it measures the first
+// elements of all lists, and then drops the lowest, because no narrower choice can begin with it.
 func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bool) {
 	for width = math.MaxInt; ; ok = true {
 		meter.Spend(1 + int64(len(lists)/4))

@@ -21,7 +21,7 @@ const (
 	MaxBytes    = 8 << 20 // total size of the values that the index reads
 	MaxTerms    = 1 << 18 // distinct words and stems of each field, and all tags, numbers and points
 	MaxVectors  = vector.MaxPerDocument
-	MaxPathWork = 1 << 24 // units for finding and decoding the values, and as many again for FILTER
+	MaxPathWork = 1 << 24 // work for finding and decoding the values; FILTER has a separate quota of this size
 )
 
 type quotas struct{ bytes, terms, keptTerms, vectors, paths quota.Quota }
@@ -63,7 +63,7 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 	return r, false
 }
 
-// limited calls read with full quotas, and returns the reason if it fails.
+// limited resets the quotas and calls read. It returns the reason if read fails.
 func (r *reader) limited(read func()) error {
 	r.quota = quotas{
 		bytes:     quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
@@ -102,13 +102,13 @@ func (r *reader) passesFilter(key string) (passes bool, err error) {
 	return passes, err
 }
 
-// record reads the given number of fields. old is the key's previous record, or nil.
-func (r *reader) record(key string, fields int, old *record) (complete *record, err error) {
+// record reads the first fieldCount fields of the definition into a new record. old is the key's previous record, or nil.
+func (r *reader) record(key string, fieldCount int, old *record) (complete *record, err error) {
 	if old != nil {
-		key = old.key // the memory that documents.ids keeps
+		key = old.key // share the string that documents.ids already holds
 	}
 	err = r.limited(func() {
-		rec := &record{key: key, cells: make([]cell, fields), deadline: r.deadline, slot: r.slot}
+		rec := &record{key: key, cells: make([]cell, fieldCount), deadline: r.deadline, slot: r.slot}
 		r.readProperties(rec)
 		if old != nil && old.language != rec.language {
 			old = nil // its stems cannot be reused

@@ -19,7 +19,7 @@ const (
 	pieceVectors   = 4
 )
 
-// pieceSize is the size in bytes at which a piece gets no more items.
+// pieceSize is the size in bytes above which a piece is emitted and a new one is started.
 const pieceSize = 64 << 10
 
 var errDamaged = errors.New("the data are damaged")
@@ -48,8 +48,7 @@ func (x *Index) Save(emit func(piece []byte)) {
 		}
 		flush(pieceSize)
 	}
-	flush(1)
-
+	flush(1) // unless the piece holds only its kind
 	piece = []byte{pieceFailures}
 	x.failures.reasons.Scan(func(key, reason string) bool {
 		piece = wire.AppendBytes(wire.AppendBytes(piece, key), reason)

@@ -49,7 +49,8 @@ const (
 	tanhStretch  = 4
 )
 
-// scoring scores the hits of one search. Each product is converted before it is added, so that no CPU fuses the two.
+// scoring scores the hits of one search. Each product is converted to float64 before it is added. That prevents a fused
+// multiply-add, whose result would differ between CPUs.
 type scoring struct {
 	*view
 	SearchOptions
@@ -62,22 +63,22 @@ func newScoring(v *view, o SearchOptions) *scoring {
 }
 
 func (s *scoring) score(root *match, c candidate) (score float64) {
-	own := float64(c.rec.score)
+	docScore := float64(c.rec.score)
 	switch s.Scorer {
 	case BM25Std, BM25StdNorm:
-		score = own * s.sum(root, c)
+		score = docScore * s.sum(root, c)
 	case BM25StdTanh:
-		score = elementary.Tanh(own * s.sum(root, c) / tanhStretch)
+		score = elementary.Tanh(docScore * s.sum(root, c) / tanhStretch)
 	case BM25:
-		score = own * s.sum(root, c) / c.spread(root)
+		score = docScore * s.sum(root, c) / c.spread(root)
 	case TFIDF:
-		score = own * s.sum(root, c) / c.highestFrequency() / c.spread(root)
+		score = docScore * s.sum(root, c) / c.highestFrequency() / c.spread(root)
 	case TFIDFDocNorm:
-		score = own * s.sum(root, c) / float64(max(c.rec.length, 1)) / c.spread(root)
+		score = docScore * s.sum(root, c) / float64(max(c.rec.length, 1)) / c.spread(root)
 	case DisMax:
 		score = s.sum(root, c)
 	case DocScore:
-		score = own
+		score = docScore
 	case Hamming:
 		score = s.hamming(c.rec.payload)
 	}
@@ -159,10 +160,11 @@ func (s *scoring) idf(term string) float64 {
 	for _, f := range s.texts {
 		s.addBlocks(docs, s.columns[f.Position].terms.Between(term, term))
 	}
-	if all, having := float64(s.Len()), float64(docs.GetCardinality()); s.Scorer.isStandardBM25() {
-		idf = elementary.Log(1 + (all-having+0.5)/(having+0.5))
+	total, withTerm := float64(s.Len()), float64(docs.GetCardinality())
+	if s.Scorer.isStandardBM25() {
+		idf = elementary.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
 	} else {
-		idf = math.Logb(1 + (all+1)/having)
+		idf = math.Logb(1 + (total+1)/withTerm)
 	}
 	s.idfs[term] = idf
 	return idf

@@ -91,7 +91,7 @@ func (s *search) hits(q *query.Query, o SearchOptions) []Hit {
 	return hits
 }
 
-// keys returns the documents with the given keys, or nil for nil.
+// keys returns the documents with the given keys, or nil (all documents) if keys is nil.
 func (s *search) keys(keys [][]byte) *roaring.Bitmap {
 	if keys == nil {
 		return nil

@@ -74,7 +74,7 @@ func digestOf(texts []string) digest {
 // plainTerms returns the terms of a TAG, NUMERIC or GEO field.
 func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 	var items []posting.Item
-	seen := map[string]bool{} // used only if memory is low; NewList drops duplicates anyway
+	seen := map[string]bool{} // filled only when memory is low; otherwise duplicates are left for NewList to drop
 	add := func(term string) {
 		r.quota.terms.Spend(1)
 		r.work += workTerm
@@ -116,7 +116,7 @@ func splitTags(f *schema.Field, s string, add func(tag string)) {
 	}
 }
 
-// textCell returns the words of a TEXT field with their positions, which begin at 1. Stop words have none.
+// textCell returns the words of a TEXT field with their positions, which begin at 1. Stop words are not counted.
 func (r *reader) textCell(f *schema.Field, texts []string, language text.Language) (c cell) {
 	v := vocabulary{reader: r, language: language, stems: !f.NoStem, known: map[string]knownTerm{}}
 	add := func(term string) {

@@ -38,7 +38,8 @@ func (x *Index) view(ctx *call.Context) *view {
 	for id := range roaring.Values(v.union(x.documents.deadlines.Between("", deadlineTerm(ctx.Now)))) {
 		key := v.record(id).key
 		ctx.Spend(call.WorkKey + ctx.WorkFinding(len(key)))
-		if ref, found := ctx.DB.Find([]byte(key)); !found || ctx.HasExpired(ref) {
+		ref, found := ctx.DB.Find([]byte(key))
+		if !found || ctx.HasExpired(ref) {
 			v.expired.Add(id)
 		} else if ref.Type() == keyspace.TypeHash {
 			v.expireFields(ctx, id, ref)
@@ -127,7 +128,7 @@ func (v *view) without(docs, excluded *roaring.Bitmap) *roaring.Bitmap {
 	return roaring.AndNot(docs, excluded)
 }
 
-// all returns within as a set.
+// all returns within, or the set of all documents if within is nil.
 func (v *view) all(within *roaring.Bitmap) *roaring.Bitmap {
 	if within != nil {
 		return within

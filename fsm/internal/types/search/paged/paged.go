@@ -1,8 +1,8 @@
 // Package paged provides an array that can be copied in constant time. The copies are immutable.
 //
-// The elements are in pages, and a directory lists the pages. A copy shares both with the original. Each copy begins a new generation of
-// the original, which then copies the directory or a page of an earlier generation before it changes it. The garbage collector frees what
-// only a dropped copy has used.
+// The elements are in pages, and a directory lists the pages. A copy shares both with the original. Making a copy starts a new
+// generation in the original. Before the original changes a page or the directory from an earlier generation, it clones it.
+// Once a copy is dropped, the garbage collector frees the pages that only that copy used.
 package paged
 
 import "slices"
@@ -14,15 +14,15 @@ const pageLen = 128
 // Elements are copied by assignment. If they have pointers or slices, replace what they refer to instead of changing it. Do not
 // copy an Array except with Freeze.
 type Array[T any] struct {
-	pages      []page[T]
-	length     int
-	generation uint64
-	listed     uint64 // the generation in which pages was allocated
+	pages           []page[T]
+	length          int
+	generation      uint64
+	pagesGeneration uint64 // the generation in which pages was allocated
 }
 
 type page[T any] struct {
-	elements *[pageLen]T // nil if none was set
-	born     uint64      // the generation in which elements was allocated
+	elements  *[pageLen]T // nil if none was set
+	createdIn uint64      // the generation in which elements was allocated
 }
 
 // Len returns the highest position that was ever set, plus one.
@@ -38,9 +38,9 @@ func (a *Array[T]) Get(i uint32) (element T) {
 
 // Set stores an element at position i. The array grows if necessary.
 func (a *Array[T]) Set(i uint32, element T) {
-	if a.listed != a.generation {
+	if a.pagesGeneration != a.generation {
 		a.pages = slices.Clone(a.pages)
-		a.listed = a.generation
+		a.pagesGeneration = a.generation
 	}
 	n := int(i / pageLen)
 	if n >= len(a.pages) {
@@ -50,7 +50,7 @@ func (a *Array[T]) Set(i uint32, element T) {
 	switch {
 	case p.elements == nil:
 		*p = page[T]{new([pageLen]T), a.generation}
-	case p.born != a.generation:
+	case p.createdIn != a.generation:
 		*p = page[T]{new(*p.elements), a.generation}
 	}
 	p.elements[i%pageLen] = element

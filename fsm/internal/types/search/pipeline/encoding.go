@@ -95,14 +95,15 @@ func (d *decoder) reserve(bytes int) bool {
 }
 
 func (d *decoder) text() string {
-	if b := d.Bytes(); d.reserve(len(b)) {
+	b := d.Bytes()
+	if d.reserve(len(b)) {
 		return string(b)
 	}
 	return ""
 }
 
 // values reads n values. Only the values of a row may be lists.
-func (d *decoder) values(n uint64, ofRow bool) []expr.Value {
+func (d *decoder) values(n uint64, allowLists bool) []expr.Value {
 	if !d.check(n <= uint64(d.Len())) || !d.reserve(int(n)*expr.ValueSize) {
 		return nil
 	}
@@ -116,7 +117,7 @@ func (d *decoder) values(n uint64, ofRow bool) []expr.Value {
 			values[i] = expr.Number(math.Float64frombits(d.Uint64()))
 		case kind == expr.KindString:
 			values[i] = expr.String(d.text())
-		case kind == expr.KindList && ofRow:
+		case kind == expr.KindList && allowLists:
 			values[i] = expr.List(d.values(d.Uvarint(), false))
 		default:
 			d.check(kind == expr.KindMissing)

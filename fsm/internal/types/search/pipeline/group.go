@@ -12,7 +12,7 @@ const groupedRowSize = 48
 type group struct {
 	by       []int // columns of the input
 	reducers []reducer
-	output   *layout // by, reducers, and what later stages compute
+	output   *layout // the columns of by, then one per reducer, then those that later stages compute
 }
 
 func (g *group) run(t Table, b *Budget) (Table, error) {
@@ -48,7 +48,8 @@ type partition struct {
 	identity []byte       // scratch
 }
 
-// spread chooses the values starting at position i, and adds r to the group. A row with a list joins a group for each element.
+// spread fills p.values from position i on with r's values, and then adds r to the group for those values. If a value is a list,
+// r joins one group for each element.
 func (p *partition) spread(r *Row, i int) error {
 	if i == len(p.by) {
 		return p.join(r)
@@ -61,7 +62,8 @@ func (p *partition) spread(r *Row, i int) error {
 		}
 		choices = []expr.Value{v}
 	}
-	for _, p.values[i] = range choices {
+	for _, choice := range choices {
+		p.values[i] = choice
 		if err := p.spread(r, i+1); err != nil {
 			return err
 		}

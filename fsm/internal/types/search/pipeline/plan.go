@@ -104,7 +104,8 @@ func (p *Plan) Limited() bool { return p.window != nil }
 // Grouped reports whether the plan has a group.
 func (p *Plan) Grouped() bool { return p.input != p.output }
 
-// Add adds an input column and returns its position. If the name exists, the earlier column stays, unless it was only named by a stage.
+// Add adds an input column and returns its position. If the name already exists, the earlier column is kept. But if that
+// column was only named by a stage (Implied or Operand), it takes c's path and origin.
 func (p *Plan) Add(c Column) int {
 	p.origins[c.Origin] = true
 	i := p.define(p.input, c)
@@ -115,7 +116,7 @@ func (p *Plan) Add(c Column) int {
 	return i
 }
 
-// define returns the position of the column with c's name, and appends c if there is none.
+// define returns the position of the column with c's name, and first appends c if there is no such column.
 func (p *Plan) define(l *layout, c Column) int {
 	if i, ok := l.positions[c.Name]; ok {
 		return i
@@ -173,7 +174,7 @@ func (p *Plan) Filter(e *expr.Expr) {
 	p.push(f)
 }
 
-// Sort adds a stage that sorts. As in Redis, a limit directly before it applies after it.
+// Sort adds a stage that sorts. As in Redis, a limit that directly precedes the sort is applied after sorting.
 func (p *Plan) Sort(keys ...SortKey) {
 	if w := p.window; w == nil || w.keys != nil || p.stages[len(p.stages)-1] != w {
 		p.pushWindow()

@@ -48,7 +48,7 @@ func (p *Plan) reducer(r Reduction) reducer {
 		return p.ofColumn(r.Args[0], s)
 	case name == "COUNT" && n == 0:
 		return func(rows []*Row, _ *Budget) (expr.Value, error) { return expr.Number(float64(len(rows))), nil }
-	case name == "QUANTILE" && (n == 2 || n == 3): // the third is a resolution, which an exact result always has
+	case name == "QUANTILE" && (n == 2 || n == 3): // the third argument, a resolution, is ignored: the result is exact
 		return p.ofColumn(r.Args[0], p.quantile(r.Args[1]))
 	case name == "RANDOM_SAMPLE" && n == 2:
 		return p.ofColumn(r.Args[0], p.sample(r.Args[1]))
@@ -112,8 +112,8 @@ func (p *Plan) ofColumn(property string, s summary) reducer {
 	}
 }
 
-// ofNumbers applies f to the values that are numbers or spell them. If there are none, the result is empty.
-func ofNumbers(empty float64, f func([]float64) float64) summary {
+// ofNumbers applies f to the values that are numbers or spell them. If there are none, the result is ifEmpty.
+func ofNumbers(ifEmpty float64, f func([]float64) float64) summary {
 	return func(values []expr.Value, b *Budget) expr.Value {
 		xs := make([]float64, 0, len(values))
 		for _, v := range values {
@@ -123,7 +123,7 @@ func ofNumbers(empty float64, f func([]float64) float64) summary {
 			}
 		}
 		if len(xs) == 0 {
-			return expr.Number(empty)
+			return expr.Number(ifEmpty)
 		}
 		return expr.Number(f(xs))
 	}
@@ -206,7 +206,7 @@ func (p *Plan) sample(arg string) summary {
 	}
 }
 
-// firstValue has the arguments property [BY property [ASC|DESC]].
+// firstValue returns the reducer for FIRST_VALUE, whose arguments are "property [BY property [ASC|DESC]]".
 func (p *Plan) firstValue(args []string) reducer {
 	column := p.argument(args[0])
 	if len(args) == 1 {

@@ -7,7 +7,7 @@ type stage interface {
 	run(t Table, b *Budget) (Table, error)
 }
 
-// leading returns the stages that a Selection runs, and the others.
+// leading splits the stages into the leading formulas, which a Selection runs, and the rest.
 func (p *Plan) leading() (formulas []*formula, rest []stage) {
 	for _, s := range p.stages {
 		f, ok := s.(*formula)

@@ -38,7 +38,8 @@ func Best(n int, b *Budget, keys ...SortKey) *Selection {
 // caller may reuse r.Values.
 func (s *Selection) Add(r Row) error {
 	for _, f := range s.formulas {
-		if keep, err := f.runOne(r, s.budget); err != nil || !keep {
+		keep, err := f.runOne(r, s.budget)
+		if err != nil || !keep {
 			s.budget.release(r)
 			return err
 		}

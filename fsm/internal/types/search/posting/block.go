@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
-// maxFew is the number of documents that a block stores without a bitmap. Most terms and nearly all numbers have no more.
+// maxFew is the number of documents that a block stores without a bitmap. Most terms, and nearly all numbers, fit.
 const maxFew = 6
 
 // A Block holds those documents of a term whose numbers agree in the upper 16 bits.
@@ -53,13 +53,13 @@ func (b *Block) Len() int {
 
 // AddTo adds the documents to a set.
 func (b *Block) AddTo(set *roaring.Bitmap, m module.Meter) {
-	const singly = 64 // a union may copy 8 KB of the set, which takes longer than adding this many
+	const maxOneByOne = 64 // a union may copy 8 KB of the set, which takes longer than adding this many documents one by one
 	n := b.Len()
-	m.Spend(int64(2 + 3*min(n, singly) + min(n, 4096)/8))
+	m.Spend(int64(2 + 3*min(n, maxOneByOne) + min(n, 4096)/8))
 	switch {
 	case b.many == nil:
 		b.addFewTo(set)
-	case n <= singly:
+	case n <= maxOneByOne:
 		set.AddMany(b.many.docs.ToArray())
 	default:
 		set.Or(&b.many.docs)

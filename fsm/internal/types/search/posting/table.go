@@ -23,7 +23,7 @@ const (
 // A Table maps terms to sets of documents. It is a B-tree of blocks, ordered by term and then by document.
 //
 // A frozen copy shares nodes and bitmaps with its original. The original copies each of them before its first change. A block has
-// at most 8 KB, so a copy costs the same however many documents have the term.
+// at most 8 KB, so the cost of that does not grow with the number of documents that have the term.
 type Table struct {
 	blocks     *btree.BTreeG[Block]
 	generation uint64 // bitmaps of earlier generations may be shared

@@ -48,12 +48,13 @@ type lexer struct {
 	offset   int
 	dialect1 bool
 	previous kind
-	unclosed string // the quotes that are known not to be closed, so that the input is searched for each only once
+	unclosed string // quote characters known to have no closing quote; avoids searching the input for them again
 }
 
 func (l *lexer) next() token {
 	for ; l.offset < len(l.input); l.offset++ {
-		if t, size := l.scan(l.input[l.offset:]); size > 0 {
+		t, size := l.scan(l.input[l.offset:])
+		if size > 0 {
 			t.offset = l.offset
 			l.previous = t.kind
 			l.offset += size

@@ -85,12 +85,12 @@ func (p *parser) root() *Node {
 
 // acceptStar skips a "*", with the parentheses that dialect 2 allows around it.
 func (p *parser) acceptStar() bool {
-	before, open := p.tokens, 0
+	saved, open := p.tokens, 0
 	for !p.dialect1 && p.accept('(') {
 		open++
 	}
 	if !p.accept('*') {
-		p.tokens = before
+		p.tokens = saved
 		return false
 	}
 	for ; open > 0 && p.err == nil; open-- {
@@ -114,7 +114,7 @@ func (p *parser) union(operand func() *Node) *Node {
 	return p.combine(Or, children)
 }
 
-// intersection reads an intersection, which also ends before the given operators.
+// intersection reads an intersection. Besides the usual terminators, it stops at any of the operators in until.
 func (p *parser) intersection(until string) *Node {
 	var children []*Node
 	for {
@@ -153,7 +153,7 @@ func (p *parser) factor() *Node {
 	return n
 }
 
-// unary reads what follows "-" or "~". In dialect 1 this extends to one of the given operators.
+// unary reads what follows "-" or "~". In dialect 1 the operand extends up to the next of the operators in until.
 func (p *parser) unary(op Op, until string) *Node {
 	var child *Node
 	if p.dialect1 {
@@ -225,7 +225,8 @@ func (p *parser) attributes(set func(name, value string)) {
 	for p.token.kind == parameter {
 		name := p.expect(parameter).text
 		p.expect(':')
-		if value := p.term(); p.err == nil {
+		value := p.term()
+		if p.err == nil {
 			set(name, value)
 		}
 		if !p.accept(';') {

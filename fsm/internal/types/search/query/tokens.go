@@ -70,7 +70,7 @@ func (s *tokens) countToken() {
 	}
 }
 
-// countBytes reports whether the query may have n more bytes.
+// countBytes counts n more bytes against MaxBytes, and reports whether the query is still within that limit.
 func (s *tokens) countBytes(n int) bool {
 	s.bytes += n
 	if s.bytes > MaxBytes {
@@ -180,7 +180,7 @@ func (s *tokens) number() float64 {
 	return b.Value
 }
 
-// size reads a non-negative integer. No index is large enough to tell the largest values apart.
+// size reads a non-negative integer. It caps the value at MaxInt32, which is more than any index holds.
 func (s *tokens) size() int {
 	t := s.token
 	x := s.number()

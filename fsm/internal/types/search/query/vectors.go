@@ -21,7 +21,8 @@ func (p *parser) knn() *Similarity {
 	s.K = k
 	s.knn = true
 	for p.token.kind == word {
-		if t := p.expect(word); t.is("AS") {
+		t := p.expect(word)
+		if t.is("AS") {
 			p.yieldDistance(s, p.term())
 		} else {
 			p.setVectorOption(s, t.text, p.term())

@@ -81,7 +81,7 @@ func (p *parser) termNode(term string) *Node {
 	switch {
 	case term == "":
 		p.requireIndexEmpty(p.scope.fields)
-	case term < text.FirstWord: // from a parameter
+	case term < text.FirstWord: // only a parameter can yield such a term, and no indexed word matches it
 		return newNode(Nothing)
 	case !p.options.NoStopWords && p.query.def.StopWords.Has(term):
 		return nil

@@ -34,8 +34,9 @@ func CursorOf(args [][]byte) (count int, maxIdleMS int64, ok bool) {
 		return 0, 0, false
 	}
 	a := newArguments(args, new(module.Tally))
-	a.skims = true
-	if c := parseAggregate(a).cursor; c != nil && a.err == nil {
+	a.skipsExpressions = true
+	c := parseAggregate(a).cursor
+	if c != nil && a.err == nil {
 		return c.rows, int64(c.maxIdleMS), true
 	}
 	return 0, 0, false
@@ -114,14 +115,15 @@ func (r *retrieval) parseFormula(keyword string, a *arguments) {
 	if keyword == "APPLY" && a.accept("AS") {
 		name = a.bytes("AS")
 	}
-	if a.skims {
+	if a.skipsExpressions {
 		source = []byte("NULL")
 	}
 	a.fail(r.budget.Reserve(len(source) * treeBytes))
 	if a.err != nil {
 		return
 	}
-	switch e, err := expr.Parse(string(source), r.budget); {
+	e, err := expr.Parse(string(source), r.budget)
+	switch {
 	case err != nil:
 		a.fail(err)
 	case keyword == "FILTER":
@@ -161,11 +163,14 @@ func (r *retrieval) parseSort(a *arguments) {
 		} else if len(keys) == maxSortKeys {
 			a.fail(errSortFields.With(maxSortKeys))
 		}
-		keys = append(keys, pipeline.SortKey{Column: r.plan.Property(name), Descending: !a.accept("ASC") && a.accept("DESC")})
+		column := r.plan.Property(name)
+		descending := !a.accept("ASC") && a.accept("DESC")
+		keys = append(keys, pipeline.SortKey{Column: column, Descending: descending})
 	})
 	r.plan.Sort(keys...)
 	if a.accept("MAX") {
-		if n := a.rows("MAX"); n > 0 {
+		n := a.rows("MAX")
+		if n > 0 {
 			r.plan.Limit(0, n)
 		}
 	}

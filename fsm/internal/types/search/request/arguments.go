@@ -14,19 +14,19 @@ import (
 // maxKeyword is the maximum length of a keyword, in bytes.
 const maxKeyword = 64
 
-// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on. In its
-// methods, option is the name of the argument in error messages.
+// arguments reads the arguments of a command in order. It keeps the first error, and then acts as if no arguments were left.
+// In its methods, option is the name of the argument in error messages.
 type arguments struct {
-	all      [][]byte
-	position int
-	err      error
-	skims    bool // expressions are not parsed, because the plan will not run and nothing limits the work
-	budget   *pipeline.Budget
+	all              [][]byte
+	position         int
+	err              error
+	skipsExpressions bool // set when the plan will not run, and nothing limits the work of parsing
+	budget           *pipeline.Budget
 
 	timeoutMS int // the option TIMEOUT; 0 for no limit
 }
 
-// newArguments skips the names of the command and the index.
+// newArguments returns a reader for the arguments after the command name and the index name.
 func newArguments(args [][]byte, m module.Meter) *arguments {
 	return &arguments{all: args[min(2, len(args)):], budget: pipeline.NewBudget(m)}
 }
@@ -90,6 +90,7 @@ func (a *arguments) bytes(option string) []byte {
 // next reads a short argument.
 func (a *arguments) next(option string) string { return a.short(a.bytes(option)) }
 
+// short converts an argument to a string and reserves its memory. It fails if the argument is longer than schema.MaxArgument.
 func (a *arguments) short(arg []byte) string {
 	if len(arg) > schema.MaxArgument {
 		a.fail(errLongName.With(schema.MaxArgument))
@@ -99,14 +100,14 @@ func (a *arguments) short(arg []byte) string {
 	return string(arg)
 }
 
-func (a *arguments) integer(option string, least, most int) int {
+func (a *arguments) integer(option string, minValue, maxValue int) int {
 	n, err := strconv.Atoi(a.next(option))
 	if err != nil {
 		a.fail(errConvert.With(option))
-	} else if n < least || n > most {
+	} else if n < minValue || n > maxValue {
 		a.fail(errBounds.With(option))
 	}
-	return max(least, min(n, most))
+	return max(minValue, min(n, maxValue))
 }
 
 // rows reads a number of rows. Clients pass huge numbers to get all rows.
@@ -141,7 +142,7 @@ func (a *arguments) names(option string) (names []string) {
 	return names
 }
 
-// within reads a count, and calls read until that many arguments are used up. read sees only these.
+// within reads a count, and calls read until that many arguments are used up. read sees only those arguments.
 func (a *arguments) within(option string, read func(inner *arguments)) {
 	inner := &arguments{all: a.counted(option), budget: a.budget}
 	for inner.more() {

@@ -48,7 +48,7 @@ func (d *decoration) given() bool { return d.marked.given || d.shortened.given }
 
 func (d *decoration) parseHighlight(a *arguments) {
 	d.marked.parse("HIGHLIGHT", a)
-	d.tags = (highlight.Tags{Open: "<b>", Close: "</b>"})
+	d.tags = highlight.Tags{Open: "<b>", Close: "</b>"}
 	if a.accept("TAGS") {
 		d.tags = highlight.Tags{Open: a.next("TAGS"), Close: a.next("TAGS")}
 	}
@@ -90,7 +90,7 @@ func (d *decoration) check(def *schema.Definition, plan *pipeline.Plan, b *pipel
 	return nil
 }
 
-// decorate applies the options to the value of a field, which is nil if the index does not have it.
+// decorate applies the options to v, the value of field f. f is nil if the field is not in the index.
 func (l *loader) decorate(f *schema.Field, v expr.Value) expr.Value {
 	d := &l.decoration
 	if f == nil || v.Kind() != expr.KindString {

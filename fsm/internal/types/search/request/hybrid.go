@@ -27,7 +27,7 @@ type hybrid struct {
 	textName, vectorName, fusedName string // names of the properties with the scores; the first two may be empty
 }
 
-// The first columns of the plan. Their values are missing for a document that is not in the ranking.
+// These are the first columns of the plan. Their values are missing for a document that is not in the ranking.
 const (
 	textColumn       = iota // the score of the query
 	distanceColumn          // the distance from the vector
@@ -46,7 +46,7 @@ type fusion struct {
 // A ranking is one of the two orders.
 type ranking struct {
 	key    pipeline.SortKey
-	score  int // a column
+	score  int // the column that holds the score
 	size   int
 	weight float64
 }
@@ -60,7 +60,7 @@ func (h *hybrid) rankings() (byText, byVector ranking) {
 	return byText, byVector
 }
 
-// queries parses the two queries. The filter is first parsed alone, so that it cannot reach beyond its parentheses.
+// queries parses the two queries. The filter is first parsed alone, so that it cannot break out of the parentheses around it.
 func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
 	plain := func(source []byte) (*query.Query, error) {
 		q, err := h.parseQuery(source, t)
@@ -147,7 +147,9 @@ func (u *union) addBest(q *query.Query, o index.SearchOptions, r ranking) error 
 			values[0] = expr.Number(hit.Distances[0])
 		}
 		candidate := pipeline.Row{Key: hit.Key, Values: values}
-		if err := cmp.Or(l.budget.Reserve(candidate.Size()), best.Add(candidate)); err != nil {
+		reserveErr := l.budget.Reserve(candidate.Size())
+		addErr := best.Add(candidate)
+		if err := cmp.Or(reserveErr, addErr); err != nil {
 			return err
 		}
 	}
@@ -172,7 +174,7 @@ func (u *union) rowOf(hit index.Hit) (pipeline.Row, error) {
 	return row, err
 }
 
-// fuse returns the rows that are among the best of all groups in a ranking. Their rank is the negated fused score.
+// fuse ranks the rows of all groups, and returns those that are among the best in either ranking. A row's Rank is its negated fused score.
 func (h *hybrid) fuse() []pipeline.Row {
 	rows := h.gathered.Rows
 	scores := map[string]float64{}

@@ -157,7 +157,7 @@ func (h *hybrid) parseSteps(a *arguments) {
 		case h.parseStep(keyword, a):
 			loads = loads || keyword == "LOAD"
 			a.fail(h.plan.Err())
-		case keyword == "NOSORT": // it allows any order
+		case keyword == "NOSORT": // NOSORT allows any order, so there is nothing to do
 		case keyword == "WITHCURSOR" || keyword == "DIALECT":
 			a.fail(errOtherCommand.With(keyword, "FT.HYBRID"))
 		default:

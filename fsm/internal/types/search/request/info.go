@@ -72,8 +72,10 @@ func (n *info) readPartial(r *wire.Reader) error {
 		}
 		*counter += int64(more)
 	}
-	// Groups have no common time, so the failure with the greatest key counts as the last.
-	if problem, key := string(r.Bytes()), string(r.Bytes()); problem != "" && key >= n.stats.LastErrorKey {
+	// Failures in different groups cannot be ordered by time, so the one with the greatest key counts as the last.
+	problem := string(r.Bytes())
+	key := string(r.Bytes())
+	if problem != "" && key >= n.stats.LastErrorKey {
 		n.stats.LastError = problem
 		n.stats.LastErrorKey = key
 	}
@@ -117,7 +119,7 @@ func (n *info) addFigures(r *report) {
 	r.integer("num_records", s.Records)
 	r.number("inverted_sz_mb", float64(s.InvertedBytes)/mb)
 	r.number("vector_index_sz_mb", float64(s.VectorBytes)/mb)
-	r.number("offset_vectors_sz_mb", 0) // positions and keys have no structures of their own; the documents have them
+	r.number("offset_vectors_sz_mb", 0) // positions and keys are stored in the documents, and counted there
 	r.number("doc_table_size_mb", float64(s.DocumentBytes)/mb)
 	r.number("key_table_size_mb", 0)
 	r.number("total_index_memory_sz_mb", float64(s.InvertedBytes+s.VectorBytes+s.DocumentBytes)/mb)
@@ -193,7 +195,8 @@ func writeField(out reply.Sink, f *schema.Field) {
 	}
 }
 
-// addVectorOptions also adds the options that Redis does not show, unless they have their defaults. An import needs them.
+// addVectorOptions describes a VECTOR field. Options that Redis does not show are included if they differ from their defaults,
+// because an import needs them.
 func addVectorOptions(r *report, o vector.Options) {
 	r.word("algorithm", o.Algorithm.String())
 	r.word("data_type", o.Element.String())

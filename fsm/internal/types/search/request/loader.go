@@ -64,7 +64,8 @@ func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s sty
 			l.early = append(l.early, filler{i, get})
 			continue
 		}
-		switch get, err := l.fromDocument(c); {
+		get, err := l.fromDocument(c)
+		switch {
 		case err != nil:
 			return nil, err
 		case c.Used:
@@ -76,7 +77,7 @@ func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s sty
 	return l, nil
 }
 
-// begin makes the row of a hit in values, and reserves its memory.
+// begin starts the row for a hit, using values as its storage, and reserves the row's memory.
 func (l *loader) begin(hit index.Hit, values []expr.Value) (pipeline.Row, error) {
 	clear(values)
 	row := pipeline.Row{Key: hit.Key, Values: values}
@@ -159,8 +160,8 @@ func workFindField(def *schema.Definition, name string) int64 {
 	return int64(len(def.Fields) * (8 + len(name)) / call.BytesPerUnit)
 }
 
-// fromDocument returns the getter of any other column. As in Redis, sorts and groups may name any field of the index without LOAD, but
-// expressions only a SORTABLE one. After LOAD * both may name any field of a hash.
+// fromDocument returns the getter of a column that fromHit does not handle. As in Redis, without LOAD a sort or a group may name any
+// field of the index, but an expression may name only a SORTABLE field. After LOAD *, all of them may name any field of a hash.
 func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 	l.budget.Spend(workFindField(l.def, c.Path))
 	f, indexed := l.def.Field(c.Path)

@@ -17,7 +17,8 @@ func (r *retrieval) parseOption(keyword string, a *arguments) {
 	case "TIMEOUT":
 		a.timeoutMS = a.rows(keyword)
 	case "FORMAT":
-		if format := a.next(keyword); keywordOf(format) != "STRING" {
+		format := a.next(keyword)
+		if keywordOf(format) != "STRING" {
 			a.fail(schema.ErrUnsupported.With("FORMAT " + format))
 		}
 	case "WITHCOUNT", "WITHOUTCOUNT": // the total is always exact

@@ -15,7 +15,7 @@ type profile struct {
 	retrieval *retrieval               // the retrieval of inner
 	write     func(reply.Sink, result) // the reply of inner
 	efforts   []effort                 // one for each group
-	gathering int64                    // units of this job's own work that are in efforts
+	gathering int64                    // the work of gather, which efforts already includes
 }
 
 // An effort is what one group has done. It does not include the work done inside the index.
@@ -28,7 +28,7 @@ func parseProfile(a *arguments) *profile {
 	} else if !searches && !a.accept("AGGREGATE") {
 		a.fail(errExpected.With("SEARCH or AGGREGATE"))
 	}
-	a.accept("LIMITED") // it leaves out details that are never reported
+	a.accept("LIMITED") // LIMITED omits details that we never report anyway
 	a.expect("QUERY")
 	if searches {
 		s := parseSearch(a)

@@ -20,7 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// unitsPerMS is the work that stands for a millisecond. A reply must not depend on a clock.
+// unitsPerMS is the work that counts as one millisecond. Time is measured in work, because a reply must not depend on a clock.
 const unitsPerMS = 50_000
 
 // A Target is the index that a command names.

@@ -38,7 +38,7 @@ func (r result) write(out reply.Sink, items int, writeRow func(pipeline.Row)) {
 	label(out, "warning").Array(0)
 }
 
-// label writes the name of the next item, which only RESP3 has. It returns out.
+// label writes the name of the next item in RESP3, and nothing in RESP2. It returns out.
 func label(out reply.Sink, name string) reply.Sink {
 	if out.RESP3() {
 		out.Status(name)

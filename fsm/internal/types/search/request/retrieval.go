@@ -21,7 +21,9 @@ type retrieval struct {
 
 	matches  int // hits of the query
 	gathered pipeline.Table
-	loader   *loader // set if the keys are still available after the plan has run, in which case only the rows of the reply are completed
+
+	// loader is set if the keys are still available after the plan has run. In that case only the rows of the reply are completed.
+	loader *loader
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
 	// because it does not know which of them are among the K nearest of all groups.
 	nearest  int

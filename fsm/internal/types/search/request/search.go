@@ -69,7 +69,9 @@ func (s *search) parseArgument(a *arguments) {
 		if s.sortBy != nil {
 			a.fail(errSortTwice)
 		}
-		s.sortBy = &sortField{strings.TrimPrefix(a.next(keyword), "@"), !a.accept("ASC") && a.accept("DESC")}
+		name := strings.TrimPrefix(a.next(keyword), "@")
+		descending := !a.accept("ASC") && a.accept("DESC")
+		s.sortBy = &sortField{name, descending}
 	case "LIMIT":
 		s.offset, s.count = parseLimit(a)
 	case "ADDSCORES", "WITHCURSOR":

@@ -21,8 +21,8 @@ import (
 // maxEdits is the largest DISTANCE, which is the limit for a fuzzy word in a query.
 const maxEdits = 3
 
-// A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts the words by
-// which the hits match.
+// A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts how many
+// hits contain each similar word.
 type spelling struct {
 	search    retrieval
 	query     *query.Query
@@ -203,7 +203,8 @@ func (s *spelling) writeWord(out reply.Sink, w *checkedWord) {
 	out.Text(w.term)
 	out.Array(len(w.suggestions))
 	for _, term := range w.suggestions {
-		if score := float64(w.counts[term]) / float64(max(1, s.documents)); out.RESP3() {
+		score := float64(w.counts[term]) / float64(max(1, s.documents))
+		if out.RESP3() {
 			out.Map(1)
 			out.Text(term)
 			out.Double(score)

@@ -22,18 +22,18 @@ type storedKey struct {
 	deadlines bool // some hash of the database has a field with a deadline
 	err       error
 
-	key    string
-	opened bool
-	isHash bool
-	hash   value.Hash // without its expired fields
-	json   *document.Document
-	made   int // bytes that were allocated for the value that is being read, and that the budget has not counted yet
+	key        string
+	opened     bool
+	isHash     bool
+	hash       value.Hash // without its expired fields
+	json       *document.Document
+	unreserved int // bytes allocated for the current value that the budget has not counted yet
 }
 
 func (s *storedKey) moveTo(key string) {
 	s.key = key
 	s.opened = false
-	s.made = 0
+	s.unreserved = 0
 }
 
 func (s *storedKey) open() {
@@ -53,9 +53,9 @@ func (s *storedKey) open() {
 
 // fits counts bytes that are about to be allocated, and reports whether there is room for them.
 func (s *storedKey) fits(bytes int) bool {
-	s.made += bytes
+	s.unreserved += bytes
 	if s.err == nil {
-		s.err = s.budget.Room(s.made)
+		s.err = s.budget.Room(s.unreserved)
 	}
 	if s.err == nil {
 		s.budget.Spend(int64(bytes / call.BytesPerUnit))
@@ -65,7 +65,7 @@ func (s *storedKey) fits(bytes int) bool {
 
 // store puts a value that was read into its row.
 func (s *storedKey) store(slot *expr.Value, v expr.Value) error {
-	s.made = 0
+	s.unreserved = 0
 	if s.err != nil {
 		return s.err
 	}

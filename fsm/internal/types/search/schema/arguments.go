@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on.
+// arguments reads the arguments of a command in order. It keeps the first error, and then acts as if no arguments were left.
 type arguments struct {
 	rest [][]byte
 	err  error
@@ -33,7 +33,7 @@ func (a *arguments) fail(err error) {
 
 func (a *arguments) more() bool { return len(a.rest) > 0 }
 
-// peek returns the argument after the next i ones as a keyword, or "".
+// peek returns the i-th remaining argument as a keyword, without consuming it. It returns "" if there is no such argument.
 func (a *arguments) peek(i int) string {
 	if i >= len(a.rest) {
 		return ""
@@ -72,12 +72,12 @@ func (a *arguments) next(option string) string {
 	return string(arg)
 }
 
-func (a *arguments) integer(option string, least, most int) int {
+func (a *arguments) integer(option string, minValue, maxValue int) int {
 	n, err := strconv.Atoi(a.next(option))
 	switch {
 	case err != nil:
 		a.fail(errConvert.With(option))
-	case n < least || n > most:
+	case n < minValue || n > maxValue:
 		a.fail(errBounds.With(option))
 	default:
 		return n
@@ -97,8 +97,8 @@ func (a *arguments) number(option string) float64 {
 }
 
 // list reads a count, and that many arguments.
-func (a *arguments) list(option string, most int) []string {
-	all := make([]string, a.integer(option, 0, most))
+func (a *arguments) list(option string, maxValue int) []string {
+	all := make([]string, a.integer(option, 0, maxValue))
 	for i := range all {
 		all[i] = a.next(option)
 	}

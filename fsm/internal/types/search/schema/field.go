@@ -56,6 +56,7 @@ func (d *Definition) parseField(a *arguments) Field {
 		a.fail(errFieldType.With(f.Name))
 	}
 	for f.parseOption(a) {
+		// Each call consumes one option.
 	}
 	implied := f.CaseSensitive || f.Kind == Numeric || d.OnJSON
 	f.Unnormalized = f.Sortable && (f.Unnormalized || implied)
@@ -67,13 +68,14 @@ func (f *Field) parseOption(a *arguments) bool {
 	switch {
 	case a.acceptFlag(f.flags()):
 	case a.peek(1) == "AS" || slices.Contains(kindNames[:], a.peek(1)):
-		return false // a field, even if its name is "weight"
+		return false // the next argument starts a new field, even if it is named like an option
 	case f.Kind == Text && a.accept("WEIGHT"):
 		f.Weight = a.number("weight")
 	case f.Kind == Text && a.accept("PHONETIC"):
 		a.fail(ErrUnsupported.With("PHONETIC"))
 	case f.Kind == Tag && a.accept("SEPARATOR"):
-		if s := a.next("SEPARATOR"); len(s) == 1 && s[0] != 0 {
+		s := a.next("SEPARATOR")
+		if len(s) == 1 && s[0] != 0 {
 			f.Separator = s[0]
 		} else {
 			a.fail(errSeparator.With(s))

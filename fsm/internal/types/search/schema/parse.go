@@ -35,8 +35,9 @@ func (d *Definition) Alter(args [][]byte) (*Definition, error) {
 	if !a.accept("ADD") {
 		a.fail(errAlterAction)
 	}
-	// In Args the new fields follow the old ones, and Parse must find the boundary.
-	if last, probe := d.Fields[len(d.Fields)-1], *a; last.parseOption(&probe) {
+	// Args lists the new fields right after the old ones. So reject a new field that Parse would take for an option of the last old field.
+	last, probe := d.Fields[len(d.Fields)-1], *a // copies, because parseOption changes both
+	if last.parseOption(&probe) {
 		a.fail(errOptionAsName.With(a.rest[0]))
 	}
 	return altered.complete(a)

@@ -46,7 +46,7 @@ type Definition struct {
 // Flags are the options of an index that have no argument.
 type Flags struct {
 	SkipInitialScan bool // the latest FT.CREATE or FT.ALTER does not apply to a key until the key changes
-	MaxTextFields   bool // has no effect: every index has room for as many fields as the constant MaxTextFields says
+	MaxTextFields   bool // has no effect: every index allows the maximum number of TEXT fields
 	NoOffsets       bool // queries do not look at the positions of words
 	NoHighlight     bool // HIGHLIGHT and SUMMARIZE are rejected
 	NoFields        bool // queries cannot be limited to some TEXT fields

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
 
-// Compression holds the options of SVS-VAMANA as they were given, and zero values for the others. Every Name leads to
+// Compression holds the options of SVS-VAMANA as they were given; omitted options are zero. Any Name sets
 // vector.Options.Compressed, which needs no training and keeps all dimensions.
 type Compression struct {
 	Name              string

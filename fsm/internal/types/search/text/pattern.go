@@ -62,7 +62,8 @@ func (p Pattern) Match(term string, m module.Meter) bool {
 	return withinEdits(p.Text, term, p.Edits)
 }
 
-// matchWildcard matches from left to right. After a mismatch the latest star takes one more character; earlier stars need not.
+// matchWildcard matches from left to right. After a mismatch, the most recent star absorbs one more character. Earlier stars never
+// need to be revisited.
 func matchWildcard(pattern, term string, m module.Meter) bool {
 	var starred bool
 	var afterStar, unmatched string // the pattern after the latest star, and the term after what that star has taken

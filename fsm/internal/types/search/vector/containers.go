@@ -70,7 +70,7 @@ func (s *idSet) reset(n int) {
 // add adds an id, and reports whether it is new.
 func (s *idSet) add(id uint32) bool {
 	size := uint64(len(s.slots))
-	i := uint64(id*0x9e3779b1) * size >> 32
+	i := uint64(id*0x9e3779b1) * size >> 32 // Fibonacci hashing, scaled to the size of the table
 	for ; s.slots[i] != 0; i = (i + 1) & (size - 1) {
 		if s.slots[i] == id+1 {
 			return false

@@ -34,7 +34,7 @@ func newEditor(g *graph, ef int) *editor {
 	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
 }
 
-// update removes some vectors from a document and adds others, within a budget of about units. It returns the work.
+// update removes some vectors from a document and adds others, within a budget of roughly the given units. It returns the work.
 func (e *editor) update(doc uint32, removed, added []Vector, units int64) int64 {
 	var work module.Tally
 	share := budget{&work, max(units/int64(len(removed)+len(added)), minDistances*e.space.work)}
@@ -144,7 +144,7 @@ func (e *editor) release(id uint32) {
 	e.unused.Insert(id)
 }
 
-// rank orders nodes by descending height, and then by id. The first one is the entry.
+// rank orders nodes by descending height, and then by id. The first node in this order is the entry point.
 func (e *editor) rank(id uint32) pair { return pairOf(^uint32(e.height(id)), id) }
 
 func (e *editor) nodesChanged() {
@@ -202,8 +202,9 @@ func (e *editor) offer(from, to uint32, layer int) {
 	}
 }
 
-// admit reports whether a node has room for a new incoming link. If it has maxIn, a longer link from a small sample may give way.
-// The loser links to one of the winners instead. Otherwise it might become a dead end, and split the graph if it is the entry.
+// admit reports whether a node has room for a new incoming link. If the node already has maxIn incoming links, the new link
+// competes with a small sample of them, and the longest loses. The loser's source links to one of the winners instead. Otherwise it
+// might become a dead end, which would split the graph if it is the entry point.
 func (e *editor) admit(from, to uint32, layer int) bool {
 	const sample = 8
 	in := e.in(to, layer)
@@ -250,9 +251,9 @@ func (e *editor) prune(from uint32, layer int) {
 func (e *editor) choose(near []candidate, limit int) []uint32 {
 	const alpha = 1.2
 	chosen := make([]uint32, 0, limit)
-	take := func(most int, wanted func(candidate) bool) {
+	take := func(maxChosen int, wanted func(candidate) bool) {
 		for _, c := range near {
-			if len(chosen) < most && !slices.Contains(chosen, c.id) && wanted(c) {
+			if len(chosen) < maxChosen && !slices.Contains(chosen, c.id) && wanted(c) {
 				chosen = append(chosen, c.id)
 			}
 		}

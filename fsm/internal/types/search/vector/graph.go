@@ -15,7 +15,7 @@ import (
 //
 // Invariants:
 //   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
-//   - A node is in the layers below height(id). The entry is the node with the greatest height, and then the lowest id.
+//   - A node is in the layers below height(id). The entry point is the node with the greatest height, and then the lowest id.
 //   - A link joins two different nodes of its layer, and both list it. The lists are sorted, and have at most maxOut and maxIn ids.
 //   - A stored slice never changes, because frozen copies share it.
 type graph struct {

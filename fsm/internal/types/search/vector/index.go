@@ -3,8 +3,8 @@
 // An Index holds the vectors of one field. A document may have several, and its distance is the distance of its nearest vector.
 // Every search ends with a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that
 // the query's filter allows. Otherwise a walk through a graph first narrows them to a few candidates (walk.go). If the walk would
-// cost more than it saves, or finds too few, the scan gets all documents. So the graph decides how near the results of Nearest are,
-// but never how many there are.
+// cost more than it saves, or finds too few candidates, the scan covers all documents. So the graph affects the quality of the
+// results of Nearest, but never their number.
 //
 // An Index is deterministic. The same calls to Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every
 // machine. The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md
@@ -86,7 +86,7 @@ func (x *Index) store(doc uint32, vectors []Vector) {
 		x.editor.intern(vectors)
 	}
 	old := x.documents.Get(doc)
-	x.length += min(len(vectors), 1) - min(len(old), 1)
+	x.length += min(len(vectors), 1) - min(len(old), 1) // a document counts if it has any vectors
 	x.vectors += len(vectors) - len(old)
 	x.documents.Set(doc, vectors)
 }

@@ -45,7 +45,7 @@ func (o Options) FromNumbers(numbers []float64) (Vector, error) {
 	return o.FromBlob(blob)
 }
 
-// finite reports whether v has a length. It has none if an element is NaN or infinite, or if the sum of the squares overflows.
+// finite reports whether v has a finite length. It does not if an element is NaN or infinite, or if the sum of the squares overflows.
 func (v Vector) finite() bool { return v.square <= math.MaxFloat64 }
 
 func compareVectors(a, b Vector) int { return strings.Compare(a.blob, b.blob) }
@@ -98,7 +98,7 @@ func (s space) covers(via, v Vector, distance float64) bool {
 	if s.metric != IP {
 		return d < distance || d == 0
 	}
-	// By the inner product, the longest vector would cover nearly all others. So via counts as no longer than v.
+	// By the inner product, the longest vector would cover nearly all others. So scale via down to the length of v.
 	if via.square > v.square {
 		d = 1 - float64((1-d)*math.Sqrt(v.square/via.square))
 	}
@@ -125,7 +125,7 @@ func (s space) round(x float64) float64 {
 	return float64(float32(x))
 }
 
-// ordered replaces NaN, which has no order and whose bits depend on the CPU.
+// ordered replaces NaN with +Inf, because NaN is unordered and its bits depend on the CPU.
 func ordered(x float64) float64 {
 	if math.IsNaN(x) {
 		return math.Inf(1)

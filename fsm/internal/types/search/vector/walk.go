@@ -58,7 +58,8 @@ func (w *walk) descend(layer int) []candidate {
 	return nearest
 }
 
-// search returns up to ef nodes of a layer, the nearest first. It expands the nearest open node, until that is farther than the ef best.
+// search returns up to ef nodes of a layer, the nearest first. It expands the nearest open node, until that node is farther
+// away than all of the ef best.
 // It walks through nodes that the filter does not allow, but does not return them.
 func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 	w.begin(starts, ef)
@@ -110,8 +111,8 @@ func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 
 // begin forgets all visited nodes except starts, and makes room for expanding about ef nodes.
 func (w *walk) begin(starts []candidate, ef int) {
-	const mostInAdvance = 8000
-	w.visited.reset(min((ef+4)*w.graph.degree*3/4, w.graph.size, mostInAdvance))
+	const maxPresized = 8000
+	w.visited.reset(min((ef+4)*w.graph.degree*3/4, w.graph.size, maxPresized))
 	for _, c := range starts {
 		w.visited.add(c.id)
 	}

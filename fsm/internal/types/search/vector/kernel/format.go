@@ -44,6 +44,7 @@ func (f Format) Append(dst []byte, x float64) ([]byte, bool) {
 	case f == Float16:
 		return binary.LittleEndian.AppendUint16(dst, toFloat16(float32(x))), true
 	case f == BFloat16:
+		// Keep the upper 16 bits, rounded to nearest even.
 		bits := math.Float32bits(float32(x))
 		return binary.LittleEndian.AppendUint16(dst, uint16((bits+0x7fff+bits>>16&1)>>16)), true
 	case x != math.Trunc(x), f == Int8 && (x < math.MinInt8 || x > math.MaxInt8), f == Uint8 && (x < 0 || x > math.MaxUint8):
@@ -104,7 +105,7 @@ func fromFloat16(h uint16) float32 {
 	case rest < normal16:
 		rest = math.Float32bits(float32(rest) * 0x1p-24)
 	case rest < infinity16:
-		rest = rest<<13 + (127-15)<<23
+		rest = rest<<13 + (127-15)<<23 // widen the fraction, and change the exponent's bias
 	default:
 		rest = rest<<13 | 0xff<<23
 	}
