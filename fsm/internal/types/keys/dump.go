@@ -45,9 +45,9 @@ func dumpCommand(ctx *call.Context) {
 		ctx.Out.Null()
 		return
 	}
-	const factor = 5 // more expensive than a copy, because of the checksum
+	const checksumFactor = 5 // more expensive than a copy, because of the checksum
 	spendCopy(ctx, ref)
-	ctx.Spend(factor * ctx.DB.Size(ref) / call.BytesPerUnit)
+	ctx.Spend(checksumFactor * ctx.DB.Size(ref) / call.BytesPerUnit)
 	deadlines := ctx.DB.FieldDeadlines(ref)
 	version := ctx.Parameters.DumpVersion(ctx.State.Level, deadlines)
 	if ref.Type() == keyspace.TypeStream {
@@ -95,15 +95,15 @@ func (o *restoreOptions) parse(args [][]byte) (problem string) {
 	return ""
 }
 
-// checkBetween checks that an integer is between 0 and most. A negative most means no upper limit. If it is not, problem
-// is the error to reply with.
-func checkBetween(arg []byte, most int64, outside string) (problem string) {
+// checkBetween checks that arg is an integer from 0 to limit; a negative limit means no upper limit. It returns the error to
+// reply with, which is errRange for an integer that is out of range.
+func checkBetween(arg []byte, limit int64, errRange string) (problem string) {
 	n, ok := number.ParseInt(arg)
 	switch {
 	case !ok:
 		return call.ErrNotInteger
-	case n < 0 || most >= 0 && n > most:
-		return outside
+	case n < 0 || limit >= 0 && n > limit:
+		return errRange
 	}
 	return ""
 }
@@ -152,7 +152,7 @@ func restoreCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// restore stores the value at ref in a scratch database under key. The key expires at the given time in ms since the epoch, or
+// restore copies the value at ref from a scratch database to key. The key expires at the given time in ms since the epoch, or
 // never if that is 0. If the time has passed, restore deletes the key.
 func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
 	target, found := ctx.DB.Find(key)
@@ -184,25 +184,25 @@ func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keys
 // setAccessInfo sets the access time or the LFU counter of a restored key according to the options IDLETIME and FREQ. An option
 // that does not apply to the eviction policy has no effect.
 func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
-	word := ctx.Access.Time
-	counts := ctx.Parameters.Eviction.Policy.LFU()
+	access := ctx.Access.Time
+	usesLFU := ctx.Parameters.Eviction.Policy.LFU()
 	switch {
-	case counts && o.freq >= 0:
-		word = word.WithCount(uint8(o.freq))
-	case !counts && o.idle >= 0:
-		word = ctx.Parameters.AccessedAt(ctx.Now - min(o.idle, ctx.Now/1000)*1000)
+	case usesLFU && o.freq >= 0:
+		access = access.WithCount(uint8(o.freq))
+	case !usesLFU && o.idle >= 0:
+		access = ctx.Parameters.AccessedAt(ctx.Now - min(o.idle, ctx.Now/1000)*1000)
 	default:
 		return
 	}
 	ref, _ := ctx.DB.Find(key)
-	ref.SetAccess(word)
+	ref.SetAccess(access)
 }
 
 // maxScratchDB is the maximum memory in bytes that a scratch database keeps between two payloads.
 const maxScratchDB = 1 << 20
 
 // readPayload reads the payload of a RESTORE into a scratch database, and calls use, if it is not nil, with a reference to the
-// value. The value gets the encoding that Redis would give it, as do values from another server's RDB file. If the payload is
+// value. The value gets the encoding that Redis would give it, like a value from another server's RDB file. If the payload is
 // damaged, problem is the error to reply with, and nothing outside the scratch database has changed.
 func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
 	const bytesSummed = 16 // bytes checksummed per unit of work

@@ -9,39 +9,40 @@ import (
 
 func expireCommands() []*command.Spec {
 	const (
-		w = command.Write | command.Fast
-		r = command.ReadOnly | command.Fast
+		fastWrite = command.Write | command.Fast
+		fastRead  = command.ReadOnly | command.Fast
 	)
 	update := command.OneKey(command.RW | command.Update)
 	read := command.OneKey(command.RO | command.Access)
-	open := []string{"nondeterministic_output"}
+	nondeterministic := []string{"nondeterministic_output"}
 	return []*command.Spec{
 		{Name: "expire", Usage: "key seconds [NX | XX | GT | LT]", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Let a key expire after some seconds", Flags: w, Keys: update, Handler: call.Handler(expireCommand),
+			Summary: "Let a key expire after some seconds", Flags: fastWrite, Keys: update, Handler: call.Handler(expireCommand),
 			Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "pexpire", Usage: "key milliseconds [NX | XX | GT | LT]", Group: "generic", Since: "2.6.0", Complexity: "O(1)",
-			Summary: "Let a key expire after some milliseconds", Flags: w, Keys: update, Handler: call.Handler(pexpireCommand),
+			Summary: "Let a key expire after some milliseconds", Flags: fastWrite, Keys: update, Handler: call.Handler(pexpireCommand),
 			Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "expireat", Usage: "key unix-time-seconds [NX | XX | GT | LT]", Group: "generic", Since: "1.2.0", Complexity: "O(1)",
-			Summary: "Let a key expire at a time in seconds since the epoch", Flags: w, Keys: update,
+			Summary: "Let a key expire at a time in seconds since the epoch", Flags: fastWrite, Keys: update,
 			Handler:   call.Handler(expireatCommand),
 			Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "pexpireat", Usage: "key unix-time-milliseconds [NX | XX | GT | LT]", Group: "generic", Since: "2.6.0", Complexity: "O(1)",
-			Summary: "Let a key expire at a time in milliseconds since the epoch", Flags: w, Keys: update,
+			Summary: "Let a key expire at a time in milliseconds since the epoch", Flags: fastWrite, Keys: update,
 			Handler:   call.Handler(pexpireatCommand),
 			Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "persist", Usage: "key", Group: "generic", Since: "2.2.0", Complexity: "O(1)",
-			Summary: "Remove the expiration time of a key", Flags: w, Keys: update, Handler: call.Handler(persistCommand),
+			Summary: "Remove the expiration time of a key", Flags: fastWrite, Keys: update, Handler: call.Handler(persistCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "ttl", Usage: "key", Group: "generic", Since: "1.0.0", Complexity: "O(1)", Tips: open,
-			Summary: "Return the time until a key expires, in seconds", Flags: r, Keys: read, Handler: call.Handler(ttlCommand)},
-		{Name: "pttl", Usage: "key", Group: "generic", Since: "2.6.0", Complexity: "O(1)", Tips: open,
-			Summary: "Return the time until a key expires, in milliseconds", Flags: r, Keys: read, Handler: call.Handler(pttlCommand)},
+		{Name: "ttl", Usage: "key", Group: "generic", Since: "1.0.0", Complexity: "O(1)", Tips: nondeterministic,
+			Summary: "Return the time until a key expires, in seconds", Flags: fastRead, Keys: read, Handler: call.Handler(ttlCommand)},
+		{Name: "pttl", Usage: "key", Group: "generic", Since: "2.6.0", Complexity: "O(1)", Tips: nondeterministic,
+			Summary: "Return the time until a key expires, in milliseconds", Flags: fastRead, Keys: read,
+			Handler: call.Handler(pttlCommand)},
 		{Name: "expiretime", Usage: "key", Group: "generic", Since: "7.0.0", Complexity: "O(1)",
-			Summary: "Return when a key expires, in seconds since the epoch", Flags: r, Keys: read,
+			Summary: "Return when a key expires, in seconds since the epoch", Flags: fastRead, Keys: read,
 			Handler: call.Handler(expiretimeCommand)},
 		{Name: "pexpiretime", Usage: "key", Group: "generic", Since: "7.0.0", Complexity: "O(1)",
-			Summary: "Return when a key expires, in milliseconds since the epoch", Flags: r, Keys: read,
+			Summary: "Return when a key expires, in milliseconds since the epoch", Flags: fastRead, Keys: read,
 			Handler: call.Handler(pexpiretimeCommand)},
 	}
 }
@@ -51,7 +52,7 @@ func pexpireCommand(ctx *call.Context)   { expireAt(ctx, 1, ctx.Now) }
 func expireatCommand(ctx *call.Context)  { expireAt(ctx, 1000, 0) }
 func pexpireatCommand(ctx *call.Context) { expireAt(ctx, 1, 0) }
 
-// expireAt executes the commands of the EXPIRE family. Their time is in units of unit ms and counts from base.
+// expireAt executes the commands of the EXPIRE family. The expiry time in ms is the argument times unit, plus base.
 func expireAt(ctx *call.Context, unit, base int64) {
 	var o call.ExpireOptions
 	if problem := o.Parse(ctx.Args[3:]); problem != "" {

@@ -12,50 +12,51 @@ import (
 
 func genericCommands() []*command.Spec {
 	const (
-		w = command.Write
-		r = command.ReadOnly
-		f = command.Fast
+		write    = command.Write
+		readOnly = command.ReadOnly
+		fast     = command.Fast
 	)
-	sum := []string{"request_policy:multi_shard", "response_policy:agg_sum"}
+	sumTips := []string{"request_policy:multi_shard", "response_policy:agg_sum"}
 	return []*command.Spec{
 		{Name: "del", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
-			Summary: "Delete keys", Flags: w, Tips: sum,
+			Summary: "Delete keys", Flags: write, Tips: sumTips,
 			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "unlink", Usage: "key [key ...]", Group: "generic", Since: "4.0.0", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
-			Summary: "Delete keys, as DEL does. Both free large values in the background", Flags: w | f, Tips: sum,
+			Summary: "Delete keys, as DEL does. Both free large values in the background", Flags: write | fast, Tips: sumTips,
 			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "exists", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
-			Summary: "Count how many of the keys exist", Flags: r | f, Tips: sum,
+			Summary: "Count how many of the keys exist", Flags: readOnly | fast, Tips: sumTips,
 			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(existsCommand)},
 		{Name: "touch", Usage: "key [key ...]", Group: "generic", Since: "3.2.1", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
-			Summary: "Update the access times of keys, and count those that exist", Flags: r | f | command.AlwaysTouch, Tips: sum,
+			Summary: "Update the access times of keys, and count those that exist", Flags: readOnly | fast | command.AlwaysTouch,
+			Tips: sumTips,
 			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(touchCommand)},
 		{Name: "type", Usage: "key", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Return the type of a key's value", Flags: r | f,
+			Summary: "Return the type of a key's value", Flags: readOnly | fast,
 			Keys: command.OneKey(command.RO), Handler: call.Handler(typeCommand)},
 		{Name: "rename", Usage: "key newkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Rename a key; a key that has the new name is replaced", Flags: w,
+			Summary: "Rename a key; a key that has the new name is replaced", Flags: write,
 			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.OW|command.Update)),
 			Handler: call.Handler(renameCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "renamenx", Usage: "key newkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Rename a key unless the new name exists", Flags: w | f,
+			Summary: "Rename a key unless the new name exists", Flags: write | fast,
 			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.OW|command.Insert)),
 			Handler: call.Handler(renamenxCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "copy", Usage: "source destination [DB destination-db] [REPLACE]", Group: "generic", Since: "6.2.0",
 			Spread:     command.Spread{CrossesDatabase0: copyCrosses, NamesDatabases: true},
 			Complexity: "O(N) for N elements", Summary: "Copy a key with its value and expiration time",
-			Flags:   w | command.DenyOOM | command.Amplifies,
+			Flags:   write | command.DenyOOM | command.Amplifies,
 			Keys:    command.Keys(command.OneKey(command.RO|command.Access), command.KeyAt(2, command.OW|command.Update)),
 			Handler: call.Handler(copyCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "move", Usage: "key db", Group: "generic", Since: "1.0.0", Complexity: "O(1), O(N) for a large value of N elements",
 			Spread:  command.Spread{CrossesDatabase0: moveCrosses, NamesDatabases: true},
-			Summary: "Move a key to another database", Flags: w | f | command.Amplifies,
+			Summary: "Move a key to another database", Flags: write | fast | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(moveCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "object", Group: "generic", Since: "2.2.3",
@@ -105,11 +106,11 @@ func touchCommand(ctx *call.Context) {
 	countExisting(ctx, ctx.Lookup)
 }
 
-// countExisting replies with the number of the command's keys that the function look finds.
-func countExisting(ctx *call.Context, look func(key []byte) (keyspace.Ref, bool)) {
+// countExisting replies with the number of the command's keys that lookup finds.
+func countExisting(ctx *call.Context, lookup func(key []byte) (keyspace.Ref, bool)) {
 	n := 0
 	for _, key := range ctx.Args[1:] {
-		if _, found := look(key); found {
+		if _, found := lookup(key); found {
 			n++
 		}
 	}

@@ -10,23 +10,23 @@ import (
 )
 
 func scanCommands() []*command.Spec {
-	const r = command.ReadOnly
+	const readOnly = command.ReadOnly
 	return []*command.Spec{
 		{Name: "scan", Usage: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Group: "generic", Since: "2.8.0",
 			Spread:     command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCursor},
-			Complexity: "O(1) for a call, O(N) for all N keys", Flags: r,
+			Complexity: "O(1) for a call, O(N) for all N keys", Flags: readOnly,
 			Summary: "Iterate over the keys of a database",
 			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: call.Handler(scanCommand),
 			Hooks:   call.SlotHooks{Slot: cursorSlot, AllKeys: call.InDatabase0},
 			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
 			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinKeys},
-			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
+			Summary: "Return all keys that match a pattern", Flags: readOnly, Categories: command.CatDangerous,
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output_order"}, Handler: call.Handler(keysCommand),
 			Hooks: call.SlotHooks{AllKeys: call.InDatabase0}, Differs: "The order is the same on all nodes."},
 		{Name: "randomkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
 			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinRandomKey},
-			Summary: "Return a random key", Flags: r, Hooks: call.SlotHooks{AllKeys: call.InDatabase0},
+			Summary: "Return a random key", Flags: readOnly, Hooks: call.SlotHooks{AllKeys: call.InDatabase0},
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output"}, Handler: call.Handler(randomkeyCommand)},
 	}
 }
@@ -49,7 +49,7 @@ func scanCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	var keys, due [][]byte
+	var keys, expired [][]byte
 	typ := string(o.Type)       // converted once, because it may be long
 	scan := ctx.DB.ScanToHidden // the server continues at the group that owns the next slot
 	if ctx.Scripted {
@@ -60,7 +60,7 @@ func scanCommand(ctx *call.Context) {
 		ctx.Spend(call.WorkKey)
 		if ctx.HasExpired(ref) {
 			if !ctx.Dialect().Keys.ScanExpiresOnlyMatches || o.Pattern == nil || ctx.Matches(o.Pattern, key) {
-				due = append(due, key)
+				expired = append(expired, key)
 			}
 			return
 		}
@@ -76,7 +76,7 @@ func scanCommand(ctx *call.Context) {
 	ctx.Out.Array(2)
 	ctx.Out.Bulk(strconv.AppendUint(ctx.Digits[:0], next, 10))
 	bulks(ctx, keys)
-	for _, key := range due {
+	for _, key := range expired {
 		if ref, found := ctx.DB.Find(key); found {
 			expireUnnamed(ctx, ref)
 		}
@@ -120,11 +120,11 @@ func bulks(ctx *call.Context, all [][]byte) {
 func keysCommand(ctx *call.Context) {
 	pattern := ctx.Args[1]
 	all := string(pattern) == "*"
-	const tables = 1000 // work of looking at every slot
-	ctx.Spend(tables + int64(ctx.DB.Len())*call.WorkKey)
+	const workAllSlots = 1000 // work of looking at every slot
+	ctx.Spend(workAllSlots + int64(ctx.DB.Len())*call.WorkKey)
 	const blockLen = 4096 // one growing slice would take several times the memory
-	var full [][][]byte
-	var last [][]byte
+	var full [][][]byte   // the blocks of keys that are full
+	var last [][]byte     // the block being filled
 	size := 0
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)

@@ -48,7 +48,7 @@ type sortOptions struct {
 }
 
 // parseSort parses the options, or replies with an error.
-func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok bool) {
+func parseSort(ctx *call.Context, args [][]byte, allowStore bool) (o sortOptions, ok bool) {
 	o.count = -1
 	for len(args) > 0 {
 		used := 2
@@ -72,7 +72,7 @@ func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok
 				return o, false
 			}
 			used = 3
-		case command.IsWord(word, "STORE") && more >= 1 && stores:
+		case command.IsWord(word, "STORE") && more >= 1 && allowStore:
 			o.store = args[1]
 		case command.IsWord(word, "BY") && more >= 1:
 			p := parseSortPattern(args[1])
@@ -99,8 +99,8 @@ func (o *sortOptions) window(n int) (from, to int) {
 }
 
 // runSort executes SORT and SORT_RO.
-func runSort(ctx *call.Context, stores bool) {
-	o, ok := parseSort(ctx, ctx.Args[2:], stores)
+func runSort(ctx *call.Context, allowStore bool) {
+	o, ok := parseSort(ctx, ctx.Args[2:], allowStore)
 	if !ok {
 		return
 	}
@@ -131,7 +131,7 @@ func runSort(ctx *call.Context, stores bool) {
 		}
 		items = items[from:to]
 	}
-	sorted(ctx, items, &o)
+	buildSortResult(ctx, items, &o)
 	if o.store != nil {
 		storeSorted(ctx, o.store)
 		return
@@ -148,11 +148,11 @@ func sortable(ctx *call.Context, key []byte) (elements sortSource, ok bool) {
 	}
 	switch ref.Type() {
 	case keyspace.TypeList:
-		return listRow(ctx.DB.ListAt(ref, value.ListLimits{})), true
+		return listSource(ctx.DB.ListAt(ref, value.ListLimits{})), true
 	case keyspace.TypeSet:
-		return setRow(ctx.DB.SetAt(ref, 0)), true
+		return setSource(ctx.DB.SetAt(ref, 0)), true
 	case keyspace.TypeZSet:
-		return zsetRow(ctx.DB.ZSetAt(ref)), true
+		return zsetSource(ctx.DB.ZSetAt(ref)), true
 	default:
 		ctx.Out.Error(call.ErrWrongType)
 		return sortSource{}, false
@@ -176,7 +176,7 @@ func collect(ctx *call.Context, elements sortSource, from, n int, reverse bool) 
 
 // sortItems sorts items in place. It returns false if a numeric sort finds something that is not a number.
 func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
-	numbers := true
+	allNumbers := true
 	size := 0 // bytes that are compared
 	for i := range items {
 		it := &items[i]
@@ -194,13 +194,14 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		}
 		var ok bool
 		it.score, ok = sortScore(ctx, text)
-		numbers = numbers && ok
+		allNumbers = allNumbers && ok
 	}
-	if !numbers {
+	if !allNumbers {
 		return false
 	}
 	ctx.SpendSorting(len(items), size)
-	if from, to := o.window(len(items)); o.store != nil && ctx.TakesAllSizes() { // reject before sorting, not after
+	from, to := o.window(len(items))
+	if o.store != nil && ctx.TakesAllSizes() { // reject before sorting, not after
 		ctx.Afford(int64(to-from) * (call.WorkVisit + call.WorkFind))
 	}
 	orderElements(items, o)
@@ -232,6 +233,7 @@ func orderElements(items []sortItem, o *sortOptions) {
 		}
 		return cmp.Or(sign*compare(&items[a.index], &items[b.index]), a.index-b.index)
 	})
+	// Permute the elements, using the field by as temporary space.
 	for i, p := range order {
 		items[i].by = items[p.index].element
 	}
@@ -244,8 +246,8 @@ func orderElements(items []sortItem, o *sortOptions) {
 // large as the data.
 const maxSortElements = 1 << 25
 
-// sorted collects the items of the reply: the elements, or the values that the GET patterns yield for each element.
-func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
+// buildSortResult fills ctx.Elements with the elements, or with the values that the GET patterns yield for each element.
+func buildSortResult(ctx *call.Context, items []sortItem, o *sortOptions) {
 	n := len(items) * max(1, len(o.get))
 	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
 	ctx.Elements = slices.Grow(ctx.Elements[:0], n)
@@ -301,7 +303,7 @@ type sortSource struct {
 	each func(from int, reverse bool, visit func(v value.Value) bool)
 }
 
-func listRow(l value.List) sortSource {
+func listSource(l value.List) sortSource {
 	return sortSource{l.Len(), true, func(from int, reverse bool, visit func(v value.Value) bool) {
 		if reverse {
 			from = l.Len() - 1 - from
@@ -310,7 +312,7 @@ func listRow(l value.List) sortSource {
 	}}
 }
 
-func zsetRow(z value.ZSet) sortSource {
+func zsetSource(z value.ZSet) sortSource {
 	return sortSource{z.Len(), true, func(from int, reverse bool, visit func(v value.Value) bool) {
 		to := z.Len()
 		if reverse {
@@ -320,7 +322,7 @@ func zsetRow(z value.ZSet) sortSource {
 	}}
 }
 
-func setRow(set value.Set) sortSource {
+func setSource(set value.Set) sortSource {
 	return sortSource{set.Len(), false, func(from int, _ bool, visit func(v value.Value) bool) {
 		set.Each(func(v value.Value) bool {
 			if from > 0 {
@@ -335,20 +337,20 @@ func setRow(set value.Set) sortSource {
 // sortPattern is the pattern of BY or GET. The element replaces the first star, which gives a key. The text after "->"
 // names a field of a hash at that key.
 type sortPattern struct {
-	self           bool // "#": the element itself
-	star           bool
-	before, behind []byte
-	field          []byte // nil for none
+	self          bool // "#": the element itself
+	star          bool
+	before, after []byte
+	field         []byte // nil for none
 }
 
 func parseSortPattern(b []byte) (p sortPattern) {
 	p.self = string(b) == "#"
-	p.before, p.behind, p.star = bytes.Cut(b, []byte("*"))
+	p.before, p.after, p.star = bytes.Cut(b, []byte("*"))
 	if !p.star {
 		return p
 	}
-	if key, field, ok := bytes.Cut(p.behind, []byte("->")); ok && len(field) > 0 {
-		p.behind = key
+	if key, field, ok := bytes.Cut(p.after, []byte("->")); ok && len(field) > 0 {
+		p.after = key
 		p.field = field
 	}
 	return p
@@ -364,9 +366,9 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 	}
 	ctx.Spend(call.WorkFind)
 	if ctx.CountsAll() {
-		ctx.SpendBytes(len(p.before) + len(element) + len(p.behind) + len(p.field))
+		ctx.SpendBytes(len(p.before) + len(element) + len(p.after) + len(p.field))
 	}
-	ctx.Scratch = bigcopy.Append(bigcopy.Append(bigcopy.Append(ctx.Scratch[:0], p.before), element), p.behind)
+	ctx.Scratch = bigcopy.Append(bigcopy.Append(bigcopy.Append(ctx.Scratch[:0], p.before), element), p.after)
 	ref, found := ctx.Peek(ctx.DB, ctx.Scratch) // peek does not delete expired keys, so the result stays valid
 	ctx.CountLookup(ctx.Scratch, found)
 	switch {
@@ -389,7 +391,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 	return nil, false
 }
 
-// textAt returns the string at ref. Many elements may lead to the same long string, so it is joined only once.
+// textAt returns the string at ref. Many elements may lead to the same long string, so its segments are joined only once.
 func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
 	s := ctx.DB.TextAt(ref, nil)
 	if s.Len() < value.LongString {

@@ -19,7 +19,8 @@ type sortItem struct {
 	found   bool    // whether BY leads to a key
 }
 
-// sortScore parses a number like C's strtod, or as the dialect says. Nothing may follow the number. An empty string is 0.
+// sortScore parses a number like C's strtod, or as a decimal number if the dialect requires that. Nothing may follow the number.
+// An empty string is 0.
 func sortScore(ctx *call.Context, text []byte) (score float64, ok bool) {
 	text, _, _ = bytes.Cut(text, []byte{0})
 	if len(text) == 0 {

@@ -9,31 +9,32 @@ import (
 
 func listBlockingCommands() []*command.Spec {
 	const (
-		w    = command.Write | command.Blocking
-		own  = w | command.NoScript
-		adds = own | command.DenyOOM
+		blockingWrite = command.Write | command.Blocking
+		noScript      = blockingWrite | command.NoScript
+		mayGrow       = noScript | command.DenyOOM
 	)
-	const each = "O(N) where N is the number of provided keys."
+	const perKey = "O(N) where N is the number of provided keys."
 	pop := command.RW | command.Access | command.Delete
 	move := command.Keys(command.OneKey(pop), command.KeyAt(2, command.RW|command.Insert))
 	return []*command.Spec{
-		{Name: "blpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: each,
-			Summary: "Remove and return the first element of the first list that exists; wait if there is none", Flags: own,
+		{Name: "blpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: perKey,
+			Summary: "Remove and return the first element of the first list that exists; wait if there is none", Flags: noScript,
 			Keys: command.KeyRange(1, -2, 1, pop), Handler: call.Handler(blpopCommand), Replicate: call.AsPop("LPOP")},
-		{Name: "brpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: each,
-			Summary: "Remove and return the last element of the first list that exists; wait if there is none", Flags: own,
+		{Name: "brpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: perKey,
+			Summary: "Remove and return the last element of the first list that exists; wait if there is none", Flags: noScript,
 			Keys: command.KeyRange(1, -2, 1, pop), Handler: call.Handler(brpopCommand), Replicate: call.AsPop("RPOP")},
 		{Name: "blmove", Usage: "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT> timeout", Group: "list",
 			Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Move an element from one end of a list to one end of another, and return it; wait if there is none",
-			Flags:   adds | command.Amplifies, Keys: move, Handler: call.Handler(blmoveCommand), Replicate: withoutTimeout("LMOVE")},
+			Flags:   mayGrow | command.Amplifies, Keys: move, Handler: call.Handler(blmoveCommand), Replicate: withoutTimeout("LMOVE")},
 		{Name: "brpoplpush", Usage: "source destination timeout", Group: "list", Since: "2.2.0", Complexity: "O(1)",
 			Deprecated: "6.2.0", ReplacedBy: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
 			Summary: "Move the last element of a list to the head of another, and return it; wait if there is none",
-			Flags:   adds | command.Amplifies, Keys: move, Handler: call.Handler(brpoplpushCommand), Replicate: withoutTimeout("RPOPLPUSH")},
+			Flags:   mayGrow | command.Amplifies, Keys: move, Handler: call.Handler(brpoplpushCommand),
+			Replicate: withoutTimeout("RPOPLPUSH")},
 		{Name: "blmpop", Usage: "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Group: "list", Since: "7.0.0",
 			Complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
-			Summary:    "Remove and return elements of the first list that exists; wait if there is none", Flags: w,
+			Summary:    "Remove and return elements of the first list that exists; wait if there is none", Flags: blockingWrite,
 			Keys: command.KeyNum(2, pop), Handler: call.Handler(blmpopCommand), Replicate: call.Replicator(call.AsMultiPop)},
 	}
 }
@@ -83,8 +84,8 @@ func blmoveCommand(ctx *call.Context) {
 
 func brpoplpushCommand(ctx *call.Context) { blockingMove(ctx, false, true, ctx.Args[3]) }
 
-func blockingMove(ctx *call.Context, fromFront, toFront bool, within []byte) {
-	timeout, ok := ctx.Timeout(within)
+func blockingMove(ctx *call.Context, fromFront, toFront bool, timeoutArg []byte) {
+	timeout, ok := ctx.Timeout(timeoutArg)
 	if !ok {
 		return
 	}

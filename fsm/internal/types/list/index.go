@@ -21,34 +21,34 @@ func llenCommand(ctx *call.Context) {
 	}
 }
 
-// parseBounds parses the indexes of a range, or replies with an error. Negative indexes count from the end. among converts them
+// parseBounds parses the indexes of a range, or replies with an error. Negative indexes count from the end. resolve converts them
 // to a range in a list of n elements.
-func parseBounds(ctx *call.Context, start, stop []byte) (among func(n int) (from, count int), ok bool) {
-	a, ok := ctx.Integer(start)
+func parseBounds(ctx *call.Context, start, stop []byte) (resolve func(n int) (from, count int), ok bool) {
+	first, ok := ctx.Integer(start)
 	if !ok {
 		return nil, false
 	}
-	b, ok := ctx.Integer(stop)
+	last, ok := ctx.Integer(stop)
 	if !ok {
 		return nil, false
 	}
 	return func(n int) (from, count int) {
-		if a < 0 {
-			a = max(a+int64(n), 0)
+		if first < 0 {
+			first = max(first+int64(n), 0)
 		}
-		if b < 0 {
-			b += int64(n)
+		if last < 0 {
+			last += int64(n)
 		}
-		b = min(b, int64(n-1))
-		if a > b {
+		last = min(last, int64(n-1))
+		if first > last {
 			return 0, 0
 		}
-		return int(a), int(b - a + 1)
+		return int(first), int(last - first + 1)
 	}, true
 }
 
 func lrangeCommand(ctx *call.Context) {
-	among, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
+	resolve, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
 	if !ok {
 		return
 	}
@@ -60,7 +60,7 @@ func lrangeCommand(ctx *call.Context) {
 		ctx.Out.Array(0)
 		return
 	}
-	from, count := among(l.Len())
+	from, count := resolve(l.Len())
 	ctx.SpendElements(ref, count, l.Len(), call.WorkVisit)
 	ctx.Out.Array(count)
 	if count == 0 {
@@ -171,8 +171,8 @@ func linsertCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(l.Len()))
 }
 
-// reserve converts the command's list to fit an element, even though no place was found for that element. Redis converts before
-// it looks for the place.
+// reserve converts the list's encoding as if v were about to be added, although the index or pivot was not found. Redis, too,
+// converts the list before it looks for the position.
 func reserve(ctx *call.Context, l value.List, ref keyspace.Ref, v []byte) {
 	converted := l.Reserve(v)
 	if converted {
@@ -184,7 +184,8 @@ func reserve(ctx *call.Context, l value.List, ref keyspace.Ref, v []byte) {
 
 // findElement returns the index of the first element of a list that equals v, or -1.
 func findElement(ctx *call.Context, l *value.List, v []byte) int {
-	if found := (positions{rank: 1, count: 1}).find(&ctx.Meter, l, v); len(found) > 0 {
+	found := positions{rank: 1, count: 1}.find(&ctx.Meter, l, v)
+	if len(found) > 0 {
 		return found[0]
 	}
 	return -1
@@ -253,7 +254,7 @@ func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwar
 }
 
 func ltrimCommand(ctx *call.Context) {
-	among, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
+	resolve, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
 	if !ok {
 		return
 	}
@@ -264,7 +265,7 @@ func ltrimCommand(ctx *call.Context) {
 	}
 	if ref.Found() {
 		before := l.Len()
-		from, count := among(before)
+		from, count := resolve(before)
 		ctx.SpendBytes(2 * (l.BytesAround(from) + l.BytesAround(from+count)))
 		ctx.Spend(int64(before - count))
 		if rest := before - from - count; rest > 0 {
@@ -359,7 +360,7 @@ func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
 	if p.rank == math.MinInt64 {
 		skip = 0 // the negation of the smallest integer overflows; Redis returns the last match
 	}
-	wanted := max(p.count, -p.count)
+	wanted := max(p.count, -p.count) // a count of -1 asks for one match
 	looked := 0
 	same := value.Matcher(v)
 	l.Each(at, step < 0, func(e value.Value) bool {

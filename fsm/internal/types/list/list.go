@@ -9,57 +9,59 @@ import (
 
 func listCommands() []*command.Spec {
 	const (
-		w = command.Write | command.DenyOOM
-		f = command.Write | command.Fast
-		r = command.ReadOnly
+		mayGrow   = command.Write | command.DenyOOM
+		fastWrite = command.Write | command.Fast
+		readOnly  = command.ReadOnly
 	)
 	read := command.OneKey(command.RO | command.Access)
 	insert := command.OneKey(command.RW | command.Insert)
 	remove := command.OneKey(command.RW | command.Delete)
 	pop := command.OneKey(command.RW | command.Access | command.Delete)
-	const each, walk = "O(N) for N elements pushed", "O(N) for N elements passed or returned"
+	const perPush, perVisit = "O(N) for N elements pushed", "O(N) for N elements passed or returned"
 	return []*command.Spec{
-		{Name: "lpush", Usage: "key element [element ...]", Group: "list", Since: "1.0.0", Complexity: each,
-			Summary: "Add elements to the head of a list", Flags: w | f, Keys: insert, Handler: call.Handler(lpushCommand),
+		{Name: "lpush", Usage: "key element [element ...]", Group: "list", Since: "1.0.0", Complexity: perPush,
+			Summary: "Add elements to the head of a list", Flags: mayGrow | fastWrite, Keys: insert, Handler: call.Handler(lpushCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "rpush", Usage: "key element [element ...]", Group: "list", Since: "1.0.0", Complexity: each,
-			Summary: "Add elements to the tail of a list", Flags: w | f, Keys: insert, Handler: call.Handler(rpushCommand),
+		{Name: "rpush", Usage: "key element [element ...]", Group: "list", Since: "1.0.0", Complexity: perPush,
+			Summary: "Add elements to the tail of a list", Flags: mayGrow | fastWrite, Keys: insert, Handler: call.Handler(rpushCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "lpushx", Usage: "key element [element ...]", Group: "list", Since: "2.2.0", Complexity: each,
-			Summary: "Add elements to the head of a list, if it exists", Flags: w | f, Keys: insert, Handler: call.Handler(lpushxCommand),
+		{Name: "lpushx", Usage: "key element [element ...]", Group: "list", Since: "2.2.0", Complexity: perPush,
+			Summary: "Add elements to the head of a list, if it exists", Flags: mayGrow | fastWrite, Keys: insert,
+			Handler:   call.Handler(lpushxCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "rpushx", Usage: "key element [element ...]", Group: "list", Since: "2.2.0", Complexity: each,
-			Summary: "Add elements to the tail of a list, if it exists", Flags: w | f, Keys: insert, Handler: call.Handler(rpushxCommand),
+		{Name: "rpushx", Usage: "key element [element ...]", Group: "list", Since: "2.2.0", Complexity: perPush,
+			Summary: "Add elements to the tail of a list, if it exists", Flags: mayGrow | fastWrite, Keys: insert,
+			Handler:   call.Handler(rpushxCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "lpop", Usage: "key [count]", Group: "list", Since: "1.0.0", Complexity: walk,
-			Summary: "Remove and return elements from the head of a list", Flags: f, Keys: pop, Handler: call.Handler(lpopCommand),
+		{Name: "lpop", Usage: "key [count]", Group: "list", Since: "1.0.0", Complexity: perVisit,
+			Summary: "Remove and return elements from the head of a list", Flags: fastWrite, Keys: pop, Handler: call.Handler(lpopCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "rpop", Usage: "key [count]", Group: "list", Since: "1.0.0", Complexity: walk,
-			Summary: "Remove and return elements from the tail of a list", Flags: f, Keys: pop, Handler: call.Handler(rpopCommand),
+		{Name: "rpop", Usage: "key [count]", Group: "list", Since: "1.0.0", Complexity: perVisit,
+			Summary: "Remove and return elements from the tail of a list", Flags: fastWrite, Keys: pop, Handler: call.Handler(rpopCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "lmpop", Usage: "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Group: "list", Since: "7.0.0",
 			Complexity: "O(N+M) for N keys and M elements returned", Summary: "Remove and return elements of the first list that exists",
 			Flags: command.Write, Keys: command.KeyNum(1, command.RW|command.Access|command.Delete), Handler: call.Handler(lmpopCommand),
 			Replicate: call.Replicator(call.AsMultiPop)},
 		{Name: "llen", Usage: "key", Group: "list", Since: "1.0.0", Complexity: "O(1)", Summary: "Return the number of elements",
-			Flags: r | command.Fast, Keys: command.OneKey(command.RO), Handler: call.Handler(llenCommand)},
+			Flags: readOnly | command.Fast, Keys: command.OneKey(command.RO), Handler: call.Handler(llenCommand)},
 		{Name: "lrange", Usage: "key start stop", Group: "list", Since: "1.0.0", Complexity: "O(log N + M) for M elements of N",
-			Summary: "Return a range of elements", Flags: r, Keys: read, Handler: call.Handler(lrangeCommand)},
+			Summary: "Return a range of elements", Flags: readOnly, Keys: read, Handler: call.Handler(lrangeCommand)},
 		{Name: "lindex", Usage: "key index", Group: "list", Since: "1.0.0", Complexity: "O(log N) for N elements",
-			Summary: "Return an element by its index; negative indexes count from the tail", Flags: r, Keys: read,
+			Summary: "Return an element by its index; negative indexes count from the tail", Flags: readOnly, Keys: read,
 			Handler: call.Handler(lindexCommand)},
 		{Name: "lpos", Usage: "key element [RANK rank] [COUNT num-matches] [MAXLEN len]", Group: "list", Since: "6.0.6",
-			Complexity: walk, Summary: "Return the indexes of elements with a value", Flags: r, Keys: read,
+			Complexity: perVisit, Summary: "Return the indexes of elements with a value", Flags: readOnly, Keys: read,
 			Handler: call.Handler(lposCommand)},
 		{Name: "lset", Usage: "key index element", Group: "list", Since: "1.0.0", Complexity: "O(log N) for N elements",
-			Summary: "Replace the element at an index", Flags: w, Keys: command.OneKey(command.RW | command.Update),
+			Summary: "Replace the element at an index", Flags: mayGrow, Keys: command.OneKey(command.RW | command.Update),
 			Handler:   call.Handler(lsetCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "linsert", Usage: "key <BEFORE | AFTER> pivot element", Group: "list", Since: "2.2.0", Complexity: walk,
-			Summary: "Insert an element before or after the first one with a value", Flags: w, Keys: insert,
+		{Name: "linsert", Usage: "key <BEFORE | AFTER> pivot element", Group: "list", Since: "2.2.0", Complexity: perVisit,
+			Summary: "Insert an element before or after the first one with a value", Flags: mayGrow, Keys: insert,
 			Handler:   call.Handler(linsertCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "lrem", Usage: "key count element", Group: "list", Since: "1.0.0", Complexity: walk,
+		{Name: "lrem", Usage: "key count element", Group: "list", Since: "1.0.0", Complexity: perVisit,
 			Summary: "Remove elements with a value: the first ones, the last ones or all", Flags: command.Write, Keys: remove,
 			Handler: call.Handler(lremCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "ltrim", Usage: "key start stop", Group: "list", Since: "1.0.0", Complexity: "O(N) for N elements removed",
@@ -67,12 +69,12 @@ func listCommands() []*command.Spec {
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "lmove", Usage: "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>", Group: "list", Since: "6.2.0",
 			Complexity: "O(1)", Summary: "Move an element from one end of a list to one end of another, and return it",
-			Flags: w | command.Amplifies,
+			Flags: mayGrow | command.Amplifies,
 			Keys:  command.Keys(pop, command.KeyAt(2, command.RW|command.Insert)), Handler: call.Handler(lmoveCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "rpoplpush", Usage: "source destination", Group: "list", Since: "1.2.0", Complexity: "O(1)", Deprecated: "6.2.0",
 			ReplacedBy: "`LMOVE` with the `RIGHT` and `LEFT` arguments",
-			Summary:    "Move the last element of a list to the head of another, and return it", Flags: w | command.Amplifies,
+			Summary:    "Move the last element of a list to the head of another, and return it", Flags: mayGrow | command.Amplifies,
 			Keys: command.Keys(pop, command.KeyAt(2, command.RW|command.Insert)), Handler: call.Handler(rpoplpushCommand),
 			Replicate: call.Replicator(call.AsIs)},
 	}
@@ -107,7 +109,8 @@ func rpopCommand(ctx *call.Context) { pop(ctx, false) }
 func pop(ctx *call.Context, front bool) {
 	switch len(ctx.Args) {
 	case 2:
-		if popped, ok := popList(ctx, ctx.Args[1], front, 1, func(int) {}); ok && !popped {
+		popped, ok := popList(ctx, ctx.Args[1], front, 1, func(int) {})
+		if ok && !popped {
 			ctx.Out.Null()
 		}
 		return
@@ -121,14 +124,16 @@ func pop(ctx *call.Context, front bool) {
 		return
 	}
 	if count == 0 { // nothing is removed, and the key does not count as changed
-		if _, ref, ok := lookupList(ctx, ctx.Args[1]); ok && ref.Found() {
+		_, ref, ok := lookupList(ctx, ctx.Args[1])
+		if ok && ref.Found() {
 			ctx.Out.Array(0)
 		} else if ok {
 			ctx.Out.NullArray()
 		}
 		return
 	}
-	if popped, ok := popList(ctx, ctx.Args[1], front, count, ctx.Out.Array); ok && !popped {
+	popped, ok := popList(ctx, ctx.Args[1], front, count, ctx.Out.Array)
+	if ok && !popped {
 		ctx.Out.NullArray()
 	}
 }
@@ -204,7 +209,8 @@ func lmpopCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	if popped, ok := popFirst(ctx, p); ok && !popped {
+	popped, ok := popFirst(ctx, p)
+	if ok && !popped {
 		ctx.Out.NullArray()
 	}
 }
@@ -222,7 +228,8 @@ func lmoveCommand(ctx *call.Context) {
 func rpoplpushCommand(ctx *call.Context) { move(ctx, false, true) }
 
 func move(ctx *call.Context, fromFront, toFront bool) {
-	if moved, ok := moveList(ctx, ctx.Args[1], ctx.Args[2], fromFront, toFront); ok && !moved {
+	moved, ok := moveList(ctx, ctx.Args[1], ctx.Args[2], fromFront, toFront)
+	if ok && !moved {
 		ctx.Out.Null()
 	}
 }
@@ -309,7 +316,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	if !ok || !ref.Found() {
 		return false, ok
 	}
-	target, into, ok := lookupList(ctx, to)
+	target, targetRef, ok := lookupList(ctx, to)
 	if !ok {
 		return false, false
 	}
@@ -320,17 +327,18 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	v, _ := l.At(at)
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
-	if ctx.Waiting.Ready == nil { // otherwise the limit belongs to another command, which has just stored the element
+	// When a blocked client is being served, the memory limit belongs to the command that has just stored the element.
+	if ctx.Waiting.Ready == nil {
 		ctx.GrowWorkingMemory(0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
 	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])
 	ctx.Out.Bulk(ctx.Scratch)
-	if into.Found() && into.Same(ref) {
+	if targetRef.Found() && targetRef.Same(ref) {
 		l.Delete(at, 1)
 		l.Push(ctx.Scratch, toFront)
 	} else {
 		target.Push(ctx.Scratch, toFront)
-		ctx.DB.PutList(to, target, into.Deadline())
+		ctx.DB.PutList(to, target, targetRef.Deadline())
 		l, ref, _ = lookupList(ctx, from)
 		l.Delete(at, 1)
 	}
@@ -347,7 +355,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	return true, true
 }
 
-// moveEffects states the effects of moveList, whose element is in ctx.Scratch. The events are named after the commands.
+// moveEffects records the effects of moveList, whose element is in ctx.Scratch. The event names double as command names.
 func moveEffects(ctx *call.Context, source *value.List, from, to []byte, fromFront, toFront bool) {
 	ctx.Effect(popEvent(fromFront), from)
 	ctx.Effect(pushEvent(toFront), to, ctx.Scratch)

@@ -13,34 +13,34 @@ import (
 
 func setAlgebraCommands() []*command.Spec {
 	const (
-		w = command.Write | command.DenyOOM | command.Amplifies
-		r = command.ReadOnly
+		write    = command.Write | command.DenyOOM | command.Amplifies
+		readOnly = command.ReadOnly
 	)
 	all := command.AllKeys(command.RO | command.Access)
 	rest := command.KeyRange(2, -1, 1, command.RO|command.Access)
 	store := command.Keys(command.OneKey(command.OW|command.Update), rest)
-	order := []string{"nondeterministic_output_order"}
-	const product, sum = "O(N*M) for N members of the smallest of M sets", "O(N) for N members of all sets"
+	unordered := []string{"nondeterministic_output_order"}
+	const productCost, sumCost = "O(N*M) for N members of the smallest of M sets", "O(N) for N members of all sets"
 	return []*command.Spec{
-		{Name: "sinter", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: product, Tips: order,
-			Summary: "Return the intersection of sets", Flags: r, Keys: all, Handler: call.Handler(sinterCommand)},
-		{Name: "sinterstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: product,
-			Summary: "Store the intersection of sets", Flags: w,
+		{Name: "sinter", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: productCost, Tips: unordered,
+			Summary: "Return the intersection of sets", Flags: readOnly, Keys: all, Handler: call.Handler(sinterCommand)},
+		{Name: "sinterstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: productCost,
+			Summary: "Store the intersection of sets", Flags: write,
 			Keys: command.Keys(command.OneKey(command.RW|command.Update), rest), Handler: call.Handler(sinterstoreCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "sintercard", Usage: "numkeys key [key ...] [LIMIT limit]", Group: "set", Since: "7.0.0", Complexity: product,
-			Summary: "Return the size of the intersection of sets, up to a limit", Flags: r,
+		{Name: "sintercard", Usage: "numkeys key [key ...] [LIMIT limit]", Group: "set", Since: "7.0.0", Complexity: productCost,
+			Summary: "Return the size of the intersection of sets, up to a limit", Flags: readOnly,
 			Keys: command.KeyNum(1, command.RO|command.Access), Handler: call.Handler(sintercardCommand)},
-		{Name: "sunion", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
-			Summary: "Return the union of sets", Flags: r, Keys: all, Handler: call.Handler(sunionCommand)},
-		{Name: "sunionstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
-			Summary: "Store the union of sets", Flags: w, Keys: store, Handler: call.Handler(sunionstoreCommand),
+		{Name: "sunion", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sumCost, Tips: unordered,
+			Summary: "Return the union of sets", Flags: readOnly, Keys: all, Handler: call.Handler(sunionCommand)},
+		{Name: "sunionstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sumCost,
+			Summary: "Store the union of sets", Flags: write, Keys: store, Handler: call.Handler(sunionstoreCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "sdiff", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
-			Summary: "Return the members of a set that are in none of the others", Flags: r, Keys: all,
+		{Name: "sdiff", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sumCost, Tips: unordered,
+			Summary: "Return the members of a set that are in none of the others", Flags: readOnly, Keys: all,
 			Handler: call.Handler(sdiffCommand)},
-		{Name: "sdiffstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
-			Summary: "Store the members of a set that are in none of the others", Flags: w, Keys: store,
+		{Name: "sdiffstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sumCost,
+			Summary: "Store the members of a set that are in none of the others", Flags: write, Keys: store,
 			Handler:   call.Handler(sdiffstoreCommand),
 			Replicate: call.Replicator(call.AsIs)},
 	}
@@ -74,9 +74,9 @@ func intersect(ctx *call.Context, sets []*value.Set, visit func(v value.Value) b
 	}
 	slices.SortStableFunc(sets, func(a, b *value.Set) int { return a.Len() - b.Len() })
 	sets[0].Each(func(v value.Value) bool {
-		find := ctx.WorkFinding(ctx.Visit(v))
+		workPerLookup := ctx.WorkFinding(ctx.Visit(v))
 		for _, s := range sets[1:] {
-			ctx.Spend(find)
+			ctx.Spend(workPerLookup)
 			spendSearches(ctx, s, 1)
 			if !s.Has(v) {
 				return true
@@ -88,13 +88,13 @@ func intersect(ctx *call.Context, sets []*value.Set, visit func(v value.Value) b
 
 // unite is the operation that visits the members of all sets.
 func unite(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool) {
-	going := true
+	more := true
 	for _, s := range sets {
-		if s != nil && going {
+		if s != nil && more {
 			s.Each(func(v value.Value) bool {
 				ctx.Visit(v)
-				going = visit(v)
-				return going
+				more = visit(v)
+				return more
 			})
 		}
 	}
@@ -114,9 +114,9 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 		return
 	}
 	first.Each(func(v value.Value) bool {
-		find := ctx.WorkFinding(ctx.Visit(v))
+		workPerLookup := ctx.WorkFinding(ctx.Visit(v))
 		for _, s := range others {
-			ctx.Spend(find)
+			ctx.Spend(workPerLookup)
 			spendSearches(ctx, s, 1)
 			if s.Has(v) {
 				return true

@@ -35,24 +35,24 @@ func popMember(ctx *call.Context) {
 	v := s.Nth(ctx.Random.IntN(s.Len()))
 	ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
 	if v.Len() >= call.LongWord {
-		v = lasting(&s, v)
+		v = stableMember(&s, v)
 	}
 	sendRemoved(ctx, key, s.Len() == 1, v)
 	s.Remove(v)
-	popped(ctx, key, s, ref, 1)
+	finishPop(ctx, key, s, ref, 1)
 }
 
-// lasting returns a member of s in a form that survives removals, which may overwrite the bytes of any member. Only the long
-// members of a hash table need no copy for that.
-func lasting(s *value.Set, v value.Value) value.Value {
+// stableMember returns a member of s in a form that survives removals, which may overwrite the bytes of any member. It copies the
+// member, unless that is a long member of a hash table.
+func stableMember(s *value.Set, v value.Value) value.Value {
 	if s.Large() != nil && v.Len() >= call.LongWord {
 		return v
 	}
 	return value.Text(v.AppendValue(nil))
 }
 
-// popped stores a set from which n members were popped, and publishes the events.
-func popped(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int) {
+// finishPop stores a set from which n members were popped, and publishes the events.
+func finishPop(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int) {
 	ctx.DB.PutSet(key, s, ref.Deadline())
 	ctx.TouchedN(key, n)
 	ctx.Event(call.EventSet, "spop", key)
@@ -89,22 +89,22 @@ func popMembers(ctx *call.Context) {
 	if renews {
 		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
 	}
-	copied := min(ctx.DB.Size(ref)/int64(s.Len()), call.LongWord) // bytes of an average member; see lasting
+	copied := min(ctx.DB.Size(ref)/int64(s.Len()), call.LongWord) // bytes of an average member; see stableMember
 	ctx.GrowWorkingMemory(0, int64(n)*(pickedBytes+copied))
 	picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
 	ctx.Out.Set(n)
 	for i, v := range picked {
 		ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
-		picked[i] = lasting(&s, v)
+		picked[i] = stableMember(&s, v)
 	}
 	for _, v := range picked {
 		s.Remove(v)
 	}
 	sendRemoved(ctx, key, s.Len() == 0, picked...)
-	at := ref.Deadline()
-	popped(ctx, key, s, ref, n)
+	deadline := ref.Deadline()
+	finishPop(ctx, key, s, ref, n)
 	if renews && s.Len() > 0 {
-		renewSet(ctx, key, at)
+		renewSet(ctx, key, deadline)
 		ctx.Result.Effects.Incomplete = true
 	}
 }
@@ -175,7 +175,7 @@ func randomMembers(ctx *call.Context) {
 // drawMembers replies with count random members, which may repeat.
 func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	nth := s.Nth
-	each := call.WorkNth(s.Len())
+	workPerDraw := call.WorkNth(s.Len())
 	if s.IsListpack() || ctx.DrawsFromList(s.Len(), count) {
 		ctx.Spend(int64(s.Len()) * call.WorkVisit)
 		all := make([]value.Value, 0, s.Len())
@@ -184,9 +184,9 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 			return true
 		})
 		nth = func(i int) value.Value { return all[i] }
-		each = call.WorkFind
+		workPerDraw = call.WorkFind
 	}
-	ctx.SpendElements(ref, count, s.Len(), each)
+	ctx.SpendElements(ref, count, s.Len(), workPerDraw)
 	ctx.Out.Array(count)
 	for range count {
 		ctx.Out.Bulk(ctx.Long(nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))

@@ -9,43 +9,45 @@ import (
 
 func setCommands() []*command.Spec {
 	const (
-		w = command.Write
-		r = command.ReadOnly
-		f = command.Fast
+		write    = command.Write
+		readOnly = command.ReadOnly
+		fast     = command.Fast
 	)
-	read := command.OneKey(command.RO | command.Access)
-	look := command.OneKey(command.RO)
-	order := []string{"nondeterministic_output_order"}
-	chance := []string{"nondeterministic_output"}
-	const each = "O(N) for N members named or returned"
+	readsValue := command.OneKey(command.RO | command.Access)
+	readsMetadata := command.OneKey(command.RO)
+	unordered := []string{"nondeterministic_output_order"}
+	nondeterministic := []string{"nondeterministic_output"}
+	const perMember = "O(N) for N members named or returned"
 	return []*command.Spec{
-		{Name: "sadd", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: each,
-			Summary: "Add members to a set, and return the number of new ones", Flags: w | command.DenyOOM | f,
+		{Name: "sadd", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: perMember,
+			Summary: "Add members to a set, and return the number of new ones", Flags: write | command.DenyOOM | fast,
 			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(saddCommand), Replicate: call.Replicator(call.AsIs)},
-		{Name: "srem", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: each,
-			Summary: "Remove members from a set", Flags: w | f,
+		{Name: "srem", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: perMember,
+			Summary: "Remove members from a set", Flags: write | fast,
 			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(sremCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "smove", Usage: "source destination member", Group: "set", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Move a member from one set to another", Flags: w | f,
+			Summary: "Move a member from one set to another", Flags: write | fast,
 			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.RW|command.Insert)),
 			Handler: call.Handler(smoveCommand), Replicate: call.Replicator(call.AsIs)},
-		{Name: "spop", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
-			Summary: "Remove and return random members", Flags: w | f | command.Amplifies,
+		{Name: "spop", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: perMember, Tips: nondeterministic,
+			Summary: "Remove and return random members", Flags: write | fast | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(spopCommand),
 			Replicate: call.Replicator(call.ByHandler)},
-		{Name: "srandmember", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
-			Summary: "Return random members", Flags: r, Keys: read, Handler: call.Handler(srandmemberCommand),
+		{Name: "srandmember", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: perMember, Tips: nondeterministic,
+			Summary: "Return random members", Flags: readOnly, Keys: readsValue, Handler: call.Handler(srandmemberCommand),
 			Differs: "A count below -16777216 is out of range, so that the reply cannot use unbounded memory."},
 		{Name: "scard", Usage: "key", Group: "set", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Return the number of members", Flags: r | f, Keys: look, Handler: call.Handler(scardCommand)},
+			Summary: "Return the number of members", Flags: readOnly | fast, Keys: readsMetadata, Handler: call.Handler(scardCommand)},
 		{Name: "sismember", Usage: "key member", Group: "set", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Check whether a set has a member", Flags: r | f, Keys: look, Handler: call.Handler(sismemberCommand)},
-		{Name: "smismember", Usage: "key member [member ...]", Group: "set", Since: "6.2.0", Complexity: each,
-			Summary: "Check which of several members a set has", Flags: r | f, Keys: read, Handler: call.Handler(smismemberCommand)},
-		{Name: "smembers", Usage: "key", Group: "set", Since: "1.0.0", Complexity: each, Tips: order,
-			Summary: "Return all members", Flags: r, Keys: read, Handler: call.Handler(smembersCommand)},
+			Summary: "Check whether a set has a member", Flags: readOnly | fast, Keys: readsMetadata,
+			Handler: call.Handler(sismemberCommand)},
+		{Name: "smismember", Usage: "key member [member ...]", Group: "set", Since: "6.2.0", Complexity: perMember,
+			Summary: "Check which of several members a set has", Flags: readOnly | fast, Keys: readsValue,
+			Handler: call.Handler(smismemberCommand)},
+		{Name: "smembers", Usage: "key", Group: "set", Since: "1.0.0", Complexity: perMember, Tips: unordered,
+			Summary: "Return all members", Flags: readOnly, Keys: readsValue, Handler: call.Handler(smembersCommand)},
 		{Name: "sscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "set", Since: "2.8.0",
-			Complexity: "O(1) for a call, O(N) for all N members", Flags: r, Keys: read, Tips: chance,
+			Complexity: "O(1) for a call, O(N) for all N members", Flags: readOnly, Keys: readsValue, Tips: nondeterministic,
 			Summary: "Iterate over the members of a set",
 			Handler: call.Handler(sscanCommand),
 			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
@@ -115,7 +117,7 @@ func smoveCommand(ctx *call.Context) {
 		ctx.Out.Int(0)
 		return
 	}
-	target, into, ok := lookupSet(ctx, to)
+	target, targetRef, ok := lookupSet(ctx, to)
 	if !ok {
 		return
 	}
@@ -125,7 +127,7 @@ func smoveCommand(ctx *call.Context) {
 	case !source.Has(member):
 		ctx.Out.Int(0)
 		return
-	case into.Found() && into.Same(ref):
+	case targetRef.Found() && targetRef.Same(ref):
 		ctx.Out.Int(1)
 		return
 	}

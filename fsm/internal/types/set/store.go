@@ -9,7 +9,8 @@ func sinterstoreCommand(ctx *call.Context) { storeResult(ctx, buildIntersection,
 func sunionstoreCommand(ctx *call.Context) { storeResult(ctx, buildUnion, "sunionstore") }
 func sdiffstoreCommand(ctx *call.Context)  { storeResult(ctx, buildDifference, "sdiffstore") }
 
-// A builder fills an empty set with the result of an operation. Its steps decide the encoding and the order, so they follow Redis.
+// A builder fills an empty set with the result of an operation. It takes the same steps as Redis, because they determine
+// the result's encoding and order.
 type builder func(ctx *call.Context, sets []*value.Set, result *value.Set)
 
 func buildIntersection(ctx *call.Context, sets []*value.Set, result *value.Set) {

@@ -108,7 +108,8 @@ func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool)
 	return o.id, true
 }
 
-// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get one command if one is enough.
+// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get a single command
+// where that suffices.
 func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pairs [][]byte, created bool) {
 	key := ctx.Args[1]
 	hasNewRetention := created && !s.Producers.IsZero()
@@ -133,8 +134,8 @@ func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pair
 	}
 }
 
-// parseAdd parses the options of XADD up to the id, whose index it returns, or the options of XTRIM. If they are
-// invalid, it replies with an error.
+// parseAdd parses the options of XADD if add is set, and those of XTRIM otherwise. For XADD it stops at the ID, and returns the
+// ID's index. If the options are invalid, it replies with an error.
 func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 	for at, ok = 2, true; ok && at < len(ctx.Args); at++ {
 		switch arg, rest := ctx.Args[at], ctx.Args[at+1:]; {
@@ -198,7 +199,8 @@ func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool
 	o.trims = true
 	o.trim.ByID = command.IsWord(ctx.Args[at], "MINID")
 	at++
-	if word := bigcopy.String(ctx.Args[at]); at+1 < len(ctx.Args) && (word == "~" || word == "=") {
+	word := bigcopy.String(ctx.Args[at])
+	if at+1 < len(ctx.Args) && (word == "~" || word == "=") {
 		o.trim.Approx = word == "~"
 		at++
 	}
@@ -221,7 +223,7 @@ func finishTrim(ctx *call.Context, o *addOptions, add bool) bool {
 		ctx.Out.Error(errTrimLimitAlone)
 	case !add && !o.trims:
 		ctx.Out.Error(errTrimNothing)
-	case ctx.State.Foreign && !o.trim.Approx: // a server replaces ~ with = and the exact threshold, but leaves LIMIT in place
+	case ctx.State.Foreign && !o.trim.Approx: // the other server replaces ~ with = and the exact threshold, but leaves LIMIT in place
 		o.trim.Limit = 0
 		return true
 	case o.limited && !o.trim.Approx:

@@ -65,13 +65,13 @@ func beginClaim(ctx *call.Context, c *claim) bool {
 // claimOne claims an entry. If the stream no longer has the entry, gone is true and the entry stops being pending.
 func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	p, pending := c.group.PendingEntry(id)
-	e, there := c.stream.Entry(id)
+	e, exists := c.stream.Entry(id)
 	switch {
-	case !there && pending:
+	case !exists && pending:
 		acknowledge(ctx, c.group, ctx.Args[2], id)
 		countChange(ctx)
 		return true
-	case !there || !pending && !c.force:
+	case !exists || !pending && !c.force:
 		return false
 	case !pending:
 		p = stream.Pending{ID: id, DeliveryCount: 1}
@@ -114,10 +114,10 @@ func answerClaimed(ctx *call.Context, c *claim) {
 }
 
 // claimInteger parses an integer, or replies with an error.
-func claimInteger(ctx *call.Context, arg []byte, failure string) (int64, bool) {
+func claimInteger(ctx *call.Context, arg []byte, problem string) (int64, bool) {
 	n, ok := number.ParseInt(arg)
 	if !ok {
-		ctx.Out.Error(failure)
+		ctx.Out.Error(problem)
 	}
 	return n, ok
 }
@@ -162,7 +162,7 @@ func xclaimCommand(ctx *call.Context) {
 	answerClaimed(ctx, &c)
 }
 
-// parseClaim parses the options of XCLAIM, or replies with an error. LASTID takes effect here.
+// parseClaim parses the options of XCLAIM, or replies with an error. It returns the argument of LASTID.
 func parseClaim(ctx *call.Context, c *claim, args [][]byte) (last stream.ID, ok bool) {
 	for ; len(args) > 0; args = args[1:] {
 		ok = true
@@ -222,7 +222,8 @@ func xautoclaimCommand(ctx *call.Context) {
 	p, more := c.group.NextPending(from)
 	for ; more && attempts > 0 && count > 0; attempts-- {
 		claimed := len(c.claimed)
-		if claimOne(ctx, &c, p.ID) {
+		gone := claimOne(ctx, &c, p.ID)
+		if gone {
 			missing = append(missing, p.ID)
 			count--
 		}
@@ -246,7 +247,7 @@ func xautoclaimCommand(ctx *call.Context) {
 
 // parseAutoclaim parses the options of XAUTOCLAIM, or replies with an error.
 func parseAutoclaim(ctx *call.Context, c *claim) (count int64, ok bool) {
-	const most = math.MaxInt64 / 16
+	const maxCount = math.MaxInt64 / 16
 	count = 100
 	for i := 6; i < len(ctx.Args); i++ {
 		switch {
@@ -256,7 +257,7 @@ func parseAutoclaim(ctx *call.Context, c *claim) (count int64, ok bool) {
 			if !ok {
 				return 0, false
 			}
-			if count < 1 || count > most {
+			if count < 1 || count > maxCount {
 				ctx.Out.Error(errAutoclaimCount)
 				return 0, false
 			}

@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// groupConsumer returns the reader's group of a stream, in a form that may be changed, and its consumer. It creates the consumer
+// groupConsumer returns a group of the stream s and one of its consumers, both writable. It creates the consumer
 // if it does not exist.
 func groupConsumer(ctx *call.Context, key []byte, s *stream.Stream, group, consumer []byte) (*stream.Group, *stream.Consumer) {
 	g := s.WritableGroup(ctx.DB.Memory(), group)
@@ -34,7 +34,7 @@ func seeConsumer(ctx *call.Context, g *stream.Group, name []byte) (c *stream.Con
 	return c, created
 }
 
-// noteAttempt records in a writable stream that a consumer has tried to get entries, if the dialect does that.
+// noteAttempt records in a writable stream that a consumer has tried to get entries, if the dialect tracks active times.
 func noteAttempt(ctx *call.Context, key []byte, s *stream.Stream, group, consumer []byte) {
 	if ctx.Dialect().Streams.ActiveTimes {
 		groupConsumer(ctx, key, s, group, consumer)

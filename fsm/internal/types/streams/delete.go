@@ -134,7 +134,7 @@ func (d *deletion) parse(args [][]byte) (ids [][]byte, problem string) {
 	return ids, "" // the arity guarantees that IDS was given
 }
 
-// plan counts the work.
+// plan counts the work of the deletion, and returns the groups' references to the stream's entries.
 func (d *deletion) plan(ctx *call.Context) references {
 	spendEntries(ctx, d.stream, d.ids, call.WorkStore)
 	refs := referencesOf(ctx, d.stream, d.policy)

@@ -74,8 +74,8 @@ func errEmptyOption(option, what string) string {
 func errSettingTwice(option string) string { return "ERR " + option + " specified multiple times" }
 
 // errSettingRange is the error for an option of XCFGSET that is out of range.
-func errSettingRange(option string, most int64, unit string) string {
-	return fmt.Sprintf("ERR %s must be between 1 and %d %s", option, most, unit)
+func errSettingRange(option string, maxValue int64, unit string) string {
+	return fmt.Sprintf("ERR %s must be between 1 and %d %s", option, maxValue, unit)
 }
 
 // errReadOption is the error for an XREAD with an option that only XREADGROUP has.

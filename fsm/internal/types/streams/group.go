@@ -24,26 +24,26 @@ func streamGroupCommands() []*command.Spec {
 }
 
 func xgroupCommands() []*command.Spec {
-	const w = command.Write
+	const write = command.Write
 	insert := command.KeyAt(2, command.RW|command.Insert)
 	remove := command.KeyAt(2, command.RW|command.Delete)
 	return []*command.Spec{
 		{Name: "create", Usage: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read]", Since: "5.0.0", Complexity: "O(1)",
 			Summary: "Create a consumer group that begins after an ID",
-			Flags:   w | command.DenyOOM, Keys: insert, Handler: call.Handler(xgroupCreateCommand),
+			Flags:   write | command.DenyOOM, Keys: insert, Handler: call.Handler(xgroupCreateCommand),
 			Replicate: call.Replicator(asGroupChange)},
 		{Name: "createconsumer", Usage: "key groupname consumername", Since: "6.2.0", Complexity: "O(1)",
-			Summary: "Create a consumer of a group", Flags: w | command.DenyOOM, Keys: insert,
+			Summary: "Create a consumer of a group", Flags: write | command.DenyOOM, Keys: insert,
 			Handler:   call.Handler(xgroupCreateconsumerCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "delconsumer", Usage: "key groupname consumername", Since: "5.0.0", Complexity: "O(N) for N entries that are pending for it",
-			Summary: "Delete a consumer, and return the number of its pending entries", Flags: w, Keys: remove,
+			Summary: "Delete a consumer, and return the number of its pending entries", Flags: write, Keys: remove,
 			Handler: call.Handler(xgroupDelconsumerCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "destroy", Usage: "key groupname", Since: "5.0.0", Complexity: "O(1)",
-			Summary: "Delete a consumer group", Flags: w, Keys: remove, Handler: call.Handler(xgroupDestroyCommand),
+			Summary: "Delete a consumer group", Flags: write, Keys: remove, Handler: call.Handler(xgroupDestroyCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "setid", Usage: "key groupname <id | $> [ENTRIESREAD entries_read]", Since: "5.0.0", Complexity: "O(1)",
-			Summary: "Set the ID after which a consumer group continues", Flags: w,
+			Summary: "Set the ID after which a consumer group continues", Flags: write,
 			Keys: command.KeyAt(2, command.RW|command.Update), Handler: call.Handler(xgroupSetidCommand),
 			Replicate: call.Replicator(asGroupChange)},
 		command.HelpSub("5.0.0", call.Handler(call.Help)),
@@ -52,8 +52,8 @@ func xgroupCommands() []*command.Spec {
 
 // groupOptions holds the options of XGROUP CREATE and SETID.
 type groupOptions struct {
-	make bool  // MKSTREAM
-	read int64 // ENTRIESREAD
+	createStream bool  // MKSTREAM
+	read         int64 // ENTRIESREAD
 }
 
 // entriesRead returns the entries-read counter for a group of s.
@@ -70,7 +70,7 @@ func parseGroupOptions(ctx *call.Context, create bool) (o groupOptions, ok bool)
 	for i := 5; i < len(ctx.Args); i++ {
 		switch {
 		case create && command.IsWord(ctx.Args[i], "MKSTREAM"):
-			o.make = true
+			o.createStream = true
 		case command.IsWord(ctx.Args[i], "ENTRIESREAD") && i+1 < len(ctx.Args):
 			i++
 			o.read, ok = ctx.Integer(ctx.Args[i])
@@ -125,7 +125,7 @@ func xgroupCreateCommand(ctx *call.Context) {
 	switch {
 	case !ok:
 		return
-	case s == nil && !o.make:
+	case s == nil && !o.createStream:
 		ctx.Out.Error(errGroupNoKey)
 		return
 	case len(ctx.Args) > 8:
@@ -141,8 +141,8 @@ func xgroupCreateCommand(ctx *call.Context) {
 	} else if s != nil {
 		id = s.LastID
 	}
-	made := s == nil
-	if made {
+	isNewStream := s == nil
+	if isNewStream {
 		s = newStream(ctx)
 		putStream(ctx, key, s)
 	} else {
@@ -153,7 +153,7 @@ func xgroupCreateCommand(ctx *call.Context) {
 		ctx.Out.Error(errBusyGroup)
 		return
 	}
-	if made {
+	if isNewStream {
 		ctx.Touched(key)
 	} else {
 		countChange(ctx)
@@ -337,8 +337,8 @@ func pendingSummary(ctx *call.Context, g *stream.Group) {
 	ctx.Spend(int64(g.Consumers()) * call.WorkFind)
 	ctx.Out.Array(4)
 	ctx.Out.Int(int64(g.PendingCount()))
-	first, any := g.NextPending(stream.ID{})
-	if !any {
+	first, hasPending := g.NextPending(stream.ID{})
+	if !hasPending {
 		ctx.Out.Null()
 		ctx.Out.Null()
 		ctx.Out.NullArray()

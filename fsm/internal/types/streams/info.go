@@ -50,7 +50,8 @@ func xinfoConsumersCommand(ctx *call.Context) {
 	})
 }
 
-// beginConsumer begins the map for a consumer. It has one more pair than requested if withActive is set.
+// beginConsumer begins the map for a consumer. If the dialect tracks active times, the map has room for one more pair,
+// and withActive is true.
 func beginConsumer(ctx *call.Context, pairs int) (withActive bool) {
 	withActive = ctx.Dialect().Streams.ActiveTimes
 	if withActive {
@@ -118,7 +119,7 @@ func xinfoStreamCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	ctx.Spend(int64(s.Nodes()) * call.WorkVisit) // RadixNodes
+	ctx.Spend(int64(s.Nodes()) * call.WorkVisit) // for Stream.RadixNodes
 	options := ctx.Args[3:]
 	if len(options) == 0 {
 		spendEnd(ctx, s, false)
@@ -137,15 +138,15 @@ func xinfoStreamCommand(ctx *call.Context) {
 		ctx.Out.Error(call.ErrSubcommand(ctx))
 		return
 	}
-	const usual = 10
-	count := int64(usual)
+	const defaultCount = 10
+	count := int64(defaultCount)
 	if len(options) == 3 {
 		count, ok = ctx.Integer(options[2])
 		if !ok {
 			return
 		}
 		if count < 0 {
-			count = usual
+			count = defaultCount
 		}
 	}
 	spendFull(ctx, s, count)
@@ -208,13 +209,13 @@ func streamTotals(ctx *call.Context, s *stream.Stream) {
 
 // endOfStream replies with the first entry, or the last.
 func endOfStream(ctx *call.Context, s *stream.Stream, last bool) {
-	any := false
+	found := false
 	s.Range(stream.ID{}, stream.MaxID(), last, func(e *stream.Entry) bool {
 		streamEntry(ctx, e)
-		any = true
+		found = true
 		return false
 	})
-	if !any {
+	if !found {
 		ctx.Out.Null()
 	}
 }

@@ -107,7 +107,7 @@ func recordMessage(ctx *call.Context, s *stream.Stream, m *message, id stream.ID
 		ctx.Out.Error(errNoMessage)
 		return
 	case found && known == id:
-	case found && !ctx.State.Foreign: // the old record has expired at the other server
+	case found && !ctx.State.Foreign: // a command from another server is accepted, because the old record has expired there
 		ctx.Out.Error(errOtherMessage)
 		return
 	default:
@@ -170,17 +170,17 @@ func parseRetention(args [][]byte) (r idempotence.Retention, problem string) {
 	return r, problem
 }
 
-func parseSetting(into *int, arg []byte, option string, most int64, unit string) (problem string) {
+func parseSetting(dst *int, arg []byte, option string, maxValue int64, unit string) (problem string) {
 	n, ok := number.ParseInt(arg)
 	switch {
-	case *into != 0:
+	case *dst != 0:
 		return errSettingTwice(option)
 	case !ok:
 		return call.ErrNotInteger
-	case n < 1 || n > most:
-		return errSettingRange(option, most, unit)
+	case n < 1 || n > maxValue:
+		return errSettingRange(option, maxValue, unit)
 	default:
-		*into = int(n)
+		*dst = int(n)
 		return ""
 	}
 }

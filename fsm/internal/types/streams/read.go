@@ -46,7 +46,7 @@ func (q *streamReader) Keys() [][]byte { return q.keys }
 // Timeout implements call.Reader.
 func (q *streamReader) Timeout() int64 { return q.block }
 
-// Serve replies to a command that has waited and returns true, if the i-th stream has entries for it.
+// Serve replies to a blocked command if the i-th stream has entries for it, and reports whether it did.
 func (q *streamReader) Serve(ctx *call.Context, i int) bool {
 	if ctx.Dialect().Streams.RerunsBlocked && len(q.keys) > 1 {
 		return q.hasEntries(ctx, i) && q.serveAll(ctx)
@@ -209,17 +209,17 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 	if g == nil {
 		return a, false
 	}
-	again := after != newEntries()
-	unread := !again && s.HasAfter(g.LastID)
-	if !again && !unread && !q.claims(i) && !ctx.Dialect().Streams.ActiveTimes {
+	rereads := after != newEntries()
+	unread := !rereads && s.HasAfter(g.LastID)
+	if !rereads && !unread && !q.claims(i) && !ctx.Dialect().Streams.ActiveTimes {
 		return a, false
 	}
 	if ctx.Result.Effects.Wanted {
-		q.stateEffect(ctx, i)
+		q.recordEffect(ctx, i)
 	}
 	s = writableStream(ctx, key, s)
 	a = streamResult{key: key, claims: q.claims(i)}
-	if again {
+	if rereads {
 		a.items = deliverAgain(ctx, q, key, s, after)
 		return a, true
 	}
@@ -240,8 +240,8 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 // wantsMore reports whether the reader takes more than n entries of a stream.
 func (q *streamReader) wantsMore(n int) bool { return q.count == 0 || int64(n) < q.count }
 
-// stateEffect states XREADGROUP for the i-th stream alone. The ID newEntries has the same meaning as ">".
-func (q *streamReader) stateEffect(ctx *call.Context, i int) {
+// recordEffect records, as an effect, an XREADGROUP for the i-th stream alone. The ID newEntries has the same meaning as ">".
+func (q *streamReader) recordEffect(ctx *call.Context, i int) {
 	args := [][]byte{[]byte("GROUP"), q.group, q.consumer, []byte("COUNT"), call.Decimal(q.count)}
 	if q.claims(i) {
 		args = append(args, []byte("CLAIM"), call.Decimal(q.minIdle))
@@ -291,10 +291,10 @@ func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stre
 		return q.wantsMore(len(pending))
 	})
 	for _, p := range pending {
-		e, there := s.Entry(p.ID)
+		e, exists := s.Entry(p.ID)
 		e.ID = p.ID
-		items = append(items, delivery{Entry: e, gone: !there})
-		if there {
+		items = append(items, delivery{Entry: e, gone: !exists})
+		if exists {
 			p.DeliveryTime = ctx.Now
 			p.DeliveryCount++
 			g.Assign(ctx.DB.Memory(), c, p)
@@ -322,12 +322,12 @@ func answerReader(ctx *call.Context, q *streamReader, all []streamResult) {
 		}
 		ctx.Out.Array(len(a.items))
 		for i := range a.items {
-			delivered(ctx, &a.items[i], a.claims)
+			answerDelivery(ctx, &a.items[i], a.claims)
 		}
 	}
 }
 
-func delivered(ctx *call.Context, d *delivery, claims bool) {
+func answerDelivery(ctx *call.Context, d *delivery, claims bool) {
 	switch {
 	case claims:
 		ctx.Out.Array(4)

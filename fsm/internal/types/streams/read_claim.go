@@ -25,7 +25,7 @@ func (q *streamReader) claimable(ctx *call.Context, key []byte, s *stream.Stream
 			return false
 		}
 		spend(2 * (call.WorkFind + nodeWork(s.NodeAt(id)))) // once to count, and once to claim
-		if e, there := s.Entry(id); there {
+		if e, exists := s.Entry(id); exists {
 			spend(workDeliver)
 			items = append(items, delivery{Entry: e, idle: idle})
 		}

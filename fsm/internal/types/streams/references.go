@@ -17,7 +17,7 @@ const (
 	onlyAcked                   // ACKED: it is removed only if no group refers to it
 )
 
-// parse sets the policy and returns true if arg names one, and none was given before.
+// parse sets the policy that arg names, and reports whether it did. It does nothing if a policy has already been given.
 func (p *refPolicy) parse(arg []byte) bool {
 	switch {
 	case *p != noPolicy:
@@ -93,7 +93,8 @@ func (r *references) release(ctx *call.Context, s *stream.Stream, id stream.ID) 
 	return true
 }
 
-// acknowledge removes a pending entry from a writable group of the command's key, and tells the replicas. It reports whether there was one.
+// acknowledge removes a pending entry from a writable group of the command's key, and tells the replicas. It reports whether the entry
+// was pending.
 func acknowledge(ctx *call.Context, g *stream.Group, name []byte, id stream.ID) bool {
 	found := g.Ack(ctx.DB.Memory(), id)
 	if found && ctx.State.Sends() {

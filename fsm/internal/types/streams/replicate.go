@@ -20,8 +20,8 @@ func asIsSince70(ctx *call.Context) {
 	}
 }
 
-// sendAdded sends XADD for the newest entry of the stream s. If entries were trimmed, it names the number that is left:
-// how many an approximate limit removes depends on the sizes of nodes.
+// sendAdded sends XADD for the newest entry of the stream s. If entries were trimmed, it sends the exact remaining length,
+// because the result of an approximate trim depends on the sizes of the stream's nodes.
 func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, trimmed bool) {
 	if !ctx.State.Sends() {
 		return
@@ -33,8 +33,8 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 	ctx.Send("XADD", append(append(args, stream.AppendID(nil, s.LastID)), pairs...)...)
 }
 
-// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED removed. If it kept an earlier
-// entry, a length does not describe the result.
+// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED removed. If the trim kept
+// an earlier entry, a length cannot describe the result, so sendTrim sends MINID with ACKED, or XDEL.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
 	for version := range ctx.Receivers() {
 		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
@@ -52,8 +52,8 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 	if !ctx.State.Sends() {
 		return
 	}
-	const most = 1000 // per command; Redis 6.2 limits the number of arguments
-	for chunk := range slices.Chunk(ids, most) {
+	const maxIDs = 1000 // per command; Redis 6.2 limits the number of arguments
+	for chunk := range slices.Chunk(ids, maxIDs) {
 		args := [][]byte{ctx.Args[1]}
 		for _, id := range chunk {
 			args = append(args, stream.AppendID(nil, id))
@@ -85,7 +85,7 @@ func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
 	}
 }
 
-// asGroupChange sends XGROUP CREATE or SETID, and then what a replica would not derive from its options.
+// asGroupChange sends XGROUP CREATE or SETID, followed by any state that a replica could not derive from the command's options.
 func asGroupChange(ctx *call.Context) {
 	const withoutOptions = 5
 	asIsSince70(ctx)
@@ -102,8 +102,8 @@ func asGroupChange(ctx *call.Context) {
 	}
 }
 
-// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of
-// its trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later reject such an
+// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps remnants of
+// trimmed entries. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later reject such an
 // XSETID.
 func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	switch {

@@ -12,9 +12,9 @@ import (
 
 func streamCommands() []*command.Spec {
 	const (
-		w = command.Write
-		r = command.ReadOnly
-		f = command.Fast
+		write    = command.Write
+		readOnly = command.ReadOnly
+		fast     = command.Fast
 	)
 	read := command.OneKey(command.RO | command.Access)
 	update := command.OneKey(command.RW | command.Update)
@@ -23,29 +23,30 @@ func streamCommands() []*command.Spec {
 		{Name: "xadd", Group: "stream", Since: "5.0.0", Complexity: "O(1), O(N) for N entries that are trimmed",
 			Usage: "key [NOMKSTREAM] condition=[KEEPREF | DELREF | ACKED] idmp=[IDMPAUTO pid:string | IDMP pid:string iid] " +
 				"trim=[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
-			Summary: "Add an entry to a stream", Flags: w | command.DenyOOM | f, Keys: update,
+			Summary: "Add an entry to a stream", Flags: write | command.DenyOOM | fast, Keys: update,
 			Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xaddCommand), Replicate: call.Replicator(call.ByHandler)},
 		{Name: "xdel", Usage: "key id [id ...]", Group: "stream", Since: "5.0.0", Complexity: "O(1) for each entry",
-			Summary: "Remove entries from a stream", Flags: w | f, Keys: remove, Handler: call.Handler(xdelCommand),
+			Summary: "Remove entries from a stream", Flags: write | fast, Keys: remove, Handler: call.Handler(xdelCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "xlen", Usage: "key", Group: "stream", Since: "5.0.0", Complexity: "O(1)",
-			Summary: "Return the number of entries of a stream", Flags: r | f, Keys: command.OneKey(command.RO),
+			Summary: "Return the number of entries of a stream", Flags: readOnly | fast, Keys: command.OneKey(command.RO),
 			Handler: call.Handler(xlenCommand)},
 		{Name: "xrange", Usage: "key start:string end:string [COUNT count]", Group: "stream", Since: "5.0.0",
 			Complexity: "O(log(N) + M) for M entries returned of N", Summary: "Return the entries of a range of IDs",
-			Flags: r, Keys: read, Handler: call.Handler(xrangeCommand)},
+			Flags: readOnly, Keys: read, Handler: call.Handler(xrangeCommand)},
 		{Name: "xrevrange", Usage: "key end:string start:string [COUNT count]", Group: "stream", Since: "5.0.0",
 			Complexity: "O(log(N) + M) for M entries returned of N", Summary: "Return the entries of a range of IDs, in reverse order",
-			Flags: r, Keys: read, Handler: call.Handler(xrevrangeCommand)},
+			Flags: readOnly, Keys: read, Handler: call.Handler(xrevrangeCommand)},
 		{Name: "xsetid", Usage: "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]", Group: "stream",
 			Since: "5.0.0", Complexity: "O(1)", Summary: "Set the last ID of a stream, and its counters",
-			Flags: w | command.DenyOOM | f, Keys: update, Handler: call.Handler(xsetidCommand), Replicate: call.Replicator(call.ByHandler),
+			Flags: write | command.DenyOOM | fast, Keys: update, Handler: call.Handler(xsetidCommand),
+			Replicate: call.Replicator(call.ByHandler),
 			Differs: "On an empty stream, it drops the remains of trimmed entries that come after the ID. Redis keeps them, so " +
 				"entries added later may be returned out of order there, and some may never reach a consumer group."},
 		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] condition=[KEEPREF | DELREF | ACKED]",
 			Group: "stream", Since: "5.0.0",
 			Complexity: "O(N) for N entries that are removed", Summary: "Remove entries from the beginning of a stream",
-			Flags: w, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xtrimCommand),
+			Flags: write, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xtrimCommand),
 			Replicate: call.Replicator(call.ByHandler)},
 	}
 }
@@ -85,7 +86,8 @@ func rangeOfStream(ctx *call.Context, start, end []byte, reverse bool) {
 		}
 		count = max(count, 0)
 	}
-	switch s, ok := lookupStream(ctx, ctx.Args[1]); {
+	s, ok := lookupStream(ctx, ctx.Args[1])
+	switch {
 	case !ok:
 	case s == nil:
 		ctx.Out.Array(0)
@@ -138,12 +140,13 @@ func xsetidCommand(ctx *call.Context) {
 		return
 	}
 	belowDeleted := o.id.Compare(s.MaxDeletedID) < 0
-	if problem := ctx.Dialect().Streams.ErrSetIDBelowDeleted; belowDeleted && problem != "" && !ctx.State.Foreign {
+	problem := ctx.Dialect().Streams.ErrSetIDBelowDeleted
+	if belowDeleted && problem != "" && !ctx.State.Foreign {
 		ctx.Out.Error(problem)
 		return
 	}
 	spendEnd(ctx, s, true)
-	if newest, any := s.LastEntryID(); any {
+	if newest, hasEntries := s.LastEntryID(); hasEntries {
 		switch {
 		case o.id.Compare(newest) < 0:
 			ctx.Out.Error(errSetIDTop)
@@ -242,7 +245,7 @@ func streamAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (s *stream.St
 	if found && ok {
 		s = ctx.DB.StreamAt(ref)
 		if ctx.Writing {
-			ctx.Spend(int64(s.Groups() / 2)) // UpdateSizes visits them
+			ctx.Spend(int64(s.Groups() / 2)) // UpdateSizes visits each group
 		}
 	}
 	return s, ok
@@ -304,8 +307,8 @@ func idAndFields(ctx *call.Context, e *stream.Entry) {
 // fewEntries is the number of entries up to which streamRange collects the entries before it replies.
 const fewEntries = 128
 
-// streamRange replies with the entries of a range, at most count of them unless that is 0. A reply begins with the number
-// of entries. A few are collected first; many are counted first and then written, which is faster.
+// streamRange replies with the entries of a range, at most count of them unless that is 0. The reply must begin with the
+// number of entries. So a few entries are collected first, while many are counted first and then written, which is faster for them.
 func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
 	if count > 0 && count <= fewEntries {
 		entries := make([]stream.Entry, 0, count)
@@ -334,8 +337,9 @@ func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count 
 // parseID parses an id, or replies with an error. The second number is 0 if it is missing.
 func parseID(ctx *call.Context, arg []byte) (stream.ID, bool) { return parseIDOr(ctx, arg, 0, nil) }
 
-func parseIDOr(ctx *call.Context, arg []byte, missing uint64, auto *bool) (stream.ID, bool) {
-	id, ok := stream.ParseID(arg, missing, auto)
+// parseIDOr is like parseID, but uses defaultSeq if the second number is missing. See stream.ParseID for auto.
+func parseIDOr(ctx *call.Context, arg []byte, defaultSeq uint64, auto *bool) (stream.ID, bool) {
+	id, ok := stream.ParseID(arg, defaultSeq, auto)
 	if !ok {
 		ctx.Out.Error(errStreamID)
 	}
@@ -345,29 +349,29 @@ func parseIDOr(ctx *call.Context, arg []byte, missing uint64, auto *bool) (strea
 // parseBound parses the start or the end of a range of ids, or replies with an error. It is an id, "-" for the smallest
 // id, "+" for the largest, or "(" and an id that is excluded.
 func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool) {
-	var missing uint64
-	step, failure := stream.NextID, errStreamStart
+	var defaultSeq uint64
+	step, problem := stream.NextID, errStreamStart
 	if end {
-		missing = ^uint64(0)
+		defaultSeq = ^uint64(0)
 		step = stream.PrevID
-		failure = errStreamEnd
+		problem = errStreamEnd
 	}
 	if len(arg) < 2 || arg[0] != '(' {
-		return parseLooseID(ctx, arg, missing)
+		return parseLooseID(ctx, arg, defaultSeq)
 	}
-	id, ok = parseIDOr(ctx, arg[1:], missing, nil)
+	id, ok = parseIDOr(ctx, arg[1:], defaultSeq, nil)
 	if !ok {
 		return id, false
 	}
 	id, ok = step(id)
 	if !ok {
-		ctx.Out.Error(failure)
+		ctx.Out.Error(problem)
 	}
 	return id, ok
 }
 
 // parseLooseID parses an id, "-" or "+".
-func parseLooseID(ctx *call.Context, arg []byte, missing uint64) (id stream.ID, ok bool) {
+func parseLooseID(ctx *call.Context, arg []byte, defaultSeq uint64) (id stream.ID, ok bool) {
 	text, _, _ := bytes.Cut(arg, []byte{0})
 	switch {
 	case string(text) == "-":
@@ -375,7 +379,7 @@ func parseLooseID(ctx *call.Context, arg []byte, missing uint64) (id stream.ID, 
 	case string(text) == "+":
 		return stream.MaxID(), true
 	}
-	return parseIDOr(ctx, arg, missing, nil)
+	return parseIDOr(ctx, arg, defaultSeq, nil)
 }
 
 // parseIDs parses ids, or replies with an error.

@@ -79,10 +79,10 @@ func (t *trim) run(ctx *call.Context, s *stream.Stream) int64 {
 		return s.Trim(ctx.DB.Memory(), t.TrimOptions)
 	}
 	return s.TrimEach(ctx.DB.Memory(), t.TrimOptions, t.refs.last, func(id stream.ID) bool {
-		free := t.refs.release(ctx, s, id)
-		if free && t.refs.policy == onlyAcked && ctx.State.Sends() {
+		removable := t.refs.release(ctx, s, id)
+		if removable && t.refs.policy == onlyAcked && ctx.State.Sends() {
 			t.removed = append(t.removed, id)
 		}
-		return free
+		return removable
 	})
 }

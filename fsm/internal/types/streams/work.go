@@ -17,32 +17,32 @@ const (
 
 // nodeWork returns the work of looking for an entry in a node, and of returning it.
 func nodeWork(n stream.NodeSize) int64 {
-	const elements = 4 // per unit of work
-	return n.Elements/elements + n.Bytes/call.BytesPerUnit
+	const elementsPerUnit = 4
+	return n.Elements/elementsPerUnit + n.Bytes/call.BytesPerUnit
 }
 
-// spendEntries counts the work of looking up entries by their ids, plus each units per entry.
-func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, each int64) {
+// spendEntries counts the work of looking up entries by their ids, plus perEntry units for each.
+func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, perEntry int64) {
 	if !ctx.CountsAll() {
-		ctx.Spend(int64(len(ids)) * (each + 2*s.AverageNode()/call.BytesPerUnit))
+		ctx.Spend(int64(len(ids)) * (perEntry + 2*s.AverageNode()/call.BytesPerUnit))
 		return
 	}
 	for _, id := range ids {
-		ctx.Spend(each + nodeWork(s.NodeAt(id)))
+		ctx.Spend(perEntry + nodeWork(s.NodeAt(id)))
 	}
 }
 
-// spendRange counts the work of visiting the first count entries of a range, or all if count is 0, plus each units per entry.
-func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool, each int64) {
+// spendRange counts the work of visiting the first count entries of a range, or all if count is 0, plus perEntry units for each.
+func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool, perEntry int64) {
 	if !ctx.CountsAll() {
-		ctx.Spend(int64(countRange(ctx, s, from, to, count)) * (each + s.AverageEntry()/call.BytesPerUnit))
+		ctx.Spend(int64(countRange(ctx, s, from, to, count)) * (perEntry + s.AverageEntry()/call.BytesPerUnit))
 		return
 	}
 	if from.Compare(s.LastID) > 0 {
 		return
 	}
 	spendNodes(ctx, s, from, to, count, reverse)
-	ctx.Spend(int64(countRange(ctx, s, from, to, count)) * each)
+	ctx.Spend(int64(countRange(ctx, s, from, to, count)) * perEntry)
 }
 
 // spendNodes counts the nodes that contain the first count entries of a range, or all entries if count is 0.
@@ -75,8 +75,8 @@ func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 		return int(min(count, int64(s.Len())))
 	}
 	n := s.Count(from, to, int(count))
-	const counted = 16 // per unit of work
-	ctx.SpendUnchecked(int64(n / counted))
+	const entriesPerUnit = 16
+	ctx.SpendUnchecked(int64(n / entriesPerUnit))
 	return n
 }
 
@@ -88,7 +88,7 @@ func spendReader(ctx *call.Context, q *streamReader) {
 		}
 		return
 	}
-	// If a stream is given twice, the second read finds more pending entries, and later new ones.
+	// If a stream is listed twice, the second read sees more pending entries, and its new entries start further on.
 	before := map[string]int64{}
 	for i, key := range q.keys {
 		spendServe(ctx, q, i, before[string(key)])
@@ -161,21 +161,21 @@ func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 		spendTrimAverage(ctx, s, t)
 		return
 	}
-	most := int64(s.Len()) + 1 - t.Max // maximum number of entries to remove
+	toRemove := int64(s.Len()) + 1 - t.Max // maximum number of entries to remove
 	if t.ByID {
-		most = int64(s.Len())
+		toRemove = int64(s.Len())
 	}
-	if most <= 0 {
+	if toRemove <= 0 {
 		return
 	}
 	if t.Limit > 0 {
-		most = min(most, t.Limit)
+		toRemove = min(toRemove, t.Limit)
 	}
 	// The trim also looks at the first node that stays.
 	s.EachNode(stream.ID{}, stream.MaxID(), false, func(n stream.NodeSize) bool {
 		ctx.Spend(call.WorkFind + nodeWork(n))
-		most -= n.Entries
-		return most >= 0 && !(t.ByID && n.ID.Compare(t.Min) >= 0)
+		toRemove -= n.Entries
+		return toRemove >= 0 && !(t.ByID && n.ID.Compare(t.Min) >= 0)
 	})
 }
 
@@ -189,8 +189,8 @@ func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions
 	if t.Limit > 0 {
 		n = min(n, t.Limit)
 	}
-	const dropped = 4 // entries per unit of work
-	ctx.Spend(max(0, n)/dropped + 4*s.AverageNode()/call.BytesPerUnit)
+	const entriesPerUnit = 4
+	ctx.Spend(max(0, n)/entriesPerUnit + 4*s.AverageNode()/call.BytesPerUnit)
 }
 
 // spendAutoclaim counts the work of looking at up to attempts pending entries starting at an id, until count of them

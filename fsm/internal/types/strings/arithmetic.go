@@ -51,14 +51,14 @@ func (integers) parse(name string, text []byte) (int64, string) {
 }
 
 func (integers) add(a, b int64) (int64, int) {
-	if sum := a + b; (sum < a) == (b < 0) {
+	if sum := a + b; (sum < a) == (b < 0) { // no overflow: the sum moved in the direction of b's sign
 		return sum, 0
 	}
 	return 0, cmp.Compare(b, 0)
 }
 
 func (integers) subtract(a, b int64) (int64, string) {
-	if difference := a - b; (difference < 0) == (a < b) {
+	if difference := a - b; (difference < 0) == (a < b) { // no overflow: the difference has the right sign
 		return difference, ""
 	}
 	return 0, errAppliedOverflow
@@ -86,8 +86,8 @@ type floats struct{}
 type float = *number.LongDouble
 
 func (floats) defaults() boundedStep[float] {
-	most := number.MaxLongDouble()
-	return boundedStep[float]{number.NewLongDouble(1), most.Neg(), most}
+	largest := number.MaxLongDouble()
+	return boundedStep[float]{number.NewLongDouble(1), largest.Neg(), largest}
 }
 
 func (floats) infinite(n float) bool               { return n.IsInf() }
@@ -126,8 +126,8 @@ func (floats) load(ctx *call.Context, ref keyspace.Ref) (float, string) {
 	if !ref.Found() {
 		return number.NewLongDouble(0), ""
 	}
-	n, ok := number.ParseLongDouble(ctx.Text(ref).Flat)
-	switch { // a paged string is too long for a number
+	n, ok := number.ParseLongDouble(ctx.Text(ref).Flat) // this fails for a paged string, which is too long for a number anyway
+	switch {
 	case !ok:
 		return nil, call.ErrNotFloat
 	case n.IsInf():

@@ -12,28 +12,28 @@ import (
 
 func bitCommands() []*command.Spec {
 	const (
-		w = command.Write | command.DenyOOM
-		r = command.ReadOnly
+		write    = command.Write | command.DenyOOM
+		readOnly = command.ReadOnly
 	)
 	read := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
 		{Name: "setbit", Usage: "key offset value:integer", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
-			Summary: "Set a bit of a string, and return its old value", Flags: w | command.Amplifies,
+			Summary: "Set a bit of a string, and return its old value", Flags: write | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(setbitCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "getbit", Usage: "key offset", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
-			Summary: "Return a bit of a string", Flags: r | command.Fast, Keys: read, Handler: call.Handler(getbitCommand)},
+			Summary: "Return a bit of a string", Flags: readOnly | command.Fast, Keys: read, Handler: call.Handler(getbitCommand)},
 		{Name: "bitcount", Usage: "key index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.6.0",
 			Complexity: "O(N) for N bytes",
-			Summary:    "Count the bits that are 1 in a string, or in a part of it", Flags: r, Keys: read,
+			Summary:    "Count the bits that are 1 in a string, or in a part of it", Flags: readOnly, Keys: read,
 			Handler: call.Handler(bitcountCommand), Differs: "The end offset may be omitted, as in Valkey."},
 		{Name: "bitpos", Usage: "key bit index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.8.7",
 			Complexity: "O(N) for N bytes", Summary: "Return the position of the first bit that is 1, or 0, in a string or a part of it",
-			Flags: r, Keys: read,
+			Flags: readOnly, Keys: read,
 			Handler: call.Handler(bitposCommand)},
 		{Name: "bitop", Usage: "operation=<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
 			Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
-			Summary: "Combine strings bit by bit, and store the result", Flags: w | command.Amplifies,
+			Summary: "Combine strings bit by bit, and store the result", Flags: write | command.Amplifies,
 			Keys:    command.Keys(command.KeyAt(2, command.OW|command.Update), command.KeyRange(3, -1, 1, command.RO|command.Access)),
 			Handler: call.Handler(bitopCommand), Replicate: call.Replicator(asBitop)},
 	}
@@ -61,7 +61,7 @@ func setbitCommand(ctx *call.Context) {
 		return
 	}
 	bit, ok := number.ParseInt(ctx.Args[3])
-	if !ok || bit&^1 != 0 {
+	if !ok || bit < 0 || bit > 1 {
 		ctx.Out.Error(errBit)
 		return
 	}
@@ -71,15 +71,15 @@ func setbitCommand(ctx *call.Context) {
 	}
 	old := textIf(ctx, ref, found)
 	ctx.SpendGrowth(old.Len(), int(offset>>3))
-	was := old.Field(value.BitField{Bits: 1}, offset)
+	oldBit := old.Field(value.BitField{Bits: 1}, offset)
 	grows := offset>>3 >= uint64(old.Len())
 	becomesRaw(ctx, key, ref)
 	putField(ctx, ref, key, old, value.BitField{Bits: 1}, offset, bit)
-	if grows || was != bit {
+	if grows || oldBit != bit {
 		ctx.Touched(key)
 		ctx.Event(call.EventString, "setbit", key)
 	}
-	ctx.Out.Int(was)
+	ctx.Out.Int(oldBit)
 }
 
 // becomesRaw is called before a write that changes a string's encoding to raw, even if its bytes stay the same.
@@ -126,7 +126,8 @@ func bitopCommand(ctx *call.Context) {
 	}
 	names := ctx.Args[3:]
 	for _, key := range names {
-		if _, _, ok := ctx.LookupTypedForRead(key, keyspace.TypeString); !ok {
+		_, _, ok := ctx.LookupTypedForRead(key, keyspace.TypeString)
+		if !ok {
 			return
 		}
 	}
@@ -164,10 +165,10 @@ func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
 	single := len(ctx.Args) == 4
 	for i, name := range []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"} {
 		switch op := value.BitOp(i); {
-		case !command.IsWord(ctx.Args[1], name) || isOfRedis8(op) && !ctx.HasRedis8():
+		case !command.IsWord(ctx.Args[1], name) || needsRedis8(op) && !ctx.HasRedis8():
 		case op == value.BitNot && !single:
 			return op, errBitopNot
-		case isOfRedis8(op) && op != value.BitOne && single:
+		case needsRedis8(op) && op != value.BitOne && single:
 			return op, errBitopSources(name)
 		default:
 			return op, ""
@@ -176,12 +177,12 @@ func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
 	return 0, call.ErrSyntax
 }
 
-func isOfRedis8(op value.BitOp) bool { return op >= value.BitDiff }
+func needsRedis8(op value.BitOp) bool { return op >= value.BitDiff }
 
 // asBitop sends a BITOP, or its result if the replicas do not know the operation.
 func asBitop(ctx *call.Context) {
 	for version := range ctx.Receivers() {
-		if op, _ := parseBitOp(ctx); isOfRedis8(op) && version < call.Redis86 {
+		if op, _ := parseBitOp(ctx); needsRedis8(op) && version < call.Redis86 {
 			ctx.SendOwnKey()
 		} else {
 			call.AsIs(ctx)

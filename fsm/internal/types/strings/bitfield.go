@@ -147,7 +147,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 	}
 	grows := uint64(old.Len()) < size
 	becomesRaw(ctx, key, ref)
-	ctx.DB.WriteAt(key, ref, int(max(size, uint64(old.Len()))), nil)
+	ctx.DB.WriteAt(key, ref, int(max(size, uint64(old.Len()))), nil) // writing no bytes at an offset pads the string to that length
 	changes := 0
 	ctx.Out.Array(len(ops))
 	for _, op := range ops {
@@ -155,7 +155,8 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 			ctx.Out.Int(textNow(ctx, key).Field(op.field, op.offset))
 			continue
 		}
-		if wrote, changed := changeField(ctx, key, op); changed || wrote && grows {
+		wrote, changed := changeField(ctx, key, op)
+		if changed || wrote && grows {
 			changes++
 		}
 	}

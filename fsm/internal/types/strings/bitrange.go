@@ -71,7 +71,8 @@ func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.S
 		ctx.Out.Error(problem)
 		return s, false
 	}
-	switch ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString); {
+	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
+	switch {
 	case !ok:
 	case !found:
 		ctx.Out.Int(ifMissing)
@@ -109,21 +110,23 @@ func bitposCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	if bit&^1 != 0 {
+	if bit < 0 || bit > 1 {
 		ctx.Out.Error(errBitArgument)
 		return
 	}
 	r, p := parseBitRange(ctx.Args[3:])
-	s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.unit, p.end), -bit) // a missing key is a string of infinitely many zeros
+	ifMissing := -bit // a missing key is an endless string of zeros: a 0 is found at position 0, and a 1 is not found (-1)
+	s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.unit, p.end), ifMissing)
 	if !ok {
 		return
 	}
 	from, to := r.bits(s.Len())
 	ctx.SpendBytes(int((to - from) / 8))
-	switch at, ok := s.FindBit(byte(bit), from, to); {
-	case ok:
+	at, found := s.FindBit(byte(bit), from, to)
+	switch {
+	case found:
 		ctx.Out.Int(int64(at))
-	case bit == 0 && from < to && len(ctx.Args) <= 4: // zeros follow the string
+	case bit == 0 && from < to && len(ctx.Args) <= 4: // without an end argument, the string counts as padded with zeros
 		ctx.Out.Int(int64(to))
 	default:
 		ctx.Out.Int(-1)

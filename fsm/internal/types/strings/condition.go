@@ -18,15 +18,15 @@ const conditionUsage = "IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest |
 
 func conditionCommands() []*command.Spec {
 	const (
-		w    = command.Write | command.Fast
-		cost = "O(N) for a string of N bytes"
+		fastWrite = command.Write | command.Fast
+		cost      = "O(N) for a string of N bytes"
 	)
 	return []*command.Spec{
 		{Name: "delex", Usage: "key condition=[" + conditionUsage + "]", Group: "string", Since: "8.4.0", Level: call.LevelRedis8,
-			Complexity: cost, Summary: "Delete a key, optionally only if its string or its digest meets a condition", Flags: w,
+			Complexity: cost, Summary: "Delete a key, optionally only if its string or its digest meets a condition", Flags: fastWrite,
 			Keys: command.DelexKey(), Handler: call.Handler(delexCommand), Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "delifeq", Usage: "key value", Group: "string", Since: "9.0.0", Level: call.LevelRedis8,
-			Complexity: cost, Summary: "Delete a key if it has the given string value", Flags: w,
+			Complexity: cost, Summary: "Delete a key if it has the given string value", Flags: fastWrite,
 			Keys: command.OneKey(command.RM | command.Delete), Handler: call.Handler(delifeqCommand),
 			Replicate: call.Replicator(call.AsDeadline), Differs: "This is a Valkey command."},
 		{Name: "digest", Usage: "key", Group: "string", Since: "8.4.0", Level: call.LevelRedis8,
@@ -76,7 +76,8 @@ func (c condition) holds(ctx *call.Context, ref keyspace.Ref) (holds, ok bool) {
 	default:
 		equal = bytes.EqualFold(digestAt(ctx, ref), c.operand)
 	}
-	return equal == (c.how == ifEqual || c.how == ifDigestEqual), true
+	wantsEqual := c.how == ifEqual || c.how == ifDigestEqual
+	return equal == wantsEqual, true
 }
 
 // hasBytes reports whether s equals b. It counts the work.
@@ -139,7 +140,8 @@ func delexCommand(ctx *call.Context) {
 		return
 	}
 	c := condition{comparisonOf(ctx.Args[2]), ctx.Args[3]}
-	switch ref, found := ctx.Lookup(ctx.Args[1]); {
+	ref, found := ctx.Lookup(ctx.Args[1])
+	switch {
 	case !found:
 		ctx.Out.Int(0)
 	case ref.Type() != keyspace.TypeString:

@@ -59,9 +59,9 @@ func increment(ctx *call.Context, by int64) {
 	if !ok {
 		return
 	}
-	var n, at int64
+	var n, deadline int64
 	if found {
-		at = ref.Deadline()
+		deadline = ref.Deadline()
 		n, ok = ctx.DB.IntAt(ref)
 		if !ok {
 			ctx.Out.Error(call.ErrNotInteger)
@@ -74,7 +74,7 @@ func increment(ctx *call.Context, by int64) {
 		ctx.Out.Error(call.ErrOverflow)
 		return
 	}
-	ctx.DB.PutInt(key, n+by, at)
+	ctx.DB.PutInt(key, n+by, deadline)
 	ctx.Touched(key)
 	ctx.Event(call.EventString, "incrby", key)
 	ctx.Out.Int(n + by)
@@ -86,10 +86,10 @@ func incrbyfloatCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	var at int64
+	var deadline int64
 	old := number.NewLongDouble(0)
 	if found {
-		at = ref.Deadline()
+		deadline = ref.Deadline()
 		old, ok = number.ParseLongDouble(ctx.Text(ref).Flat)
 		if !ok { // a paged string is too long for a number
 			ctx.Out.Error(call.ErrNotFloat)
@@ -100,7 +100,7 @@ func incrbyfloatCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	ctx.DB.PutText(key, sum, at)
+	ctx.DB.PutText(key, sum, deadline)
 	ctx.Touched(key)
 	ctx.Event(call.EventString, "incrbyfloat", key)
 	ctx.Out.Bulk(sum)

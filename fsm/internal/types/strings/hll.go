@@ -9,10 +9,10 @@ import (
 )
 
 func hllCommands() []*command.Spec {
-	const w = command.Write | command.DenyOOM
+	const write = command.Write | command.DenyOOM
 	return []*command.Spec{
 		{Name: "pfadd", Usage: "key [element [element ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for each element",
-			Summary: "Add elements to a HyperLogLog", Flags: w | command.Fast,
+			Summary: "Add elements to a HyperLogLog", Flags: write | command.Fast,
 			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(pfaddCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "pfcount", Usage: "key [key ...]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for a key, O(N) for N of them",
 			Summary: "Return the approximate number of distinct elements in one or several HyperLogLogs",
@@ -22,11 +22,12 @@ func hllCommands() []*command.Spec {
 			Handler: call.Handler(pfcountCommand), Replicate: call.Replicator(call.AsIs),
 			Differs: "Redis caches the count in the key's value. Here, only the leader does that."},
 		{Name: "pfmerge", Usage: "destkey [sourcekey [sourcekey ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
-			Summary: "Merge HyperLogLogs into one", Flags: w, Handler: call.Handler(pfmergeCommand), Replicate: call.Replicator(call.AsIs),
+			Summary: "Merge HyperLogLogs into one", Flags: write, Handler: call.Handler(pfmergeCommand),
+			Replicate: call.Replicator(call.AsIs),
 			Keys: command.Keys(command.OneKey(command.RW|command.Access|command.Insert),
 				command.KeyRange(2, -1, 1, command.RO|command.Access))},
 		{Name: "pfdebug", Usage: "subcommand key", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
-			Summary: "Show the internals of a HyperLogLog, for tests", Flags: w | command.Admin | command.SysCmd,
+			Summary: "Show the internals of a HyperLogLog, for tests", Flags: write | command.Admin | command.SysCmd,
 			Keys: command.KeyAt(2, command.RW|command.Access), Handler: call.Handler(pfdebugCommand),
 			Differs: "All commands return `INVALIDOBJ` for a sparse HyperLogLog that is too long to have 16384 registers. " +
 				"Redis decodes it, and `PFADD` may change it. " +
@@ -56,7 +57,7 @@ func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok
 	return sketchAt(ctx, ref, found, ok)
 }
 
-// sketchPrefix is a number of bytes that is enough to tell that a string is not a valid sketch.
+// sketchPrefix is how many leading bytes are enough to tell whether a string can be a valid sketch (a HyperLogLog).
 const sketchPrefix = 2*hll.Registers + 64
 
 func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ keyspace.Ref, _ bool) {
@@ -102,6 +103,7 @@ func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
 	ctx.DB.PutRaw(key, b, ref.Deadline())
 }
 
+// sameBytes reports whether a and b are the same memory, not merely equal.
 func sameBytes(a, b []byte) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }
 
 func pfaddCommand(ctx *call.Context) {
@@ -194,7 +196,8 @@ func pfcountCommand(ctx *call.Context) {
 // countUnion implements PFCOUNT for several keys.
 func countUnion(ctx *call.Context) {
 	var u hll.Union
-	if _, ok := mergeSketches(ctx, &u, ctx.Args[1:]); ok {
+	_, ok := mergeSketches(ctx, &u, ctx.Args[1:])
+	if ok {
 		ctx.Out.Int(int64(u.Count()))
 	}
 }
@@ -233,7 +236,7 @@ func pfmergeCommand(ctx *call.Context) {
 		b = hll.New()
 	}
 	if dense {
-		b, _ = hll.ToDense(b) // cannot fail, because union has read it
+		b, _ = hll.ToDense(b) // cannot fail, because mergeSketches has already read it
 	}
 	for i, n := range u {
 		if n == 0 {
@@ -295,12 +298,19 @@ func pfdebugCommand(ctx *call.Context) {
 		}
 		ctx.Out.Bulk(hll.DecodeRuns(b))
 	case command.IsWord(word, "ENCODING"):
-		ctx.Out.Status(map[bool]string{true: "dense", false: "sparse"}[hll.IsDense(b)])
+		if hll.IsDense(b) {
+			ctx.Out.Status("dense")
+		} else {
+			ctx.Out.Status("sparse")
+		}
 	case command.IsWord(word, "TODENSE"):
-		was := hll.IsDense(b)
+		var converted int64
+		if !hll.IsDense(b) {
+			converted = 1
+		}
 		_, ok = makeDense(ctx, key, b)
 		if ok {
-			ctx.Out.Int(map[bool]int64{true: 0, false: 1}[was])
+			ctx.Out.Int(converted)
 		}
 	default:
 		ctx.Out.Error("ERR Unknown PFDEBUG subcommand '" + string(word) + "'")

@@ -131,7 +131,8 @@ func increx[N any](ctx *call.Context, o *increxOptions, kind arithmetic[N]) {
 	}
 }
 
-// write calls put with the deadline that the key at ref gets, or deletes the key if that has passed. at is the time of the options, or 0.
+// write calls put with the deadline that the key at ref gets, or deletes the key if that deadline has passed.
+// at is the deadline given in the options, or 0.
 func (o *increxOptions) write(ctx *call.Context, ref keyspace.Ref, at int64, put func(deadline int64)) {
 	old := ref.Deadline()
 	switch {
@@ -172,7 +173,7 @@ func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], p
 	return s, problem
 }
 
-// from returns the number within the bounds that is nearest to the sum of old and the increment, and whether it is that sum.
+// from adds the increment to old, and clamps the sum to the bounds. exact reports whether the sum was within them.
 func (s boundedStep[N]) from(kind arithmetic[N], old N) (next N, exact bool) {
 	sum, overflow := kind.add(old, s.by)
 	switch {

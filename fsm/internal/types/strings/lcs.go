@@ -85,8 +85,8 @@ func lcsCommand(ctx *call.Context) {
 	}
 }
 
-// lcsText returns the string at a key, which is empty if the key does not exist. If the key has another type, it
-// replies with an error and ok is false.
+// lcsText returns the string at a key, which is empty if the key does not exist. If the key has another type, ok is false,
+// and the caller replies with an error.
 func lcsText(ctx *call.Context, key []byte) (text value.String, ok bool) {
 	ref, found := ctx.Lookup(key)
 	if !found {

@@ -10,25 +10,25 @@ import (
 )
 
 func msetCommands() []*command.Spec {
-	const w = command.Write | command.DenyOOM
+	const write = command.Write | command.DenyOOM
 	countedPairs := command.KeyNum(1, command.OW|command.Update)
 	countedPairs[0].Find.Step = 2
 	return []*command.Spec{
 		{Name: "mset", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
-			Summary: "Set the string values of several keys", Flags: w,
+			Summary: "Set the string values of several keys", Flags: write,
 			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 			Keys: command.KeyRange(1, -1, 2, command.OW|command.Update), Handler: call.Handler(msetCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "msetnx", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
-			Summary: "Set the string values of several keys if none of them exists", Flags: w,
+			Summary: "Set the string values of several keys if none of them exists", Flags: write,
 			Tips: []string{"request_policy:multi_shard", "response_policy:agg_min"},
 			Keys: command.KeyRange(1, -1, 2, command.OW|command.Insert), Handler: call.Handler(msetnxCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "msetex", Usage: "numkeys key value [key value ...] [NX | XX] [" + timeUsage + " | KEEPTTL]",
 			Group: "string", Since: "8.4.0", Level: call.LevelRedis8, Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSame, Divide: divideMsetex},
-			Summary: "Set the string values of several keys, with one expiration time", Flags: w,
+			Summary: "Set the string values of several keys, with one expiration time", Flags: write,
 			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 			Keys: countedPairs, Handler: call.Handler(msetexCommand), Replicate: call.Replicator(asSets)},
 	}
@@ -82,7 +82,7 @@ func parseMsetex(args [][]byte, g grammar) (pairs [][]byte, o setOptions, proble
 }
 
 func msetexCommand(ctx *call.Context) {
-	pairs, o, problem := parseMsetex(ctx.Args, ofMsetex.in(ctx))
+	pairs, o, problem := parseMsetex(ctx.Args, msetexGrammar.in(ctx))
 	if problem != "" {
 		ctx.Out.Error(problem)
 		return
@@ -104,7 +104,7 @@ func msetexCommand(ctx *call.Context) {
 			at = ref.Deadline()
 		}
 		store(ctx, key, pairs[i+1], at, ctx.OldValueAt(ctx.DB, ref))
-		if o.unit != "" { // before "set", unlike SET
+		if o.unit != "" { // unlike SET, MSETEX publishes "expire" before "set"
 			ctx.Event(call.EventGeneric, "expire", key)
 		}
 		ctx.Event(call.EventString, "set", key)
@@ -114,16 +114,17 @@ func msetexCommand(ctx *call.Context) {
 
 // asSets sends an MSETEX as one SET for each key, which replicas of all versions know.
 func asSets(ctx *call.Context) {
-	pairs, _, _ := parseMsetex(ctx.Args, ofMsetex.in(ctx))
+	pairs, _, _ := parseMsetex(ctx.Args, msetexGrammar.in(ctx))
 	for pair := range slices.Chunk(pairs, 2) {
 		ref, _ := ctx.DB.Find(pair[0])
 		sendSet(ctx, pair[0], pair[1], ref.Deadline())
 	}
 }
 
-// divideMsetex is command.Spread.Divide for MSETEX. NX and XX apply to all keys at one moment, so they prevent a division.
+// divideMsetex splits an MSETEX among the groups of a sharded cluster (command.Spread.Divide). NX and XX must check all keys
+// atomically, so a command that has them cannot be split.
 func divideMsetex(args [][]byte) command.Division {
-	pairs, o, problem := parseMsetex(args, ofMsetex)
+	pairs, o, problem := parseMsetex(args, msetexGrammar)
 	var options [][]byte // each group gets them, so they must be short
 	switch {
 	case problem != "" || o.nx || o.xx:

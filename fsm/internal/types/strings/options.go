@@ -33,8 +33,8 @@ const (
 	//   - "IFEQ" from "IFEQ get GET", because they remove every word GET.
 	takesRewritten
 
-	ofMsetex = takesExistence | takesKeepTTL
-	ofSet    = ofMsetex | takesGet | takesCondition
+	msetexGrammar = takesExistence | takesKeepTTL
+	setGrammar    = msetexGrammar | takesGet | takesCondition
 )
 
 func (g grammar) has(option grammar) bool { return g&option != 0 }
@@ -109,6 +109,7 @@ func parseDeadline(ctx *call.Context, unit string, text []byte) (at int64, ok bo
 	if !ok {
 		return 0, false
 	}
+	// A time that would overflow becomes 0, which is rejected below.
 	if (unit == "EX" || unit == "EXAT") && n > 0 {
 		if n > math.MaxInt64/1000 {
 			n = 0

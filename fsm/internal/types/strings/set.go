@@ -7,7 +7,7 @@ import (
 
 func setCommand(ctx *call.Context) {
 	var o setOptions
-	if len(ctx.Args) > 3 && !o.parse(ctx.Args[3:], ofSet.in(ctx)) {
+	if len(ctx.Args) > 3 && !o.parse(ctx.Args[3:], setGrammar.in(ctx)) {
 		ctx.Out.Error(call.ErrSyntax)
 		return
 	}
@@ -56,9 +56,9 @@ func store(ctx *call.Context, key, v []byte, at int64, old call.OldValue) {
 }
 
 // announceSet publishes the events of a string that was set, with or without a deadline.
-func announceSet(ctx *call.Context, key []byte, deadline bool) {
+func announceSet(ctx *call.Context, key []byte, hasDeadline bool) {
 	ctx.Event(call.EventString, "set", key)
-	if deadline {
+	if hasDeadline {
 		ctx.Event(call.EventGeneric, "expire", key)
 	}
 }
@@ -106,7 +106,7 @@ func asSet(ctx *call.Context) {
 	}
 }
 
-// asPlainSet is like asSet for SET. Without options it saves a lookup, which `cmd/bench changes` shows in W4.
+// asPlainSet is like asSet for SET. If SET has no options, it saves a lookup; `cmd/bench changes` shows the gain in workload W4.
 func asPlainSet(ctx *call.Context) {
 	if len(ctx.Args) == 3 {
 		ctx.Send("SET", ctx.Args[1:]...)

@@ -11,25 +11,26 @@ import (
 
 func stringCommands() []*command.Spec {
 	const (
-		w  = command.Write | command.DenyOOM
-		wf = w | command.Fast
-		r  = command.ReadOnly
+		write     = command.Write | command.DenyOOM
+		fastWrite = write | command.Fast
+		readOnly  = command.ReadOnly
 	)
 	read := command.OneKey(command.RO | command.Access)
 	modify := command.OneKey(command.RW | command.Access | command.Update)
 	replace := command.OneKey(command.OW | command.Update)
 	return []*command.Spec{
-		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: w, Handler: call.Handler(setCommand),
+		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: write, Handler: call.Handler(setCommand),
 			Replicate: call.Replicator(asPlainSet),
 			Usage:     "key value condition=[NX | XX | " + conditionUsage + "] [GET] [" + timeUsage + " | KEEPTTL]",
 			Differs:   "With GET, a digest of the wrong length returns only the error. Redis 8.6 sends two replies.",
 			Summary:   "Set the string value of a key",
 			Keys:      command.SetKey()},
 		{Name: "get", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Return the string value of a key", Flags: r | command.Fast, Keys: read, Handler: call.Handler(getCommand)},
+			Summary: "Return the string value of a key", Flags: readOnly | command.Fast, Keys: read, Handler: call.Handler(getCommand)},
 		{Name: "getset", Usage: "key value", Group: "string", Since: "1.0.0", Complexity: "O(1)",
 			Deprecated: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument",
-			Summary: "Set the string value of a key, and return the old one", Flags: wf, Keys: modify, Handler: call.Handler(getsetCommand),
+			Summary: "Set the string value of a key, and return the old one", Flags: fastWrite, Keys: modify,
+			Handler:   call.Handler(getsetCommand),
 			Replicate: call.Replicator(asSet)},
 		{Name: "getdel", Usage: "key", Group: "string", Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Return the string value of a key, and delete the key", Flags: command.Write | command.Fast,
@@ -40,33 +41,34 @@ func stringCommands() []*command.Spec {
 			Summary: "Return the string value of a key, and set or remove its expiration time", Flags: command.Write | command.Fast,
 			Keys: modify, Handler: call.Handler(getexCommand), Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "setnx", Usage: "key value", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Set the string value of a key unless the key exists", Flags: wf,
+			Summary: "Set the string value of a key unless the key exists", Flags: fastWrite,
 			Keys: command.OneKey(command.OW | command.Insert), Handler: call.Handler(setnxCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "setex", Usage: "key seconds value", Group: "string", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Set the string value of a key that expires after some seconds", Flags: w, Keys: replace,
+			Summary: "Set the string value of a key that expires after some seconds", Flags: write, Keys: replace,
 			Handler:   call.Handler(setexCommand),
 			Replicate: call.Replicator(asSet)},
 		{Name: "psetex", Usage: "key milliseconds value", Group: "string", Since: "2.6.0", Complexity: "O(1)",
-			Summary: "Set the string value of a key that expires after some milliseconds", Flags: w, Keys: replace,
+			Summary: "Set the string value of a key that expires after some milliseconds", Flags: write, Keys: replace,
 			Handler:   call.Handler(psetexCommand),
 			Replicate: call.Replicator(asSet)},
 		{Name: "mget", Usage: "key [key ...]", Group: "string", Since: "1.0.0", Complexity: "O(N) for N keys",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinInKeyOrder},
-			Summary: "Return the string values of several keys", Flags: r | command.Fast, Tips: []string{"request_policy:multi_shard"},
+			Summary: "Return the string values of several keys", Flags: readOnly | command.Fast,
+			Tips: []string{"request_policy:multi_shard"},
 			Keys: command.KeyRange(1, -1, 1, command.RO|command.Access), Handler: call.Handler(mgetCommand)},
 		{Name: "strlen", Usage: "key", Group: "string", Since: "2.2.0", Complexity: "O(1)",
-			Summary: "Return the length of a string in bytes", Flags: r | command.Fast,
+			Summary: "Return the length of a string in bytes", Flags: readOnly | command.Fast,
 			Keys: command.OneKey(command.RO), Handler: call.Handler(strlenCommand)},
 		{Name: "append", Usage: "key value", Group: "string", Since: "2.0.0", Complexity: "O(1) amortized",
-			Summary: "Append to a string; a missing key counts as an empty string", Flags: wf,
+			Summary: "Append to a string; a missing key counts as an empty string", Flags: fastWrite,
 			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(appendCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "getrange", Usage: "key start end", Group: "string", Since: "2.4.0", Complexity: "O(N) for N bytes returned",
-			Summary: "Return a part of a string", Flags: r, Keys: read, Handler: call.Handler(getrangeCommand)},
+			Summary: "Return a part of a string", Flags: readOnly, Keys: read, Handler: call.Handler(getrangeCommand)},
 		{Name: "substr", Usage: "key start end", Group: "string", Since: "1.0.0", Complexity: "O(N) for N bytes returned",
-			Summary: "Return a part of a string", Flags: r, Keys: read,
+			Summary: "Return a part of a string", Flags: readOnly, Keys: read,
 			Deprecated: "2.0.0", ReplacedBy: "`GETRANGE`", Handler: call.Handler(getrangeCommand)},
 		{Name: "setrange", Usage: "key offset value", Group: "string", Since: "2.2.0", Complexity: "O(N) for a string of N bytes",
-			Summary: "Overwrite a part of a string", Flags: w | command.Amplifies,
+			Summary: "Overwrite a part of a string", Flags: write | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(setrangeCommand),
 			Replicate: call.Replicator(call.AsIs)},
 	}

@@ -7,22 +7,24 @@ import (
 )
 
 func zsetBlockingCommands() []*command.Spec {
-	const w = command.Write | command.Blocking
-	const one = "O(log(N)) with N being the number of elements in the sorted set."
+	const blockingWrite = command.Write | command.Blocking
+	const popCost = "O(log(N)) with N being the number of elements in the sorted set."
 	pop := command.RW | command.Access | command.Delete
 	return []*command.Spec{
-		{Name: "bzpopmin", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: one,
+		{Name: "bzpopmin", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: popCost,
 			Summary: "Remove and return the member with the lowest score of the first sorted set that exists; wait if there is none",
-			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: call.Handler(bzpopminCommand),
+			Flags:   blockingWrite | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop),
+			Handler:   call.Handler(bzpopminCommand),
 			Replicate: call.AsPop("ZPOPMIN")},
-		{Name: "bzpopmax", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: one,
+		{Name: "bzpopmax", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: popCost,
 			Summary: "Remove and return the member with the highest score of the first sorted set that exists; wait if there is none",
-			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: call.Handler(bzpopmaxCommand),
+			Flags:   blockingWrite | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop),
+			Handler:   call.Handler(bzpopmaxCommand),
 			Replicate: call.AsPop("ZPOPMAX")},
 		{Name: "bzmpop", Usage: "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]", Group: "sorted-set", Since: "7.0.0",
 			Complexity: "O(K) + O(N*log(M)) where K is the number of provided keys, N being the number of elements in the sorted set, " +
 				"and M being the number of elements popped.",
-			Summary: "Remove and return members of the first sorted set that exists; wait if there is none", Flags: w,
+			Summary: "Remove and return members of the first sorted set that exists; wait if there is none", Flags: blockingWrite,
 			Keys: command.KeyNum(2, pop), Handler: call.Handler(bzmpopCommand), Replicate: call.Replicator(call.AsMultiPop)},
 	}
 }

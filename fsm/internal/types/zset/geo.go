@@ -18,53 +18,59 @@ const storedDistance = "Sines are rounded to the nearest value, identically on e
 
 func geoCommands() []*command.Spec {
 	const (
-		g     = "geo"
-		r     = command.ReadOnly
-		w     = command.Write | command.DenyOOM
-		since = "3.2.0"
-		near  = "O(N + log M) for N members in the cells around the shape, of M"
-		old   = "6.2.0"
-		unit  = "radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
-		store = unit + " [STORE key] [STOREDIST key]"
-		shape = "area=<<FROMMEMBER member | FROMLONLAT longitude latitude>" +
+		group           = "geo"
+		readOnly        = command.ReadOnly
+		write           = command.Write | command.DenyOOM
+		since           = "3.2.0"
+		searchCost      = "O(N + log M) for N members in the cells around the shape, of M"
+		deprecatedSince = "6.2.0"
+		radiusUsage     = "radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
+		storeUsage      = radiusUsage + " [STORE key] [STOREDIST key]"
+		shapeUsage      = "area=<<FROMMEMBER member | FROMLONLAT longitude latitude>" +
 			" by=<BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> |" +
 			" BYPOLYGON num-vertices:integer longitude latitude longitude latitude longitude latitude [longitude latitude ...]>" +
 			" [ASC | DESC] [COUNT count [ANY]]"
 	)
 	read := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
-		{Name: "geoadd", Usage: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", Group: g, Since: since,
+		{Name: "geoadd", Usage: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", Group: group, Since: since,
 			Complexity: "O(log N) for each member, of N", Summary: "Add members with a longitude and latitude",
-			Flags: w, Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(geoaddCommand),
+			Flags: write, Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(geoaddCommand),
 			Replicate: call.Replicator(call.AsIs)},
-		{Name: "geodist", Usage: "key member1 member2 [M | KM | FT | MI]", Group: g, Since: since, Complexity: "O(1)",
-			Summary: "Return the distance between two members", Flags: r, Keys: read, Handler: call.Handler(geodistCommand)},
-		{Name: "geohash", Usage: "key [member [member ...]]", Group: g, Since: since, Complexity: "O(N) for N members asked for",
-			Summary: "Return the geohashes of members", Flags: r, Keys: read, Handler: call.Handler(geohashCommand)},
-		{Name: "geopos", Usage: "key [member [member ...]]", Group: g, Since: since, Complexity: "O(N) for N members asked for",
-			Summary: "Return the longitudes and latitudes of members", Flags: r, Keys: read,
+		{Name: "geodist", Usage: "key member1 member2 [M | KM | FT | MI]", Group: group, Since: since, Complexity: "O(1)",
+			Summary: "Return the distance between two members", Flags: readOnly, Keys: read, Handler: call.Handler(geodistCommand)},
+		{Name: "geohash", Usage: "key [member [member ...]]", Group: group, Since: since, Complexity: "O(N) for N members asked for",
+			Summary: "Return the geohashes of members", Flags: readOnly, Keys: read, Handler: call.Handler(geohashCommand)},
+		{Name: "geopos", Usage: "key [member [member ...]]", Group: group, Since: since, Complexity: "O(N) for N members asked for",
+			Summary: "Return the longitudes and latitudes of members", Flags: readOnly, Keys: read,
 			Differs: "In RESP3, numbers have as many digits as they need to be exact, rather than up to 17 decimal places.",
 			Handler: call.Handler(geoposCommand)},
-		{Name: "geosearch", Usage: "key " + shape + " [WITHCOORD] [WITHDIST] [WITHHASH]", Group: g, Since: "6.2.0",
-			Complexity: near, Summary: "Return the members within a circle, a rectangle or a polygon", Flags: r, Keys: read,
+		{Name: "geosearch", Usage: "key " + shapeUsage + " [WITHCOORD] [WITHDIST] [WITHHASH]", Group: group, Since: "6.2.0",
+			Complexity: searchCost, Summary: "Return the members within a circle, a rectangle or a polygon", Flags: readOnly, Keys: read,
 			Handler: call.Handler(geosearchCommand)},
-		{Name: "geosearchstore", Usage: "destination source " + shape + " [STOREDIST]", Group: g, Since: "6.2.0", Complexity: near,
-			Summary: "Store the members within a circle, a rectangle or a polygon", Flags: w | command.Amplifies, Differs: storedDistance,
+		{Name: "geosearchstore", Usage: "destination source " + shapeUsage + " [STOREDIST]", Group: group, Since: "6.2.0",
+			Complexity: searchCost,
+			Summary:    "Store the members within a circle, a rectangle or a polygon",
+			Flags:      write | command.Amplifies, Differs: storedDistance,
 			Handler: call.Handler(geosearchstoreCommand),
 			Keys:    command.Keys(command.OneKey(command.OW|command.Update), command.KeyAt(2, command.RO|command.Access))},
-		{Name: "georadius", Usage: "key longitude latitude " + store, Group: g, Since: since, Complexity: near, Deprecated: old,
+		{Name: "georadius", Usage: "key longitude latitude " + storeUsage, Group: group, Since: since, Complexity: searchCost,
+			Deprecated: deprecatedSince,
 			ReplacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument",
-			Flags:      w | command.Amplifies, Keys: command.GeoRadiusKeys(6),
+			Flags:      write | command.Amplifies, Keys: command.GeoRadiusKeys(6),
 			Summary: "Return or store the members near a position", Differs: storedDistance, Handler: call.Handler(georadiusCommand)},
-		{Name: "georadius_ro", Usage: "key longitude latitude " + unit, Group: g, Since: "3.2.10", Complexity: near, Deprecated: old,
-			ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` argument", Flags: r, Keys: read,
+		{Name: "georadius_ro", Usage: "key longitude latitude " + radiusUsage, Group: group, Since: "3.2.10", Complexity: searchCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` argument", Flags: readOnly, Keys: read,
 			Summary: "Return the members near a position", Handler: call.Handler(georadiusroCommand)},
-		{Name: "georadiusbymember", Usage: "key member " + store, Group: g, Since: since, Complexity: near, Deprecated: old,
-			ReplacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments", Flags: w | command.Amplifies,
+		{Name: "georadiusbymember", Usage: "key member " + storeUsage, Group: group, Since: since, Complexity: searchCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments", Flags: write | command.Amplifies,
 			Keys: command.GeoRadiusKeys(5), Summary: "Return or store the members near another member",
 			Differs: storedDistance, Handler: call.Handler(georadiusbymemberCommand)},
-		{Name: "georadiusbymember_ro", Usage: "key member " + unit, Group: g, Since: "3.2.10", Complexity: near, Deprecated: old,
-			ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments", Flags: r, Keys: read,
+		{Name: "georadiusbymember_ro", Usage: "key member " + radiusUsage, Group: group, Since: "3.2.10", Complexity: searchCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments", Flags: readOnly, Keys: read,
 			Summary: "Return the members near another member", Handler: call.Handler(georadiusbymemberroCommand)},
 	}
 }
@@ -127,7 +133,7 @@ func parsePlace(args [][]byte) (p geo.Point, ok bool) {
 
 // sixDigits formats a number like %f in C.
 func sixDigits(f float64) []byte {
-	if f-f != 0 {
+	if f-f != 0 { // f is infinite or NaN
 		return number.AppendFloat(nil, f)
 	}
 	return strconv.AppendFloat(nil, f, 'f', 6, 64)
@@ -212,9 +218,9 @@ func geodistCommand(ctx *call.Context) {
 		return
 	}
 	if ref.Found() {
-		a, found := memberPlace(&z, ctx.Args[2])
-		b, found2 := memberPlace(&z, ctx.Args[3])
-		if found && found2 {
+		a, foundA := memberPlace(&z, ctx.Args[2])
+		b, foundB := memberPlace(&z, ctx.Args[3])
+		if foundA && foundB {
 			bulkDistance(ctx, geo.Distance(a, b)/unit)
 			return
 		}
@@ -230,9 +236,9 @@ func geoposCommand(ctx *call.Context) {
 	eachPoint(ctx, func(p geo.Point) { writePoint(ctx, p) }, ctx.Out.NullArray)
 }
 
-// eachPoint looks up the members that the command names, and calls show with the coordinates of each, or none for one that
-// does not exist.
-func eachPoint(ctx *call.Context, show func(p geo.Point), none func()) {
+// eachPoint looks up the members that the command names, and calls show with the coordinates of each. For a member that does not
+// exist, it calls showMissing instead.
+func eachPoint(ctx *call.Context, show func(p geo.Point), showMissing func()) {
 	z, ref, ok := lookupZSet(ctx, ctx.Args[1])
 	if !ok {
 		return
@@ -247,7 +253,7 @@ func eachPoint(ctx *call.Context, show func(p geo.Point), none func()) {
 		if found {
 			show(p)
 		} else {
-			none()
+			showMissing()
 		}
 	}
 }

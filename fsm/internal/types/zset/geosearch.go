@@ -22,7 +22,7 @@ type geosearch struct {
 	found  bool // the source exists
 
 	modern   bool // GEOSEARCH or GEOSEARCHSTORE, whose shape is an option
-	canStore bool // GEORADIUS or GEORADIUSBYMEMBER, which store as an option
+	canStore bool // GEORADIUS or GEORADIUSBYMEMBER, which accept STORE and STOREDIST
 
 	fromMember, fromPlace, byRadius, byBox bool // options that were given, if modern is set
 
@@ -177,7 +177,7 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	return false
 }
 
-// flag parses an option that has no invalid form. It returns the number of its words, or 0 for any other option.
+// flag parses the options that cannot fail. It returns the number of its words, or 0 for any other option.
 func (q *geosearch) flag(args [][]byte) (words int) {
 	switch word := args[0]; {
 	case command.IsWord(word, "WITHDIST"):
@@ -204,7 +204,7 @@ func (q *geosearch) flag(args [][]byte) (words int) {
 	return 1
 }
 
-// geoOption parses any other option and returns the number of its words.
+// geoOption parses an option that geosearch.flag does not handle, and returns the number of its words.
 func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
 	switch word := args[0]; {
 	case command.IsWord(word, "COUNT") && len(args) > 1:
@@ -218,7 +218,7 @@ func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bo
 	case command.IsWord(word, "BYPOLYGON") && len(args) > 2 && ctx.HasRedis8() && !q.hasCenterOrShape():
 		words, ok = geoPolygon(ctx, q, args[1:])
 		return 1 + words, ok
-	case q.polygon != nil: // it takes neither a center nor another shape
+	case q.polygon != nil: // a polygon cannot be combined with a center or another shape
 	case command.IsWord(word, "FROMMEMBER") && len(args) > 1 && !q.fromPlace:
 		q.fromMember = true
 		return 2, !q.found || geoMember(ctx, q, args[1])
@@ -272,7 +272,7 @@ func searchPoints(ctx *call.Context, q *geosearch) {
 	}
 }
 
-// sortPoints moves the nearest results to the front, or the farthest if order is -1: as many as the command returns.
+// sortPoints moves the wanted nearest results to the front of found, in order. If order is -1, it does so with the farthest.
 func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 	nearer := func(a, b *geoPoint) int { return order * cmp.Compare(a.distance, b.distance) }
 	if wanted == len(found) {
@@ -281,10 +281,10 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 	}
 	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
 	compared := 0
-	counts := ctx.CountsAll()
+	countsWork := ctx.CountsAll()
 	partialSort(found, func(a, b *geoPoint) int {
 		compared++
-		if compared%geoCompares == 0 && counts {
+		if compared%geoCompares == 0 && countsWork {
 			ctx.Spend(1)
 		}
 		return nearer(a, b)

@@ -39,6 +39,7 @@ func insertionSort[E any](s []E, compare func(a, b *E) int) {
 func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 	pivot(s, compare)
 	end := len(s)
+	// The pivot is s[0]. Elements equal to it collect at both ends, below equalLow and above equalHigh, and move to the middle last.
 	equalLow := 1
 	low := 1
 	high := end - 1

@@ -16,31 +16,35 @@ import (
 
 func zcombineCommands() []*command.Spec {
 	const (
-		g     = "sorted-set"
-		r     = command.ReadOnly
-		w     = command.Write | command.DenyOOM | command.Amplifies
-		how   = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]"
-		keys  = "numkeys key [key ...]"
-		union = "O(N + M log M) for N members altogether and M in the result"
-		inter = "O(N K + M log M) for N members of the smallest of K sets and M in the result"
-		diff  = "O(L + M log M) for L members altogether and M in the result"
+		group    = "sorted-set"
+		readOnly = command.ReadOnly
+		write    = command.Write | command.DenyOOM | command.Amplifies
+		options  = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]"
+		keys     = "numkeys key [key ...]"
+		union    = "O(N + M log M) for N members altogether and M in the result"
+		inter    = "O(N K + M log M) for N members of the smallest of K sets and M in the result"
+		diff     = "O(L + M log M) for L members altogether and M in the result"
 	)
 	read := command.KeyNum(1, command.RO|command.Access)
 	store := command.Keys(command.KeyAt(1, command.OW|command.Update), command.KeyNum(2, command.RO|command.Access))
 	return []*command.Spec{
-		{Name: "zunion", Usage: keys + how + " [WITHSCORES]", Group: g, Since: "6.2.0", Complexity: union, Flags: r, Keys: read,
+		{Name: "zunion", Usage: keys + options + " [WITHSCORES]", Group: group, Since: "6.2.0", Complexity: union, Flags: readOnly,
+			Keys:    read,
 			Summary: "Return the union of sorted sets", Handler: call.Handler(zunionCommand)},
-		{Name: "zinter", Usage: keys + how + " [WITHSCORES]", Group: g, Since: "6.2.0", Complexity: inter, Flags: r, Keys: read,
+		{Name: "zinter", Usage: keys + options + " [WITHSCORES]", Group: group, Since: "6.2.0", Complexity: inter, Flags: readOnly,
+			Keys:    read,
 			Summary: "Return the intersection of sorted sets", Handler: call.Handler(zinterCommand)},
-		{Name: "zdiff", Usage: keys + " [WITHSCORES]", Group: g, Since: "6.2.0", Complexity: diff, Flags: r, Keys: read,
+		{Name: "zdiff", Usage: keys + " [WITHSCORES]", Group: group, Since: "6.2.0", Complexity: diff, Flags: readOnly, Keys: read,
 			Summary: "Return the members of a sorted set that are in none of the others", Handler: call.Handler(zdiffCommand)},
-		{Name: "zunionstore", Usage: "destination " + keys + how, Group: g, Since: "2.0.0", Complexity: union, Flags: w, Keys: store,
+		{Name: "zunionstore", Usage: "destination " + keys + options, Group: group, Since: "2.0.0", Complexity: union, Flags: write,
+			Keys:    store,
 			Summary: "Store the union of sorted sets", Handler: call.Handler(zunionstoreCommand)},
-		{Name: "zinterstore", Usage: "destination " + keys + how, Group: g, Since: "2.0.0", Complexity: inter, Flags: w, Keys: store,
+		{Name: "zinterstore", Usage: "destination " + keys + options, Group: group, Since: "2.0.0", Complexity: inter, Flags: write,
+			Keys:    store,
 			Summary: "Store the intersection of sorted sets", Handler: call.Handler(zinterstoreCommand)},
-		{Name: "zdiffstore", Usage: "destination " + keys, Group: g, Since: "6.2.0", Complexity: diff, Flags: w, Keys: store,
+		{Name: "zdiffstore", Usage: "destination " + keys, Group: group, Since: "6.2.0", Complexity: diff, Flags: write, Keys: store,
 			Summary: "Store the members of a sorted set that are in none of the others", Handler: call.Handler(zdiffstoreCommand)},
-		{Name: "zintercard", Usage: keys + " [LIMIT limit]", Group: g, Since: "7.0.0", Flags: r, Keys: read,
+		{Name: "zintercard", Usage: keys + " [LIMIT limit]", Group: group, Since: "7.0.0", Flags: readOnly, Keys: read,
 			Complexity: "O(N K) for N members of the smallest of K sets",
 			Summary:    "Return the size of the intersection of sorted sets", Handler: call.Handler(zintercardCommand)},
 	}
@@ -79,7 +83,7 @@ type weighted struct {
 
 // zcombination is a ZUNION, ZINTER or ZDIFF with its arguments.
 type zcombination struct {
-	r          *call.Context
+	ctx        *call.Context
 	name       string // "union", "inter" or "diff"
 	inputs     []weighted
 	aggregate  func(a, b float64) float64
@@ -96,9 +100,10 @@ func zdiffstoreCommand(ctx *call.Context)  { zcombineStore(ctx, "diff") }
 
 // zcombine replies with the result.
 func zcombine(ctx *call.Context, name string) {
-	c := zcombination{r: ctx, name: name}
-	if !parseCombination(ctx, &c, 1, func(args [][]byte) (int, bool) {
-		if n, ok := c.weights(ctx, args); n > 0 || !ok {
+	c := zcombination{ctx: ctx, name: name}
+	parseOption := func(args [][]byte) (int, bool) {
+		n, ok := c.weights(ctx, args)
+		if n > 0 || !ok {
 			return n, ok
 		}
 		c.withScores = command.IsWord(args[0], "WITHSCORES")
@@ -106,7 +111,8 @@ func zcombine(ctx *call.Context, name string) {
 			return 1, true
 		}
 		return 0, true
-	}) {
+	}
+	if !parseCombination(ctx, &c, 1, parseOption) {
 		return
 	}
 	all := c.run()
@@ -118,7 +124,7 @@ func zcombine(ctx *call.Context, name string) {
 
 // zcombineStore stores the result.
 func zcombineStore(ctx *call.Context, name string) {
-	c := zcombination{r: ctx, name: name}
+	c := zcombination{ctx: ctx, name: name}
 	if !parseCombination(ctx, &c, 2, func(args [][]byte) (int, bool) { return c.weights(ctx, args) }) {
 		return
 	}
@@ -143,8 +149,8 @@ func storeMembers(ctx *call.Context, key []byte, all []combined, event string) {
 }
 
 func zintercardCommand(ctx *call.Context) {
-	c := zcombination{r: ctx, name: "inter"}
-	if !parseCombination(ctx, &c, 1, func(args [][]byte) (int, bool) {
+	c := zcombination{ctx: ctx, name: "inter"}
+	parseOption := func(args [][]byte) (int, bool) {
 		if len(args) < 2 || !command.IsWord(args[0], "LIMIT") {
 			return 0, true
 		}
@@ -155,7 +161,8 @@ func zintercardCommand(ctx *call.Context) {
 		}
 		c.limit = n
 		return 2, true
-	}) {
+	}
+	if !parseCombination(ctx, &c, 1, parseOption) {
 		return
 	}
 	n := int64(0)
@@ -277,14 +284,14 @@ func numberOrZero(f float64) float64 {
 	return f
 }
 
-// combined is a member of the result. Its bytes belong to an input, or the digits of an integer.
+// combined is a member of the result. Its bytes either point into an input, or are the digits of an integer member.
 type combined struct {
 	member []byte
 	score  float64
 }
 
-// run returns the result in order. The sum of floating-point scores depends on the order of the additions: from the smallest
-// input to the largest, as in Redis.
+// run returns the result in order. The sum of floating-point scores depends on the order of the additions, so inputs
+// are added from the smallest to the largest, as in Redis.
 func (c *zcombination) run() []combined {
 	var all []combined
 	switch c.name {
@@ -302,7 +309,7 @@ func (c *zcombination) run() []combined {
 	for i := range all {
 		size += len(all[i].member)
 	}
-	c.r.SpendSorting(len(all), size)
+	c.ctx.SpendSorting(len(all), size)
 	slices.SortFunc(all, func(a, b combined) int {
 		if c := cmp.Compare(a.score, b.score); c != 0 {
 			return c
@@ -321,12 +328,12 @@ func (c *zcombination) inter(visit func(member []byte, score float64) bool) {
 	c.bySize()
 	first := &c.inputs[0]
 	first.Each(func(member value.Value, score float64) bool {
-		find := c.r.WorkFinding(c.r.Visit(member))
+		workPerLookup := c.ctx.WorkFinding(c.ctx.Visit(member))
 		text := member.Bytes(nil)
 		sum := numberOrZero(float64(first.weight * score))
 		for i := 1; i < len(c.inputs); i++ {
 			in := &c.inputs[i]
-			c.r.Spend(find)
+			c.ctx.Spend(workPerLookup)
 			other, ok := in.Score(text)
 			if !ok {
 				return true
@@ -340,19 +347,19 @@ func (c *zcombination) inter(visit func(member []byte, score float64) bool) {
 // union returns the members of all inputs.
 func (c *zcombination) union() (all []combined) {
 	c.bySize()
-	place := map[string]int{}
+	indexOf := map[string]int{}
 	for i := range c.inputs {
 		in := &c.inputs[i]
 		in.Each(func(member value.Value, score float64) bool {
-			c.r.Visit(member)
-			c.r.Spend(call.WorkFind)
+			c.ctx.Visit(member)
+			c.ctx.Spend(call.WorkFind)
 			score = numberOrZero(float64(in.weight * score))
 			text := member.Bytes(nil)
-			if at, found := place[string(text)]; found {
+			if at, found := indexOf[string(text)]; found {
 				all[at].score = c.aggregate(all[at].score, score)
 				return true
 			}
-			place[bigcopy.String(text)] = len(all)
+			indexOf[bigcopy.String(text)] = len(all)
 			all = call.Append(all, combined{text, score})
 			return true
 		})
@@ -363,10 +370,10 @@ func (c *zcombination) union() (all []combined) {
 // diff returns the members of the first input that are in no other.
 func (c *zcombination) diff() (all []combined) {
 	c.inputs[0].Each(func(member value.Value, score float64) bool {
-		find := c.r.WorkFinding(c.r.Visit(member))
+		workPerLookup := c.ctx.WorkFinding(c.ctx.Visit(member))
 		text := member.Bytes(nil)
 		for i := range c.inputs[1:] {
-			c.r.Spend(find)
+			c.ctx.Spend(workPerLookup)
 			if _, found := c.inputs[1+i].Score(text); found {
 				return true
 			}

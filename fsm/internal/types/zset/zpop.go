@@ -11,18 +11,18 @@ import (
 )
 
 func zpopCommands() []*command.Spec {
-	const w = command.Write
+	const write = command.Write
 	pop := command.RW | command.Access | command.Delete
 	return []*command.Spec{
 		{Name: "zpopmin", Usage: "key [count]", Group: "sorted-set", Since: "5.0.0", Complexity: "O(M log N) for M members of N",
-			Summary: "Remove and return the members with the lowest scores", Flags: w | command.Fast,
+			Summary: "Remove and return the members with the lowest scores", Flags: write | command.Fast,
 			Keys: command.OneKey(pop), Handler: call.Handler(zpopminCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "zpopmax", Usage: "key [count]", Group: "sorted-set", Since: "5.0.0", Complexity: "O(M log N) for M members of N",
-			Summary: "Remove and return the members with the highest scores", Flags: w | command.Fast,
+			Summary: "Remove and return the members with the highest scores", Flags: write | command.Fast,
 			Keys: command.OneKey(pop), Handler: call.Handler(zpopmaxCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "zmpop", Usage: "numkeys key [key ...] <MIN | MAX> [COUNT count]", Group: "sorted-set", Since: "7.0.0",
 			Complexity: "O(K + M log N) for K keys and M members of N",
-			Summary:    "Remove and return the members with the lowest or highest scores of the first sorted set that exists", Flags: w,
+			Summary:    "Remove and return the members with the lowest or highest scores of the first sorted set that exists", Flags: write,
 			Keys: command.KeyNum(1, pop), Handler: call.Handler(zmpopCommand), Replicate: call.Replicator(call.AsMultiPop)},
 	}
 }

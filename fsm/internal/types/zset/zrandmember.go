@@ -36,7 +36,7 @@ func zrandmemberCommand(ctx *call.Context) {
 
 // randomScored implements ZRANDMEMBER with a count.
 func randomScored(ctx *call.Context) {
-	count, with, ok := ctx.ParseDraw("WITHSCORES")
+	count, withScores, ok := ctx.ParseDraw("WITHSCORES")
 	if !ok {
 		return
 	}
@@ -50,31 +50,33 @@ func randomScored(ctx *call.Context) {
 	}
 	n := z.Len()
 	if count < 0 {
-		each := call.WorkNth(n)
+		workPerDraw := call.WorkNth(n)
 		if ctx.TakesAllSizes() {
-			each = call.WorkNth(0) // in a tree the work hardly grows with n
+			workPerDraw = call.WorkNth(0) // in a tree the work hardly grows with n
 		}
-		ctx.SpendElements(ref, int(-count), n, each)
-		show := beginMembers(ctx, int(-count), with)
+		ctx.SpendElements(ref, int(-count), n, workPerDraw)
+		show := beginMembers(ctx, int(-count), withScores)
 		for range -count {
 			show(z.Nth(ctx.Random.IntN(n)))
 		}
 		return
 	}
-	most := int(min(count, int64(n)))
-	ctx.SpendSample(n, most)
-	ctx.SpendElements(ref, most, n, call.WorkVisit)
-	show := beginMembers(ctx, most, with)
+	sampleSize := int(min(count, int64(n)))
+	ctx.SpendSample(n, sampleSize)
+	ctx.SpendElements(ref, sampleSize, n, call.WorkVisit)
+	show := beginMembers(ctx, sampleSize, withScores)
 	type pair struct {
 		member value.Value
 		score  float64
 	}
-	for _, p := range random.Sample(&ctx.Random, n, most, func(i int) pair {
+	nth := func(i int) pair {
 		member, score := z.Nth(i)
 		return pair{member, score}
-	}, func(visit func(p pair) bool) {
+	}
+	each := func(visit func(p pair) bool) {
 		z.Each(func(member value.Value, score float64) bool { return visit(pair{member, score}) })
-	}) {
+	}
+	for _, p := range random.Sample(&ctx.Random, n, sampleSize, nth, each) {
 		show(p.member, p.score)
 	}
 }

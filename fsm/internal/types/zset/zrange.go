@@ -15,35 +15,41 @@ const unequalScores = "Redis leaves the result unspecified if the scores differ.
 
 func zrangeCommands() []*command.Spec {
 	const (
-		g    = "sorted-set"
-		r    = command.ReadOnly
-		some = "O(log N + M) for M members of N"
-		old  = "6.2.0"
+		group           = "sorted-set"
+		readOnly        = command.ReadOnly
+		rangeCost       = "O(log N + M) for M members of N"
+		deprecatedSince = "6.2.0"
 	)
 	read := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
-		{Name: "zrange", Usage: "key start:string stop:string [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]", Group: g,
-			Since: "1.2.0", Complexity: some, Summary: "Return a range of members by rank, by score or in lexicographic order", Flags: r,
-			Keys: read, Handler: call.Handler(zrangeCommand)},
-		{Name: "zrevrange", Usage: "key start stop [WITHSCORES]", Group: g, Since: "1.2.0", Complexity: some, Deprecated: old,
-			ReplacedBy: "`ZRANGE` with the `REV` argument", Flags: r, Keys: read,
+		{Name: "zrange", Usage: "key start:string stop:string [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]", Group: group,
+			Since: "1.2.0", Complexity: rangeCost, Summary: "Return a range of members by rank, by score or in lexicographic order",
+			Flags: readOnly,
+			Keys:  read, Handler: call.Handler(zrangeCommand)},
+		{Name: "zrevrange", Usage: "key start stop [WITHSCORES]", Group: group, Since: "1.2.0", Complexity: rangeCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`ZRANGE` with the `REV` argument", Flags: readOnly, Keys: read,
 			Summary: "Return a range of members by rank, in reverse order", Handler: call.Handler(zrevrangeCommand)},
-		{Name: "zrangebyscore", Usage: "key min:double max:double [WITHSCORES] [LIMIT offset count]", Group: g, Since: "1.0.5",
-			Complexity: some, Deprecated: old, ReplacedBy: "`ZRANGE` with the `BYSCORE` argument", Flags: r, Keys: read,
+		{Name: "zrangebyscore", Usage: "key min:double max:double [WITHSCORES] [LIMIT offset count]", Group: group, Since: "1.0.5",
+			Complexity: rangeCost, Deprecated: deprecatedSince, ReplacedBy: "`ZRANGE` with the `BYSCORE` argument", Flags: readOnly,
+			Keys:    read,
 			Summary: "Return the members with scores in a range", Handler: call.Handler(zrangebyscoreCommand)},
-		{Name: "zrevrangebyscore", Usage: "key max:double min:double [WITHSCORES] [LIMIT offset count]", Group: g, Since: "2.2.0",
-			Complexity: some, Deprecated: old, ReplacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments", Flags: r, Keys: read,
+		{Name: "zrevrangebyscore", Usage: "key max:double min:double [WITHSCORES] [LIMIT offset count]", Group: group, Since: "2.2.0",
+			Complexity: rangeCost, Deprecated: deprecatedSince, ReplacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments",
+			Flags: readOnly, Keys: read,
 			Summary: "Return the members with scores in a range, in reverse order", Handler: call.Handler(zrevrangebyscoreCommand)},
-		{Name: "zrangebylex", Usage: "key min max [LIMIT offset count]", Group: g, Since: "2.8.9", Complexity: some, Deprecated: old,
-			ReplacedBy: "`ZRANGE` with the `BYLEX` argument", Flags: r, Keys: read,
+		{Name: "zrangebylex", Usage: "key min max [LIMIT offset count]", Group: group, Since: "2.8.9", Complexity: rangeCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`ZRANGE` with the `BYLEX` argument", Flags: readOnly, Keys: read,
 			Summary: "Return the members in a lexicographic range, if all scores are equal",
 			Differs: unequalScores, Handler: call.Handler(zrangebylexCommand)},
-		{Name: "zrevrangebylex", Usage: "key max min [LIMIT offset count]", Group: g, Since: "2.8.9", Complexity: some, Deprecated: old,
-			ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments", Flags: r, Keys: read,
+		{Name: "zrevrangebylex", Usage: "key max min [LIMIT offset count]", Group: group, Since: "2.8.9", Complexity: rangeCost,
+			Deprecated: deprecatedSince,
+			ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments", Flags: readOnly, Keys: read,
 			Summary: "Return the members in a lexicographic range in reverse order, if all scores are equal",
 			Differs: unequalScores, Handler: call.Handler(zrevrangebylexCommand)},
-		{Name: "zrangestore", Usage: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", Group: g, Since: "6.2.0",
-			Complexity: some, Summary: "Store a range of members as another sorted set",
+		{Name: "zrangestore", Usage: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", Group: group, Since: "6.2.0",
+			Complexity: rangeCost, Summary: "Store a range of members as another sorted set",
 			Flags:   command.Write | command.DenyOOM | command.Amplifies,
 			Keys:    command.Keys(command.OneKey(command.OW|command.Update), command.KeyAt(2, command.RO|command.Access)),
 			Handler: call.Handler(zrangestoreCommand)},
@@ -106,27 +112,27 @@ func zrangestoreCommand(ctx *call.Context) {
 	if !parseZrange(ctx, &q, ctx.Args[3:], true) {
 		return
 	}
-	from, ref, ok := sourceZSet(ctx, ctx.Args[2])
+	source, ref, ok := sourceZSet(ctx, ctx.Args[2])
 	if !ok {
 		return
 	}
-	first, last, known := 0, 0, 0
+	first, last, knownLen := 0, 0, 0
 	if ref.Found() {
-		first, last = q.ranks(ctx, &from)
-		ctx.SpendElements(ref, last-first, from.Len(), call.WorkStore)
-		ctx.NeedMemory(ctx.DB.Size(ref) / int64(from.Len()) * int64(last-first))
+		first, last = q.ranks(ctx, &source)
+		ctx.SpendElements(ref, last-first, source.Len(), call.WorkStore)
+		ctx.NeedMemory(ctx.DB.Size(ref) / int64(source.Len()) * int64(last-first))
 	}
 	if q.by == byRank {
-		known = last - first
+		knownLen = last - first
 	}
-	to := newZSet(ctx, known, 0)
+	result := newZSet(ctx, knownLen, 0)
 	if ref.Found() {
-		from.Range(first, last, q.reverse, func(member value.Value, score float64) bool {
-			to.Set(member.Bytes(ctx.Digits[:]), score, ctx.Parameters.Limits.ZSet)
+		source.Range(first, last, q.reverse, func(member value.Value, score float64) bool {
+			result.Set(member.Bytes(ctx.Digits[:]), score, ctx.Parameters.Limits.ZSet)
 			return true
 		})
 	}
-	storeZSet(ctx, ctx.Args[1], to, "zrangestore")
+	storeZSet(ctx, ctx.Args[1], result, "zrangestore")
 }
 
 // storeZSet stores a result, or deletes the key if the result is empty, and replies with the number of members.
@@ -212,7 +218,7 @@ func parseZrangeOptions(ctx *call.Context, q *zrange, args [][]byte, store bool)
 
 // parseInterval parses the bounds of an interval, or replies with an error.
 func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Interval, ok bool) {
-	text := errScoreRange
+	problem := errScoreRange
 	if by == byScore {
 		in, ok = value.ParseScoreInterval(low, high)
 		if ok && ctx.Dialect().SortedSets.DecimalBounds {
@@ -220,10 +226,10 @@ func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Inte
 		}
 	} else {
 		in, ok = value.ParseLexInterval(low, high)
-		text = errLexRange
+		problem = errLexRange
 	}
 	if !ok {
-		ctx.Out.Error(text)
+		ctx.Out.Error(problem)
 	}
 	return in, ok
 }
@@ -263,15 +269,15 @@ func (q *zrange) ranks(ctx *call.Context, z *value.ZSet) (from, to int) {
 	return from, from + int(n)
 }
 
-// findRanks is like z.Find, but with a result that depends only on the members and their scores. Where scores are not equal, names
-// are out of order. A search for a name then follows the shape of the tree, which a snapshot does not keep. So findRanks bisects
-// the ranks instead.
+// findRanks is like z.Find, but with a result that depends only on the members and their scores. If the scores differ, the members
+// are not in lexicographic order. The result of a search for a member would then depend on the shape of the tree, which a snapshot
+// does not preserve. So findRanks bisects the ranks instead.
 func findRanks(ctx *call.Context, z *value.ZSet, in value.Interval) (from, to int) {
 	if in.ByScore() || z.Large() == nil || ctx.State.Level < call.LevelSizes {
 		return z.Find(in)
 	}
-	_, lowest := z.Nth(0)
-	if _, highest := z.Nth(z.Len() - 1); lowest == highest {
+	_, lowestScore := z.Nth(0)
+	if _, highestScore := z.Nth(z.Len() - 1); lowestScore == highestScore {
 		return z.Find(in)
 	}
 	name := func(rank int) []byte {

@@ -7,25 +7,26 @@ import (
 
 func zremrangeCommands() []*command.Spec {
 	const (
-		g    = "sorted-set"
-		f    = command.ReadOnly | command.Fast
-		some = "O(log N + M) for M members of N"
+		group     = "sorted-set"
+		fastRead  = command.ReadOnly | command.Fast
+		rangeCost = "O(log N + M) for M members of N"
 	)
 	read := command.OneKey(command.RO | command.Access)
 	remove := command.OneKey(command.RW | command.Delete)
 	return []*command.Spec{
-		{Name: "zcount", Usage: "key min:double max:double", Group: g, Since: "2.0.0", Complexity: "O(log N) for N members",
-			Summary: "Count the members with scores in a range", Flags: f, Keys: read, Handler: call.Handler(zcountCommand)},
-		{Name: "zlexcount", Usage: "key min max", Group: g, Since: "2.8.9", Complexity: "O(log N) for N members",
-			Summary: "Count the members in a lexicographic range, if all scores are equal", Flags: f, Keys: read,
+		{Name: "zcount", Usage: "key min:double max:double", Group: group, Since: "2.0.0", Complexity: "O(log N) for N members",
+			Summary: "Count the members with scores in a range", Flags: fastRead, Keys: read, Handler: call.Handler(zcountCommand)},
+		{Name: "zlexcount", Usage: "key min max", Group: group, Since: "2.8.9", Complexity: "O(log N) for N members",
+			Summary: "Count the members in a lexicographic range, if all scores are equal", Flags: fastRead, Keys: read,
 			Differs: unequalScores, Handler: call.Handler(zlexcountCommand)},
-		{Name: "zremrangebyrank", Usage: "key start stop", Group: g, Since: "2.0.0", Complexity: some,
+		{Name: "zremrangebyrank", Usage: "key start stop", Group: group, Since: "2.0.0", Complexity: rangeCost,
 			Summary: "Remove a range of members by rank", Flags: command.Write, Keys: remove, Handler: call.Handler(zremrangebyrankCommand),
 			Replicate: call.Replicator(call.ByHandler)},
-		{Name: "zremrangebyscore", Usage: "key min:double max:double", Group: g, Since: "1.2.0", Complexity: some,
+		{Name: "zremrangebyscore", Usage: "key min:double max:double", Group: group, Since: "1.2.0", Complexity: rangeCost,
 			Summary: "Remove the members with scores in a range", Flags: command.Write, Keys: remove,
 			Handler: call.Handler(zremrangebyscoreCommand), Replicate: call.Replicator(call.ByHandler)},
-		{Name: "zremrangebylex", Usage: "key min max", Group: g, Since: "2.8.9", Complexity: some, Flags: command.Write, Keys: remove,
+		{Name: "zremrangebylex", Usage: "key min max", Group: group, Since: "2.8.9", Complexity: rangeCost, Flags: command.Write,
+			Keys:    remove,
 			Summary: "Remove the members in a lexicographic range, if all scores are equal",
 			Differs: unequalScores, Handler: call.Handler(zremrangebylexCommand), Replicate: call.Replicator(call.ByHandler)},
 	}

@@ -12,35 +12,35 @@ import (
 
 func zsetCommands() []*command.Spec {
 	const (
-		w = command.Write | command.Fast
-		f = command.ReadOnly | command.Fast
+		fastWrite = command.Write | command.Fast
+		fastRead  = command.ReadOnly | command.Fast
 	)
 	read := command.OneKey(command.RO | command.Access)
 	withoutScore := command.EarlierArity{Below: call.LevelRedis8, Arity: 3}
 	return []*command.Spec{
 		{Name: "zadd", Usage: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", Group: "sorted-set",
 			Since: "1.2.0", Complexity: "O(log N) for each member, of N", Summary: "Add members to a sorted set, or change their scores",
-			Flags: w | command.DenyOOM, Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(zaddCommand),
+			Flags: fastWrite | command.DenyOOM, Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(zaddCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "zincrby", Usage: "key increment member", Group: "sorted-set", Since: "1.2.0", Complexity: "O(log N) for N members",
-			Summary: "Add to the score of a member; the score of a missing member counts as 0", Flags: w | command.DenyOOM,
+			Summary: "Add to the score of a member; the score of a missing member counts as 0", Flags: fastWrite | command.DenyOOM,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(zincrbyCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "zrem", Usage: "key member [member ...]", Group: "sorted-set", Since: "1.2.0",
 			Complexity: "O(log N) for each member, of N", Summary: "Remove members from a sorted set",
-			Flags: w, Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(zremCommand),
+			Flags: fastWrite, Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(zremCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "zcard", Usage: "key", Group: "sorted-set", Since: "1.2.0", Complexity: "O(1)",
-			Summary: "Return the number of members", Flags: f, Keys: command.OneKey(command.RO), Handler: call.Handler(zcardCommand)},
+			Summary: "Return the number of members", Flags: fastRead, Keys: command.OneKey(command.RO), Handler: call.Handler(zcardCommand)},
 		{Name: "zscore", Usage: "key member", Group: "sorted-set", Since: "1.2.0", Complexity: "O(1)",
-			Summary: "Return the score of a member", Flags: f, Keys: read, Handler: call.Handler(zscoreCommand)},
+			Summary: "Return the score of a member", Flags: fastRead, Keys: read, Handler: call.Handler(zscoreCommand)},
 		{Name: "zmscore", Usage: "key member [member ...]", Group: "sorted-set", Since: "6.2.0", Complexity: "O(N) for N members asked for",
-			Summary: "Return the scores of several members", Flags: f, Keys: read, Handler: call.Handler(zmscoreCommand)},
+			Summary: "Return the scores of several members", Flags: fastRead, Keys: read, Handler: call.Handler(zmscoreCommand)},
 		{Name: "zrank", Usage: "key member [WITHSCORE]", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
-			Summary: "Return the rank of a member, in order of ascending scores", Flags: f, Keys: read,
+			Summary: "Return the rank of a member, in order of ascending scores", Flags: fastRead, Keys: read,
 			Handler: call.Handler(zrankCommand), Earlier: withoutScore},
 		{Name: "zrevrank", Usage: "key member [WITHSCORE]", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
-			Summary: "Return the rank of a member, in order of descending scores", Flags: f, Keys: read,
+			Summary: "Return the rank of a member, in order of descending scores", Flags: fastRead, Keys: read,
 			Handler: call.Handler(zrevrankCommand), Earlier: withoutScore},
 		{Name: "zscan", Usage: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", Group: "sorted-set", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N members", Flags: command.ReadOnly, Keys: read,
@@ -117,8 +117,8 @@ func zincrbyCommand(ctx *call.Context) { zadd(ctx, zaddOptions{incr: true}) }
 // zadd executes ZADD and ZINCRBY.
 func zadd(ctx *call.Context, o zaddOptions) {
 	pairs := o.parse(ctx.Args[2:])
-	if text := o.conflict(len(pairs)); text != "" {
-		ctx.Out.Error(text)
+	if problem := o.conflict(len(pairs)); problem != "" {
+		ctx.Out.Error(problem)
 		return
 	}
 	for i := 0; i < len(pairs); i += 2 {
@@ -146,9 +146,9 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	added, updated := 0, 0
 	var score float64 // score of the last member
 	for i := range n {
-		member, number := pair(i)
+		member, given := pair(i)
 		old, found := z.Score(member)
-		score, ok = o.next(old, found, number)
+		score, ok = o.next(old, found, given)
 		if !ok {
 			continue
 		}
@@ -176,8 +176,8 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	}
 }
 
-// convertAhead converts a sorted set to the large form before members are added, if the dialect does so. It stores a set that
-// exists, because the command may change nothing else, and returns its new reference.
+// convertAhead converts a sorted set to the large form before members are added, if the dialect does so. If the key exists, it stores
+// the converted set at once, because the command might change nothing else. It returns the key's new reference.
 func convertAhead(ctx *call.Context, key []byte, z *value.ZSet, ref keyspace.Ref) keyspace.Ref {
 	if !ctx.Dialect().SortedSets.ConvertsAhead || z.Large() != nil {
 		return ref
@@ -331,9 +331,9 @@ func zscanCommand(ctx *call.Context) {
 }
 
 // beginMembers begins a reply of n members, with or without scores, and returns a function that writes each of them.
-func beginMembers(ctx *call.Context, n int, with bool) (show func(member value.Value, score float64)) {
-	nested := with && ctx.Out.RESP3()
-	if with && !nested {
+func beginMembers(ctx *call.Context, n int, withScores bool) (show func(member value.Value, score float64)) {
+	nested := withScores && ctx.Out.RESP3()
+	if withScores && !nested {
 		ctx.Out.Array(2 * n)
 	} else {
 		ctx.Out.Array(n)
@@ -343,7 +343,7 @@ func beginMembers(ctx *call.Context, n int, with bool) (show func(member value.V
 			ctx.Out.Array(2)
 		}
 		ctx.Out.Bulk(ctx.Long(member.Bytes(ctx.Digits[:])))
-		if with {
+		if withScores {
 			writeScore(ctx, score)
 		}
 	}
