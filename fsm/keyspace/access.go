@@ -57,6 +57,7 @@ func (a Access) Hit(now Access, f LFU, random uint64) Access {
 	n := a.Count(now, f)
 	if n < lfuCountMask {
 		const scale = 1 << 20
+		// The counter grows with probability 1 / (over*LogFactor + 1).
 		over := uint64(max(0, int64(n)-lfuInitCount))
 		if random%scale*(over*uint64(f.LogFactor)+1) < scale {
 			n++
@@ -92,8 +93,8 @@ func (r record) Access() Access { return Access(arena.LoadWord(r, accessAt)) }
 // SetAccess sets the access word. Several readers may do so at the same time.
 func (r record) SetAccess(a Access) { arena.StoreWord(r, accessAt, uint32(a)) }
 
-// inherit sets the access word of a record that replaces another, or whose value is replaced: to the current time, or with
-// LFU to the word of the replaced record.
+// inherit sets the access word of r, which replaces the record from (or is that record, with a new value). Under LFU, r keeps the
+// old word. Otherwise it gets the current time.
 func (db *Database) inherit(r, from record) {
 	word := db.now
 	if was := from.Access(); word.IsLFU() && was.IsLFU() {

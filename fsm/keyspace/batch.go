@@ -51,8 +51,8 @@ func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Li
 	return db.LoadBatch(file, access, allowed, ReadOptions{Limits: limits}, func([]byte) {})
 }
 
-// LoadBatch stores the keys of a batch, and deletes those that do not exist. It changes only the allowed slots. After an error it
-// may have stored some of the keys. It returns the number of keys that it has read, and calls changed with each.
+// LoadBatch stores the keys of a batch, and deletes the keys that it marks as deleted. It changes only the allowed slots.
+// After an error it may have stored some of the keys. It calls changed with each key, and returns how many it has read.
 func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOptions, changed func(key []byte)) (keys int, err error) {
 	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: uint64(len(file))})
 	rd.AcceptModules(o.Modules.Accepts)

@@ -37,7 +37,7 @@ type Database struct {
 	lazyFree  lazyFree
 	defrag    defragCursor
 	now       Access    // the access word of keys that are added or replaced
-	forked    []uint32  // numbers of objects, in order; see compactStrings
+	forked    []uint32  // sorted object numbers of the paged strings that compactStrings must visit
 	renamed   slots.Set // the slots that InlineAll must visit
 	spliced   []byte    // room in which WriteAt builds a short string
 
@@ -48,7 +48,7 @@ type Database struct {
 // the key's bytes. It is the same on every node of a cluster.
 type position struct {
 	slot uint16
-	frag uint32
+	frag uint32 // the fragment: the upper half of the key's hash
 }
 
 // Ref refers to a key that was looked up. It is valid until the database changes. The zero Ref refers to no key.
@@ -214,8 +214,8 @@ func (db *Database) SlotLen(slot uint16) int {
 	return db.StoredIn(int(slot))
 }
 
-// ScanSlot is like Scan for the keys of one hash slot. Pass from = 0 in the first call, and the result next in each later one,
-// until more is false.
+// ScanSlot is like Scan for the keys of one hash slot. Pass 0 as from in the first call, and the previous call's next in each
+// later call, until more is false.
 func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.hides(int(slot)) {
 		return 0, false
@@ -244,10 +244,11 @@ func (ref Ref) Cursor() uint64 { return uint64(ref.slot)<<32 | uint64(ref.frag) 
 
 // Each visits all keys in canonical order.
 func (db *Database) Each(visit func(Ref)) {
-	db.Scan(0, int(^uint(0)>>1), visit)
+	const maxInt = int(^uint(0) >> 1)
+	db.Scan(0, maxInt, visit)
 }
 
-// Nth returns the key that has n others before it in canonical order, 0 ≤ n < Len().
+// Nth returns the key at index n in canonical order, 0 ≤ n < Len().
 func (db *Database) Nth(n int) Ref {
 	b := 0
 	for ; n >= db.blocks[b]; b++ {

@@ -16,7 +16,7 @@ type deadline struct {
 	cell arena.Ref
 }
 
-// earlier is the order of the index.
+// earlier reports whether a sorts before b in an index of deadlines.
 func (db *Database) earlier(a, b deadline) bool {
 	if a.at != b.at {
 		return a.at < b.at
@@ -27,7 +27,7 @@ func (db *Database) earlier(a, b deadline) bool {
 	return a.cell != b.cell && bytes.Compare(db.objects.keyOf(db.recordAt(a.cell)), db.objects.keyOf(db.recordAt(b.cell))) < 0
 }
 
-// moveDeadline changes the deadline of a record in place. The record has one.
+// moveDeadline changes the deadline of a record in place. The record must already have a deadline.
 func (db *Database) moveDeadline(ref Ref, at int64) {
 	db.removeDeadline(deadline{ref.Deadline(), ref.position, ref.cell})
 	ref.record.setDeadline(at)
@@ -92,19 +92,20 @@ func (db *Database) keyDueAfter(now int64) (at int64) {
 	if d, ok := db.deadlines.Min(); !ok || d.at > now {
 		return d.at
 	}
-	behind := deadline{at: now, position: position{slot: slotCount}} // sorts after all keys whose deadline is now
-	db.deadlines.Ascend(behind, func(d deadline) bool {
+	pivot := deadline{at: now, position: position{slot: slotCount}} // sorts after all keys whose deadline is now
+	db.deadlines.Ascend(pivot, func(d deadline) bool {
 		at = d.at
 		return false
 	})
 	return at
 }
 
-// NthExpiring returns the key that has n others before it in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
+// NthExpiring returns the key at index n in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
 // it returns a key near the same relative position, and prefers one that is not paused.
 func (db *Database) NthExpiring(n int) Ref {
 	if db.partition != nil {
-		return db.refOf(db.nearActive(db.nthDeadline(int(int64(n) * int64(db.storedExpires()) / int64(db.Expires())))))
+		scaled := int(int64(n) * int64(db.storedExpires()) / int64(db.Expires()))
+		return db.refOf(db.nearActive(db.nthDeadline(scaled)))
 	}
 	d, _ := db.deadlines.GetAt(n)
 	return db.refOf(d)
@@ -125,7 +126,8 @@ func (db *Database) AverageTTL(now int64) int64 {
 	var sum, counted int64
 	for i := range samples {
 		// Among deadlines that have passed, it must not matter which one is sampled, because some of them may be parked.
-		if d := db.nthDeadline(i * (n - 1) / (samples - 1)); d.at <= now || !db.hides(int(d.slot)) {
+		d := db.nthDeadline(i * (n - 1) / (samples - 1))
+		if d.at <= now || !db.hides(int(d.slot)) {
 			sum += max(0, d.at-now)
 			counted++
 		}

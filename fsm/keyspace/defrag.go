@@ -46,13 +46,14 @@ func (db *Database) Defragment(limit int) {
 	}
 }
 
-// Compact is like Defragment for a caller that has time. It reports whether it should be called again soon: after many
+// Compact is like Defragment for a caller that is idle. It reports whether it should be called again soon: after many
 // deletions, one pass over all keys is due. More passes would not help, although the database may still be Fragmented.
 func (db *Database) Compact(limit int) (more bool) {
 	if !db.Fragmented() || len(db.slots) == 0 {
 		return false
 	}
-	if st, c := db.mem.Arena.Stats(), &db.defrag; st.Mapped-st.Live >= c.unused+st.Live/8+defragSlack {
+	st, c := db.mem.Arena.Stats(), &db.defrag
+	if st.Mapped-st.Live >= c.unused+st.Live/8+defragSlack {
 		c.unused = st.Mapped - st.Live
 		c.slotsLeft = slotCount + 1
 	}
@@ -116,13 +117,13 @@ func (db *Database) defragInside(ref Ref, limit int) int {
 	return limit
 }
 
-// fork leaves the record at ref and its large value to the views that see them, and returns a copy that may be changed.
+// fork replaces the record at ref and its large value with writable copies, and returns the new record. Views keep the originals.
 func (db *Database) fork(ref Ref, l value.Large) Ref {
 	n := ref.object()
 	moved := db.move(ref)
 	fork := db.objects.add(object{key: db.objects.items[n].key, value: l.Fork(&db.mem)})
 	db.objects.drop(&db.mem, n, moved.born())
-	putUint32(moved.record, db.mem.Epoch)
+	putUint32(moved.record, db.mem.Epoch) // the record's epoch of birth
 	putUint32(moved.inline(), fork)
 	return moved
 }

@@ -50,8 +50,8 @@ type Digester struct {
 // AddAll adds all keys of a database, with their values, to a digest.
 func (d Digester) AddAll(all *Digest, db *Database) {
 	db.Each(func(ref Ref) {
-		one := d.key(db, ref)
-		all.join(one[:])
+		keyDigest := d.key(db, ref)
+		all.join(keyDigest[:])
 	})
 }
 

@@ -17,9 +17,9 @@ import (
 // the element is looked up.
 type fieldIndex struct {
 	order  *btree.BTreeG[deadline]
-	at     map[arena.Ref]int64     // the time in order, by record; never iterated
+	at     map[arena.Ref]int64     // each record's time in the tree order; never iterated
 	parked *btree.BTreeG[deadline] // see partition; nil without one
-	bySlot *[slotCount]int32       // the number of hashes; nil without a partition
+	bySlot *[slotCount]int32       // the number of hashes in each slot; nil without a partition
 }
 
 func newFieldIndex(db *Database) fieldIndex {
@@ -39,7 +39,8 @@ func (x *fieldIndex) set(p position, cell arena.Ref, at int64) {
 // drop removes the record in cell, which has not been freed yet.
 func (x *fieldIndex) drop(p position, cell arena.Ref) {
 	if at := x.of(cell); at != 0 {
-		if _, found := x.order.Delete(deadline{at, p, cell}); !found && x.parked != nil {
+		_, found := x.order.Delete(deadline{at, p, cell})
+		if !found && x.parked != nil {
 			x.parked.Delete(deadline{at, p, cell})
 		}
 		delete(x.at, cell)

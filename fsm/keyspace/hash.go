@@ -68,7 +68,7 @@ func writeHash(out *snapshot.Writer, key []byte, v content, cells value.Cells) {
 }
 
 // writeExpiringHash writes a hash with the deadlines of its fields. It writes nothing and returns false if no field has one, or if
-// the version has no place for them.
+// the RDB version cannot store them.
 func writeExpiringHash(out *snapshot.Writer, key []byte, v content, cells value.Cells) bool {
 	if v.large != nil {
 		return v.large.(*value.ExpiringDict).EncodeKey(out, key, cells)

@@ -61,8 +61,8 @@ func writeList(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 	value.EncodeSmallList(out, v.bytes)
 }
 
-// writeQuicklist writes a large list. In version 9 each node is a ziplist. If a node has more than maxNode bytes, the list gets the
-// oldest type instead, which is a sequence of strings.
+// writeQuicklist writes a large list. In RDB version 9 each node is a ziplist. If a node has more than maxNode bytes, the list gets
+// the oldest RDB type instead, which is a sequence of strings.
 func writeQuicklist(out *snapshot.Writer, key []byte, q *value.Quicklist, maxNode int64) {
 	fits := true
 	for k := 0; out.Version() < snapshot.Version && fits && k < q.Nodes(); k++ {

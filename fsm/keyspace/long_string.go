@@ -37,7 +37,7 @@ func (db *Database) WriteAt(key []byte, ref Ref, offset int, v []byte) {
 	db.putObject(key, encodingRaw, p, ref.Deadline())
 }
 
-// forkString returns a string that shares its bytes with the long string at ref. ref is deleted or replaced next.
+// forkString returns a string that shares its bytes with the long string at ref. The caller must delete or replace ref next.
 func (db *Database) forkString(ref Ref) *value.PagedString {
 	s := db.objects.load(ref.record).text()
 	if s.Paged != nil {
@@ -54,13 +54,15 @@ func (db *Database) compactStrings() (more bool) {
 	if db.mem.Frozen || db.objects.retired > 0 || last < 0 { // a retired string must not write to what it shares with its fork
 		return false
 	}
-	if p, ok := db.objects.items[db.forked[last]].value.(*value.PagedString); !ok || !p.Compact(pagesAtOnce) {
+	p, ok := db.objects.items[db.forked[last]].value.(*value.PagedString)
+	unfinished := ok && p.Compact(pagesAtOnce)
+	if !unfinished {
 		db.forked = db.forked[:last]
 	}
 	return len(db.forked) > 0
 }
 
-// compactLater remembers object n for compactStrings if it may get, or have, copied pages.
+// compactLater remembers object n for compactStrings if it is a paged string that has, or may get, copied pages.
 func (db *Database) compactLater(n uint32) {
 	if _, paged := db.objects.items[n].value.(*value.PagedString); !paged || !db.mem.Frozen && len(db.forked) == 0 {
 		return

@@ -107,7 +107,7 @@ func (db *Database) Resized(ref Ref) {
 // lazyFree holds large values that were deleted and whose cells have yet to be freed, a few at a time.
 type lazyFree struct {
 	values []value.Large
-	cells  int   // upper bound on their number
+	cells  int   // upper bound on the number of their cells
 	bytes  int64 // approximate total size
 	live   int64 // cellBytes after the last call to FreeSome
 }
@@ -124,7 +124,7 @@ func (db *Database) Unfreed() int { return len(db.lazyFree.values) }
 
 // FreeSome frees at least the given number of cells of deleted large values. If cells were allocated since the last call, it frees
 // twice as much memory as they take, so deleted values do not pile up. All clients wait meanwhile, so it frees no more than that,
-// however much there is. It returns how many of the freed values Redis would have freed lazily; smaller values do not count.
+// even if more is pending. It returns how many of the freed values are large enough for Redis to have freed them lazily.
 func (db *Database) FreeSome(cells int) (values int) {
 	const lazyMin = 64 // in elements; Redis frees smaller values immediately
 	f := &db.lazyFree

@@ -125,7 +125,7 @@ func (db *Database) StoredIn(slot int) int {
 	return db.slots[slot].Len()
 }
 
-// ScanStored is like Scan for about one key, which may be hidden.
+// ScanStored is like Scan with a count of 1, but includes hidden keys.
 func (db *Database) ScanStored(cursor uint64, visit func(Ref)) uint64 {
 	for slot, from := int(cursor>>32), uint32(cursor); slot < len(db.slots); slot, from = slot+1, 0 {
 		if db.slots[slot].Len() == 0 {
@@ -198,7 +198,7 @@ func (db *Database) nthDeadline(n int) (d deadline) {
 
 // nearActive returns the first deadline at or after d whose slot is not paused. It returns d if there is none nearby.
 func (db *Database) nearActive(d deadline) deadline {
-	left := 1024
+	left := 1024 // the number of deadlines that count as nearby
 	db.deadlines.Ascend(d, func(next deadline) bool {
 		if !db.pauses(next.slot) {
 			d = next
@@ -224,11 +224,11 @@ func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) 
 	return n
 }
 
-// AddSlotTo is like AddTo for the keys of one slot, even of a hidden one. Unlike AddTo it includes the times at which keys expire.
+// AddSlotTo is like AddTo for the keys of one slot, even a hidden one. Unlike AddTo, it includes the times at which keys expire.
 func (db *Database) AddSlotTo(all *Digest, slot int) {
 	db.scanStored(slot, 0, db.keys, func(ref Ref) {
-		one := db.DigestKey(ref)
-		one.Mix(binary.BigEndian.AppendUint64(nil, uint64(ref.Deadline())))
-		all.join(one[:])
+		keyDigest := db.DigestKey(ref)
+		keyDigest.Mix(binary.BigEndian.AppendUint64(nil, uint64(ref.Deadline())))
+		all.join(keyDigest[:])
 	})
 }

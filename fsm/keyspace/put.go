@@ -8,29 +8,29 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// put makes a copy of v, in encoding k, the value of key. v may be part of the value that it replaces.
-func (db *Database) put(key []byte, k Encoding, v []byte, deadline int64) {
+// put makes a copy of v, in encoding enc, the value of key. v may be part of the value that it replaces.
+func (db *Database) put(key []byte, enc Encoding, v []byte, deadline int64) {
 	ref, found := db.Find(key)
 	if !fits(key, len(v)) {
-		db.putAt(ref, found, key, k, object{value: db.objects.own(v)}, deadline)
+		db.putAt(ref, found, key, enc, object{value: db.objects.own(v)}, deadline)
 		return
 	}
-	if found && db.overwrite(ref, k, v, deadline) {
+	if found && db.overwrite(ref, enc, v, deadline) {
 		return
 	}
 	cell := db.mem.Arena.Alloc(recordSize(len(key), len(v), deadline != 0))
-	copy(db.recordAt(cell).writeHeader(db.mem.Epoch, k, 0, key, len(v), deadline), v)
+	copy(db.recordAt(cell).writeHeader(db.mem.Epoch, enc, 0, key, len(v), deadline), v)
 	db.link(ref, found, key, cell)
 }
 
 // putObject makes v, a []byte or a value.Large, the value of key. It belongs to the database from then on.
-func (db *Database) putObject(key []byte, k Encoding, v any, deadline int64) {
+func (db *Database) putObject(key []byte, enc Encoding, v any, deadline int64) {
 	ref, found := db.Find(key)
-	db.putAt(ref, found, key, k, object{value: v}, deadline)
+	db.putAt(ref, found, key, enc, object{value: v}, deadline)
 }
 
 // putAt makes an object the value of key, for which Find returned ref and found.
-func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object, deadline int64) {
+func (db *Database) putAt(ref Ref, found bool, key []byte, enc Encoding, o object, deadline int64) {
 	if len(key) > maxInlineKey {
 		o.key = bigcopy.Clone(key)
 	}
@@ -41,7 +41,7 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object,
 		keyLen = keyInObject
 	}
 	cell := db.mem.Arena.Alloc(recordSize(keyLen, 4, deadline != 0))
-	putUint32(db.recordAt(cell).writeHeader(db.mem.Epoch, k, flagObject, key, 4, deadline), n)
+	putUint32(db.recordAt(cell).writeHeader(db.mem.Epoch, enc, flagObject, key, 4, deadline), n)
 	db.link(ref, found, key, cell)
 	db.indexProducers(Ref{ref.position, cell, db.recordAt(cell)})
 }
@@ -75,14 +75,14 @@ func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding,
 
 // overwrite changes a record in place, if no view sees it and the new value needs a cell of the same size. It reports
 // whether it did.
-func (db *Database) overwrite(ref Ref, k Encoding, v []byte, at int64) bool {
+func (db *Database) overwrite(ref Ref, enc Encoding, v []byte, at int64) bool {
 	r := ref.record
 	if r.has(flagObject) || r.has(flagDeadline) != (at != 0) || !db.mem.Private(r.born()) ||
 		arena.ClassSize(r.valueAt()+len(v)) != len(r) {
 		return false
 	}
 	copy(r[r.valueAt():], v)
-	r.setEncoding(k)
+	r.setEncoding(enc)
 	r.setValueLen(len(v))
 	db.inherit(r, r)
 	if at != r.Deadline() {
@@ -134,7 +134,7 @@ func (db *Database) dispose(ref Ref) {
 }
 
 // takeObject returns the object of ref for a new record that replaces ref: the object itself, or a copy if a view sees it.
-// ref is deleted or replaced next.
+// The caller must delete or replace ref next.
 func (db *Database) takeObject(ref Ref) any {
 	n := ref.object()
 	v := db.objects.items[n].value

@@ -6,7 +6,7 @@ import "github.com/redraftdb/redraft/fsm/slots"
 // access word move with the value. An object remains an object; see Inline.
 func (db *Database) Rename(ref Ref, to []byte) {
 	at := ref.Deadline()
-	used := ref.Access()
+	access := ref.Access()
 	if ref.has(flagObject) {
 		db.putObject(to, ref.Encoding(), db.takeObject(ref), at)
 	} else {
@@ -14,7 +14,7 @@ func (db *Database) Rename(ref Ref, to []byte) {
 	}
 	db.Delete(ref)
 	ref, _ = db.Find(to)
-	ref.SetAccess(used)
+	ref.SetAccess(access)
 	if db.needsNoObject(ref) {
 		db.renamed.Add(int(ref.slot))
 	}
@@ -30,10 +30,10 @@ func (db *Database) needsNoObject(ref Ref) bool {
 // until Inline is called.
 func (db *Database) Inline(key []byte) {
 	if ref, found := db.Find(key); found && db.needsNoObject(ref) {
-		used := ref.Access()
+		access := ref.Access()
 		db.put(key, ref.Encoding(), db.objects.load(ref.record).bytes, ref.Deadline())
 		ref, _ = db.Find(key)
-		ref.SetAccess(used)
+		ref.SetAccess(access)
 	}
 }
 

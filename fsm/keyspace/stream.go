@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// StreamAt returns the stream at ref. Before a change the caller replaces it with its Writable form (PutStream), and calls
+// StreamAt returns the stream at ref. To change it, the caller must first store its Writable form with PutStream, and must call
 // Resized afterwards.
 func (db *Database) StreamAt(ref Ref) *stream.Stream { return streamOf(db.objects.load(ref.record)) }
 
@@ -23,7 +23,7 @@ func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 // changeStream calls change with the stream at ref in a writable state, and returns the stream. It does not count as a use of the key.
 func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
 	old := db.StreamAt(ref)
-	used := ref.Access()
+	access := ref.Access()
 	s := old.Writable(&db.mem)
 	change(s)
 	if s == old {
@@ -32,7 +32,7 @@ func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream
 	}
 	db.PutStream(key, s, ref.Deadline())
 	ref, _ = db.Find(key)
-	ref.SetAccess(used)
+	ref.SetAccess(access)
 	return s
 }
 

@@ -72,11 +72,11 @@ func (db *Database) PutString(key, v []byte, deadline int64) {
 
 // PutText is like PutString for a string that must not be stored as an integer.
 func (db *Database) PutText(key, v []byte, deadline int64) {
-	k := encodingRaw
+	enc := encodingRaw
 	if len(v) <= embstrMax {
-		k = encodingEmbstr
+		enc = encodingEmbstr
 	}
-	db.put(key, k, v, deadline)
+	db.put(key, enc, v, deadline)
 }
 
 // PutInt makes an integer the value of key.
