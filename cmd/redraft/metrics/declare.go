@@ -54,7 +54,7 @@ func (s series) add(value float64, labels ...string) {
 	s.send(prometheus.NewConstMetric(s.desc, valueType, value, labels...))
 }
 
-// send passes on the result of a constructor. After an error, the scrape lacks only this value.
+// send emits the result of a Prometheus metric constructor. After an error, the scrape lacks only this value.
 func (s series) send(m prometheus.Metric, err error) {
 	if err != nil {
 		m = prometheus.NewInvalidMetric(s.desc, err)

@@ -10,7 +10,7 @@ import (
 
 func (s *sample) isSpread() bool { return s.Spread != nil }
 
-// perGroup declares a gauge with a value for each data group. With ofCopy, it has values only for the groups of which the node has a copy.
+// perGroup declares a gauge with a value for each data group. If ofCopy is true, it covers only the groups that this node stores.
 func perGroup[T int | int64 | uint64 | float64](name, help string, ofCopy bool, value func(*server.GroupFigures) T) metric {
 	return metric{gauge, name, help, []string{"group"}, func(s *sample, out series) {
 		for _, g := range s.Spread.Groups[1:] {

@@ -17,7 +17,7 @@ import (
 
 func buildInfo(s *sample, out series) { out.add(1, s.version, runtime.Version(), s.RedisVersion) }
 
-// perFollower declares a gauge with a value for each other member. value returns false if it is unknown.
+// perFollower declares a gauge with a value for each other member. The value function returns false if the member's value is unknown.
 func perFollower(name, help string, value func(cluster.Peer) (float64, bool)) metric {
 	return metric{gauge, name, help, []string{"follower"}, func(s *sample, out series) {
 		for i, address := range s.peerAddresses() {

@@ -2,8 +2,9 @@
 //
 // Each metric is declared once, in table.go or groups.go. The list in docs/reference/metrics.md is generated from these declarations.
 //
-// A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample, so commands
-// do no extra work for the metrics. The only exceptions are four histograms about the log, which the cluster updates for each entry.
+// A scrape takes one sample of the counters that the server and the cluster already keep, and each metric reads its value from
+// the sample, so commands do no extra work for the metrics. The only exceptions are four histograms about the log, which the
+// cluster updates for each entry.
 //
 // Anyone who can reach the HTTP port can read the metrics, so no label contains text that a client chose.
 package metrics
@@ -28,7 +29,7 @@ const (
 	group = 0 // the group that the unlabelled consensus metrics describe
 
 	machineWait   = time.Second     // how long a scrape waits for the machine's lock
-	scrapeTimeout = 8 * time.Second // below Prometheus' default timeout, so that it gets an answer
+	scrapeTimeout = 8 * time.Second // below Prometheus' default timeout, so that Prometheus gets an answer
 	maxScrapes    = 8
 )
 
@@ -66,11 +67,11 @@ func (m *Metrics) Observe(o *cluster.Options) {
 	if m == nil {
 		return
 	}
-	earlier := o.OnLogWrite
+	onLogWrite := o.OnLogWrite
 	o.OnLogWrite = func(took time.Duration) {
 		m.observed.fsync.Observe(took.Seconds())
-		if earlier != nil {
-			earlier(took)
+		if onLogWrite != nil {
+			onLogWrite(took)
 		}
 	}
 	onCommit := o.OnCommit
@@ -127,7 +128,8 @@ type sample struct {
 // Server.CheckSafeToStop asks the other nodes.
 func (m *Metrics) sample() *sample {
 	safe := make(chan bool, 1)
-	go panics.Guard(m.Fatal, panics.Reply(safe, false, func() bool { return m.server.CheckSafeToStop() == nil }))()
+	checkSafe := panics.Reply(safe, false, func() bool { return m.server.CheckSafeToStop() == nil })
+	go panics.Guard(m.Fatal, checkSafe)()
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.safe = <-safe

@@ -14,8 +14,8 @@ const (
 	censusBytes = 16 << 20 // total size of the key names
 )
 
-// A cursor of SCAN is slot<<32 plus a position in the slot. A census divides the cursors into stripes, and scans these in turn. So a
-// census that ends early has keys from all over the slots, and not only those of the first group.
+// A SCAN cursor is slot<<32 plus a position in the slot. A census divides the range of cursors into stripes, and scans them
+// round-robin. That way, a census that ends early samples all slots, not just the first group's.
 const (
 	stripes     = 64
 	stripeWidth = 16384 << 32 / stripes
@@ -37,7 +37,7 @@ func takeCensus(c *Conn, prefix string, maxKeys int) (*census, error) {
 	}
 	s := &census{memory: map[string]int64{}}
 	end := time.Now().Add(censusTime)
-	for ; len(cursors) > 0 && len(s.memory) < maxKeys && s.nameBytes < censusBytes && time.Now().Before(end); cursors = cursors[1:] {
+	for len(cursors) > 0 && len(s.memory) < maxKeys && s.nameBytes < censusBytes && time.Now().Before(end) {
 		began := time.Now()
 		reply, err := c.do(keyBytes, "SCAN", strconv.FormatInt(cursors[0], 10), "MATCH", pattern, "COUNT", strconv.Itoa(scanCount))
 		if err == nil {
@@ -46,9 +46,12 @@ func takeCensus(c *Conn, prefix string, maxKeys int) (*census, error) {
 		if err != nil {
 			return nil, err
 		}
-		if next := reply.at(0).number(); next != 0 && next/stripeWidth == cursors[0]/stripeWidth {
+		next := reply.at(0).number()
+		stripeContinues := next != 0 && next/stripeWidth == cursors[0]/stripeWidth
+		if stripeContinues {
 			cursors = append(cursors, next)
 		}
+		cursors = cursors[1:]
 		pause(began)
 	}
 	s.partial = len(cursors) > 0

@@ -31,13 +31,13 @@ type axis struct {
 	height      func(v float64) float64
 }
 
-// linear returns a function that makes an axis from 0 to the smallest round number that is not below most. The round numbers are least
-// times a power of step times one of factors.
-func linear(least, step float64, factors ...float64) func(most float64) axis {
-	return func(most float64) axis {
-		for base := least; ; base *= step {
+// linear returns a function that makes an axis from 0 to the smallest round number that is not below maxValue. A round number is
+// minTop * step^n * f, where f is one of factors.
+func linear(minTop, step float64, factors ...float64) func(maxValue float64) axis {
+	return func(maxValue float64) axis {
+		for base := minTop; ; base *= step {
 			for _, f := range factors {
-				if top := base * f; top >= most {
+				if top := base * f; top >= maxValue {
 					return axis{0, top, func(v float64) float64 { return v / top }}
 				}
 			}
@@ -45,15 +45,15 @@ func linear(least, step float64, factors ...float64) func(most float64) axis {
 	}
 }
 
-// logarithmic returns a function that makes an axis from least up by at least two powers of ten.
-func logarithmic(least float64) func(most float64) axis {
-	return func(most float64) axis {
-		decades := math.Ceil(math.Log10(max(most/least, 100)))
-		return axis{least, least * math.Pow(10, decades), func(v float64) float64 { return math.Log10(max(v/least, 1)) / decades }}
+// logarithmic returns a function that makes a logarithmic axis that starts at bottom, and spans at least two powers of ten.
+func logarithmic(bottom float64) func(maxValue float64) axis {
+	return func(maxValue float64) axis {
+		decades := math.Ceil(math.Log10(max(maxValue/bottom, 100)))
+		return axis{bottom, bottom * math.Pow(10, decades), func(v float64) float64 { return math.Log10(max(v/bottom, 1)) / decades }}
 	}
 }
 
-// A namedCurve becomes a Series.
+// A namedCurve is the input for one Series of a chart.
 type namedCurve struct {
 	name   string
 	values curve
@@ -65,16 +65,16 @@ type timeAxis struct{ span, step time.Duration }
 // visible returns the values that are within the span.
 func (t timeAxis) visible(c curve) curve { return c[:min(len(c), int(t.span/max(1, t.step))+1)] }
 
-func (t timeAxis) chart(title string, format func(float64) string, axisUpTo func(most float64) axis, curves ...namedCurve) Chart {
-	most := 0.0
+func (t timeAxis) chart(title string, format func(float64) string, axisUpTo func(maxValue float64) axis, curves ...namedCurve) Chart {
+	maxValue := 0.0
 	for _, c := range curves {
 		for _, v := range t.visible(c.values) {
-			if v > most { // unlike max, this ignores NaN
-				most = v
+			if v > maxValue { // unlike max, this ignores NaN
+				maxValue = v
 			}
 		}
 	}
-	a := axisUpTo(most)
+	a := axisUpTo(maxValue)
 	chart := Chart{Title: title, Span: fmt.Sprintf("%.0f minutes", t.span.Minutes()), Top: format(a.top), Bottom: format(a.bottom)}
 	for _, c := range curves {
 		s := Series{Name: c.name, Now: unknown, Lines: t.lines(c.values, a)}

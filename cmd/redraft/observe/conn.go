@@ -61,7 +61,7 @@ type Login struct{ User, Password string }
 // Name returns the name of the user.
 func (l Login) Name() string { return cmp.Or(l.User, "default") }
 
-// A command is the words of a command.
+// A command is a command name followed by its arguments.
 type command []string
 
 // A value is a reply in RESP2, or an element of one.
@@ -128,7 +128,8 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 	}
 	replies, err := c.pipeline(itemBytes, commands...)
 	if len(replies) > 0 {
-		// An ACL may deny the settings, which is not an error. A node that rejects a client says why, and then closes the connection.
+		// An ACL may deny the setup commands, which is harmless. The first reply matters only if it is about the login, or if the node
+		// has closed the connection, in which case it says why.
 		first := replies[0].err
 		firstMatters := err != nil || login != Login{} || NeedsLogin(first)
 		if first != nil && firstMatters {
@@ -225,7 +226,7 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 		return value{kind: ErrorReply, err: Refusal(text)}, nil
 	case err != nil || kind != '$' && kind != '*':
 		return v, errProtocol
-	case n < 0:
+	case n < 0: // null
 		return v, nil
 	case kind == '$':
 		return c.readString(n, min(n, keep))
@@ -241,7 +242,7 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	return v, nil
 }
 
-// readString reads a string of size bytes and the end of its line, and keeps the first bytes of it.
+// readString reads a string of size bytes and the end of its line, and keeps the first keep bytes.
 func (c *Conn) readString(size, keep int64) (value, error) {
 	c.budget -= keep
 	if c.budget < 0 {

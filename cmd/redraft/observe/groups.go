@@ -31,7 +31,8 @@ func (s *Sample) Groups() Table {
 }
 
 func (s *Sample) ownRole(g overview.Group) Cell {
-	switch id := s.info["raft_node_id"]; {
+	id := s.info["raft_node_id"]
+	switch {
 	case !slices.ContainsFunc(g.Members, func(m overview.Member) bool { return m.ID == id }):
 		return Cell{"no copy", Faint}
 	case g.Leader == id:

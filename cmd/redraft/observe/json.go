@@ -26,6 +26,7 @@ func formatJSON(v value) (lines []string) {
 		return nil
 	}
 	for line := range strings.SplitSeq(strings.TrimSpace(indented.String()), "\n") {
+		// Printable doubles backslashes, which would distort JSON's own escapes.
 		lines = append(lines, strings.ReplaceAll(Printable(line), `\\`, `\`))
 	}
 	return lines

@@ -39,14 +39,15 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 		return nil, err
 	}
 	var keys []keyInfo
-	var measured []int
+	var measured []int // for each command in lengths, the index of its key in keys
 	types := dataTypes()
 	for i, name := range names {
 		k := keyInfo{name: name, kind: replies[3*i], ttl: replies[3*i+1], memory: replies[3*i+2]}
-		switch t, known := types[k.kind.text]; {
-		case isKeyDenied(k.kind.err): // a truncated name is judged by its beginning
+		t, known := types[k.kind.text]
+		switch {
+		case isKeyDenied(k.kind.err): // for a truncated name, the ACL was checked against its beginning
 			continue
-		case name.isCut(): // the replies are about another key
+		case name.isCut(): // the truncated name was sent, so the replies describe a different key
 			k = keyInfo{name: name}
 		case k.kind.text == "none":
 			continue
@@ -119,8 +120,9 @@ func (c *Conn) selectDB(db int) error {
 	return err
 }
 
-// scan calls visit with the names from each SCAN, until visit returns false, the time is up, or there are no more keys. It returns the
-// query for the rest, or nil. Between two calls it pauses for as long as it worked, so that other clients get their share.
+// scan calls visit with the names from each SCAN, until visit returns false, the time is up, or there are no more keys. It
+// returns the query that continues the scan, or nil at the end. Between two calls it pauses for as long as it worked, so that
+// other clients get their share.
 func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
 	if err := c.selectDB(q.DB); err != nil {
 		return nil, err

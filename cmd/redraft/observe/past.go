@@ -52,11 +52,11 @@ func parseCurve(text string) (c curve) {
 	return c
 }
 
-// isOutdated reports whether the node should be asked again. Steps end at multiples of their length, and the nodes need a moment to
-// measure. p may be nil.
+// isOutdated reports whether the node should be asked again. That is the case once another step has ended: steps end at
+// multiples of p.step, and the nodes need a moment to measure them. p may be nil.
 func (p *past) isOutdated(now time.Time) bool {
-	const moment = Interval / 2
-	return p == nil || !now.Add(-moment).Truncate(p.step).Equal(p.read.Add(-moment).Truncate(p.step))
+	const measuringDelay = Interval / 2
+	return p == nil || !now.Add(-measuringDelay).Truncate(p.step).Equal(p.read.Add(-measuringDelay).Truncate(p.step))
 }
 
 // length returns the time that the longest curve covers.
@@ -67,7 +67,7 @@ func (p *past) sum(figures ...string) curve {
 	return p.combine(func(a, b float64) float64 { return a + b }, figures...)
 }
 
-// combine returns one curve for figures of all nodes. Values that are not known do not count.
+// combine merges the named figures of all nodes into one curve, using join. It ignores unknown values.
 func (p *past) combine(join func(a, b float64) float64, figures ...string) (all curve) {
 	for _, n := range p.nodes {
 		for _, name := range figures {
@@ -104,7 +104,7 @@ func (c curve) per(counts curve) curve {
 	return c
 }
 
-// where returns c without the values of the steps whose count is 0.
+// where returns a copy of c with NaN at each step whose count is 0.
 func (c curve) where(counts curve) curve {
 	c = slices.Clone(c[:min(len(c), len(counts))])
 	for i := range c {

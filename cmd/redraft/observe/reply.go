@@ -1,6 +1,6 @@
 package observe
 
-// A ReplyKind is a type of RESP2.
+// A ReplyKind is a RESP2 data type.
 type ReplyKind byte
 
 // The kinds of replies.

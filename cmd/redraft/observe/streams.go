@@ -45,13 +45,13 @@ func consumers(c *Conn, key string, groups []value) Table {
 		if err != nil {
 			t.Note = err.Error()
 		}
-		for _, one := range reply.list {
+		for _, consumer := range reply.list {
 			if len(t.Rows) == listRows {
 				t.Note = fmt.Sprintf("Showing the first %d.", listRows)
 				return t
 			}
-			t.add(plain(g.field("name").shown()), plain(one.field("name").shown()), one.field("pending").count(),
-				plain(formatSeconds(one.field("idle").number()/1000)))
+			t.add(plain(g.field("name").shown()), plain(consumer.field("name").shown()), consumer.field("pending").count(),
+				plain(formatSeconds(consumer.field("idle").number()/1000)))
 		}
 	}
 	if len(t.Rows) == 0 {

@@ -12,8 +12,8 @@ import (
 // unknown stands for a figure that is not known.
 const unknown = "–"
 
-// Printable returns s with the escapes of Go for backslashes, control characters, invisible characters and bytes that are not UTF-8.
-// Different strings have different results.
+// Printable returns s with Go escape sequences in place of backslashes, control characters, invisible characters and bytes that
+// are not UTF-8. Different strings have different results.
 func Printable(s string) string {
 	var b strings.Builder
 	for s != "" {

@@ -47,7 +47,7 @@ func keyTree(c *Conn, q Query) (Table, error) {
 	return t, nil
 }
 
-// A tree makes rows of measured keys.
+// A tree turns the keys of a census into table rows.
 type tree struct {
 	db     int
 	memory map[string]int64

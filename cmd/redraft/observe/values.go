@@ -18,7 +18,7 @@ type dataType struct {
 // A reader returns about count rows of a key with the given length, starting at cursor. next is the cursor of the following rows, or empty.
 type reader func(c *Conn, key, cursor string, count, length int64) (rows []Row, next string, err error)
 
-// dataTypes returns the types by the names that TYPE has for them.
+// dataTypes returns the types, keyed by the names that TYPE returns.
 func dataTypes() map[string]dataType {
 	return map[string]dataType{
 		"string": {"STRLEN", "bytes", []Column{{"Offset", Figure}, {"Value", Data}}, readString},
@@ -100,7 +100,8 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 
 // readDocument returns a JSON document. It does not ask for a large one, because the node would have to print all of it.
 func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
-	if memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key); memory.number() > 4*jsonBytes { // after an error, the reply is truncated instead
+	memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key) // if this fails, a large document is fetched and truncated
+	if memory.number() > 4*jsonBytes {
 		return []Row{{Cells: []Cell{{"The document is too large to show. Use JSON.GET to read part of it.", Faint}}}}, "", nil
 	}
 	text, err := c.do(jsonBytes, "JSON.GET", key)

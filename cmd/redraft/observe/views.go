@@ -87,9 +87,9 @@ type View struct {
 	Title string
 	// Live is set if the view is cheap, and is loaded again every Interval. The other views are about keys, and use the Query.
 	Live bool
-	// OnRequest is set if the view is so expensive that the user must ask for each Load.
+	// OnRequest is set if the view is so expensive that the user must request each load explicitly.
 	OnRequest bool
-	// Tree is set if the view selects keys by Query.Prefix instead of a pattern, and has nested rows. It measures keys for seconds.
+	// Tree is set if the view selects keys by Query.Prefix instead of a pattern, and has nested rows. Loading it can take seconds.
 	Tree bool
 	// Load reads the view's table. With an error, the table has its title and no rows.
 	Load func(*Conn, Query) (Table, error)
@@ -153,6 +153,7 @@ func slowLog(c *Conn, _ Query) (Table, error) {
 		return t, err
 	}
 	for _, e := range entries.list {
+		// The elements of e are the ID, the time, the duration, the command, and the client's address and name.
 		client := strings.TrimSpace(e.at(4).shown() + " " + e.at(5).shown())
 		t.add(Cell{formatTime(time.Unix(e.at(1).number(), 0)), Faint}, plain(formatMicros(float64(e.at(2).number()))),
 			plain(client), plain(joined(e.at(3).list)))
@@ -183,10 +184,10 @@ func clients(c *Conn, _ Query) (Table, error) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b client) int { return cmp.Compare(b.memory, a.memory) })
-	for _, one := range all[:min(len(all), listRows)] {
-		f := pairs(one.line, " ", "=")
+	for _, entry := range all[:min(len(all), listRows)] {
+		f := pairs(entry.line, " ", "=")
 		text := func(name string) Cell { return plain(cut(f[name]).shown()) }
-		t.add(text("id"), text("addr"), text("name"), text("user"), text("cmd"), plain(formatBytes(float64(one.memory))),
+		t.add(text("id"), text("addr"), text("name"), text("user"), text("cmd"), plain(formatBytes(float64(entry.memory))),
 			plain(formatSeconds(number(f["idle"]))), plain(formatSeconds(number(f["age"]))), text("db"), text("flags"))
 	}
 	if len(all) > listRows || list.isCut() {

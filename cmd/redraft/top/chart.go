@@ -23,9 +23,10 @@ func seriesColour(i int) string {
 // drawCharts draws charts in two columns, in at most height lines. If space is short, it leaves out the last charts. If there is no room
 // for plots, it draws only the current figures.
 func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
-	const around = 3 // title, legend and the empty line below
-	charts = charts[:min(len(charts), max(4, height/(around+tallestPlot/2)*2))]
-	plotHeight := min(height/((len(charts)+1)/2)-around, tallestPlot)
+	const extraLines = 3                                 // title, legend and the empty line below
+	rowsThatFit := height / (extraLines + tallestPlot/2) // with plots of half the full height
+	charts = charts[:min(len(charts), max(4, rowsThatFit*2))]
+	plotHeight := min(height/((len(charts)+1)/2)-extraLines, tallestPlot)
 	half := (width - len(gap)) / 2
 	if plotHeight < 2 || half < 2*axisWidth {
 		for _, c := range charts {
@@ -34,7 +35,7 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 		return append(lines, "")
 	}
 	for pair := range slices.Chunk(charts, 2) {
-		row := make([]string, plotHeight+around)
+		row := make([]string, plotHeight+extraLines)
 		for _, c := range pair {
 			for i, line := range drawChart(c, half, plotHeight) {
 				row[i] += fit(line, half) + gap
@@ -47,8 +48,8 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	return lines
 }
 
-// drawLegend returns the names and current figures of the series, using no more lines than most. The last line may be longer than width.
-func drawLegend(c observe.Chart, width, most int) []string {
+// drawLegend returns the names and current figures of the series, in at most maxLines lines. The last line may be longer than width.
+func drawLegend(c observe.Chart, width, maxLines int) []string {
 	lines := []string{""}
 	for i, s := range c.Series {
 		part := styled(seriesColour(i), s.Name) + " " + s.Now
@@ -56,7 +57,7 @@ func drawLegend(c observe.Chart, width, most int) []string {
 		switch {
 		case i == 0:
 			*last = part
-		case len(lines) < most && ansi.StringWidth(*last+"  "+part) > width:
+		case len(lines) < maxLines && ansi.StringWidth(*last+"  "+part) > width:
 			lines = append(lines, part)
 		default:
 			*last += "  " + part
@@ -90,7 +91,7 @@ func drawChart(c observe.Chart, width, plotHeight int) []string {
 	return lines
 }
 
-// A plot is lines of cells, the top line first. Each cell is a Braille pattern of Unicode, which has two columns of four dots.
+// A plot is a grid of cells, with the top row first. Each cell is a Unicode Braille pattern, which has two columns of four dots.
 type plot [][]plotCell
 
 type plotCell struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// Parameters of the escape sequence SGR (ECMA-48). The colours come from the terminal's own palette, so they suit its background.
+// Parameters of the SGR escape sequence (ECMA-48). The colours come from the terminal's own palette, so they suit its background.
 const (
 	bold    = "1"
 	faint   = "2"
@@ -63,7 +63,7 @@ func (m *model) draw() []string {
 	width, height := max(1, m.width-2), max(1, m.height-1) // without the margins and the last line
 	lines := append(m.drawHeader(), "")
 	if m.current == 0 && m.sample != nil {
-		const forEvents = 7
+		const eventLines = 7 // reserved for the recent events
 		lines = append(lines, drawProblems(m.sample.Problems(), width)...)
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
 		for _, t := range []observe.Table{m.sample.Work(), m.sample.Groups()} {
@@ -74,7 +74,7 @@ func (m *model) draw() []string {
 		if note := m.history.Note(); note != "" {
 			lines = append(lines, styled(faint, note))
 		}
-		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-forEvents)...)
+		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-eventLines)...)
 	}
 	for _, t := range m.table.Details {
 		lines = append(append(lines, drawTable(t, -1, width, height/5)...), "")
@@ -84,7 +84,8 @@ func (m *model) draw() []string {
 		selected = -1
 	}
 	lines = append(lines, drawTable(m.table, selected, width, height-len(lines)-1)...)
-	lines = append(append(lines, make([]string, height)...)[:height], m.drawHelp())
+	lines = append(lines, make([]string, height)...)[:height] // pad or truncate to height
+	lines = append(lines, m.drawHelp())
 	for i, line := range lines {
 		lines[i] = " " + fit(line, width)
 	}
@@ -113,15 +114,15 @@ func (m *model) drawHeader() []string {
 	return []string{menu, "", styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
 }
 
-// drawProblems returns the most severe problems. They wrap, because their ends say what to do.
+// drawProblems returns the most severe problems. They are wrapped rather than truncated, because each ends with advice.
 func drawProblems(t observe.Table, width int) (lines []string) {
-	const most = 3
-	for _, row := range t.Rows[:min(len(t.Rows), most)] {
+	const maxShown = 3
+	for _, row := range t.Rows[:min(len(t.Rows), maxShown)] {
 		text := styled(styleOf(row.Cells[0].Tone), row.Cells[0].Text+":") + " " + row.Cells[1].Text
 		lines = append(lines, strings.Split(ansi.Wrap(text, width, ""), "\n")...)
 	}
-	if len(t.Rows) > most {
-		lines = append(lines, styled(faint, fmt.Sprintf("`redraft status` lists %d more.", len(t.Rows)-most)))
+	if len(t.Rows) > maxShown {
+		lines = append(lines, styled(faint, fmt.Sprintf("`redraft status` lists %d more.", len(t.Rows)-maxShown)))
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "")
@@ -198,9 +199,10 @@ func columnWidths(t observe.Table, width int) []int {
 	}
 	for ; excess > 0; excess-- {
 		widest := -1
-		for i, most := 0, narrowest; i < len(widths); i++ {
-			if kind := t.Columns[i].Kind; (kind == observe.Data || kind == observe.Prose) && widths[i] > most {
-				widest, most = i, widths[i]
+		maxWidth := narrowest
+		for i := range widths {
+			if kind := t.Columns[i].Kind; (kind == observe.Data || kind == observe.Prose) && widths[i] > maxWidth {
+				widest, maxWidth = i, widths[i]
 			}
 		}
 		if widest < 0 {
@@ -223,7 +225,7 @@ func drawRow(columns []observe.Column, widths []int, cells []observe.Cell) strin
 	return strings.Join(parts, gap)
 }
 
-// drawSelected returns a row with its whole texts.
+// drawSelected draws a highlighted row, wrapping long cells instead of truncating them.
 func drawSelected(columns []observe.Column, widths []int, cells []observe.Cell) (lines []string) {
 	var parts [][]observe.Cell // for each line
 	for i, c := range cells {

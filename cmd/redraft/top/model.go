@@ -33,7 +33,7 @@ type nodeState struct {
 	history       observe.History
 }
 
-// viewState is where the user is.
+// viewState is what the user is looking at.
 type viewState struct {
 	current int // index into observe.Views
 	place

@@ -66,7 +66,7 @@ func (w *watcher) sample(ctx context.Context) (s *observe.Sample, err error) {
 	}
 	stillUsable := w.conn != nil && observe.Refused(err) && !observe.NeedsLogin(err)
 	switch {
-	case err == nil && len(s.Others()) > 0: // a node that is starting does not know them yet
+	case err == nil && len(s.Others()) > 0: // a node that is starting does not know the other members yet
 		w.others = s.Others()
 	case err != nil && !stillUsable:
 		w.moveOn()
@@ -101,7 +101,7 @@ type due struct{}
 
 // loaded is the message with the table of a view.
 type loaded struct {
-	request int // see model.request
+	request int // see viewState.request
 	table   observe.Table
 }
 

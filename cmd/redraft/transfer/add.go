@@ -47,7 +47,7 @@ type source interface {
 
 // contents describes what is selected in a source.
 type contents struct {
-	keys      int64 // only for the progress, so it may be too high
+	keys      int64 // used only for progress reports, so it may be too high
 	libraries librarySet
 	indexes   indexSet
 }
@@ -60,8 +60,8 @@ type adder struct {
 }
 
 // Add copies the keys, libraries and indexes that the target lacks, in one pass. It never changes or deletes what the target has, so
-// clients may write meanwhile. It checks all files before it writes anything. After an error the target keeps what was copied, and Add
-// with KeepExisting completes it.
+// clients may write meanwhile. It checks all files before it writes anything. After an error the target keeps what was copied,
+// and another Add with KeepExisting finishes the job.
 func Add(ctx context.Context, o AddOptions) (Added, error) {
 	s, err := openTarget(ctx, o.Options)
 	if err != nil {
@@ -142,9 +142,10 @@ func (a *adder) checkEmpty(ctx context.Context) error {
 	return err
 }
 
-// readClock sets clockOffset. A wrong clock of this machine must not make keys count as expired.
+// readClock sets clockOffset. Otherwise a wrong local clock could make live keys look expired.
 func (a *adder) readClock(ctx context.Context) {
-	if reply, err := a.target.database(0).do(ctx, "TIME"); err != nil {
+	reply, err := a.target.database(0).do(ctx, "TIME")
+	if err != nil {
 		a.progress.say("warning: the clock of this machine decides which keys have expired: %v", err)
 	} else {
 		a.clockOffset = asTime(reply) - time.Now().UnixMilli()
@@ -169,7 +170,8 @@ func (a *adder) addLibraries(ctx context.Context, from librarySet) (restored, ke
 			kept++
 			continue
 		}
-		switch _, err := a.target.database(0).do(ctx, "FUNCTION", "LOAD", from[name]); {
+		_, err := a.target.database(0).do(ctx, "FUNCTION", "LOAD", from[name])
+		switch {
 		case err == nil:
 			restored++
 		case strings.HasPrefix(replyText(err), "ERR Library '"+name+"' already exists"):

@@ -77,8 +77,8 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	keys := s.progress.end()
-	c, _, err = s.countSourceKeys(ctx)
-	if err != nil { // afterPage may have copied keys of a database that was empty
+	c, _, err = s.countSourceKeys(ctx) // count again: afterPage may have copied keys of a database that was empty
+	if err != nil {
 		return 0, err
 	}
 	counts, err := s.target.keyCounts(ctx)
@@ -136,7 +136,7 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 type difference struct {
 	key, what    string
 	unsupported  bool // the key has a type that redraft does not have
-	unreplicated bool // an import repairs it, but a correct live migration may leave it; see content
+	unreplicated bool // in state that Redis does not replicate (see content); Import repairs it, Compare ignores it
 }
 
 func keysOf(differences []difference) (keys []string) {
@@ -196,7 +196,7 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 	return found, streams, err
 }
 
-// compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's expiry time was calculated.
+// compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's expiry time was derived from PTTL.
 func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	deadline := max(from.deadline, to.deadline)
 	oneIsMissing := from.typ == "" || to.typ == ""
@@ -214,15 +214,15 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
 }
 
-// missingOr says which side lacks something. If neither does, it returns the text in both.
-func missingOr(atSource, atTarget bool, both string) string {
+// missingOr says which side lacks something. If both sides have it, missingOr returns otherwise.
+func missingOr(atSource, atTarget bool, otherwise string) string {
 	switch {
 	case !atTarget:
 		return "missing in redraft"
 	case !atSource:
 		return "only in redraft"
 	}
-	return both
+	return otherwise
 }
 
 func deadlineText(deadline int64) string {
@@ -244,7 +244,8 @@ func (p pair) compareContents(ctx context.Context, keys []string, types map[stri
 		return nil, err
 	}
 	for i, key := range keys {
-		switch a, b := from[i], to[i]; {
+		a, b := from[i], to[i]
+		switch {
 		case !a.read || !b.read:
 			found = append(found, difference{key: key, what: "it changes while it is read"})
 		case a.value != b.value:

@@ -25,7 +25,7 @@ type content struct {
 	groups         uint64 // the consumer groups of a stream
 
 	// A server does not tell its replicas that a consumer has read its pending entries again, or was created by a read that found
-	// nothing. So these parts of the groups are kept apart.
+	// nothing. So these parts of the groups have separate digests.
 	deliveries uint64
 	consumers  digestSet
 }
@@ -91,7 +91,7 @@ func (s *digestSet) sum() (sum uint64) {
 func readString(r *reader) content {
 	text := asText(r.ask("GET", r.key))
 	const dense, sparse = "HYLL\x00\x00\x00\x00", "HYLL\x01\x00\x00\x00" // how a HyperLogLog begins
-	// PFCOUNT keeps its result in bytes 8 to 15, on the server that was asked.
+	// Skip bytes 8 to 15, in which PFCOUNT caches its result, but only on the server that ran it.
 	if len(text) >= 16 && (text[:8] == dense || text[:8] == sparse) {
 		return content{read: true, value: digestOf(text[:8], text[16:])}
 	}
@@ -156,7 +156,7 @@ func readZSet(r *reader) content {
 		for pair := range slices.Chunk(page, 2) {
 			score, _ := strconv.ParseFloat(asText(element(pair, 1)), 64) // servers print different numbers of digits
 			if score == 0 {
-				score = 0 // only some encodings keep the sign of zero
+				score = 0 // turn -0 into 0: only some encodings keep the sign
 			}
 			members.add(asText(pair[0]), strconv.FormatUint(math.Float64bits(score), 16))
 		}

@@ -21,6 +21,7 @@ func readDump(r *reader) dump {
 
 // mayBeStream reports whether the payload begins with the type of a stream, or with metadata in front of its type.
 func (d dump) mayBeStream() bool {
+	// These are the RDB type bytes of streams, followed by the opcodes that can precede a type.
 	return d.payload != "" && strings.IndexByte("\x0f\x13\x15\x1a\x1b\xf1\xf3", d.payload[0]) >= 0
 }
 
@@ -38,7 +39,7 @@ func (s *sides) dumpKeys(ctx context.Context, p pair, keys []string, use func(co
 	})
 }
 
-// copyKeys gives keys at the target the state that they have at the source. It is a visitor.
+// copyKeys makes keys at the target match the source. It is a visitor.
 func (im *importer) copyKeys(ctx context.Context, p pair, keys []string) error {
 	return im.dumpKeys(ctx, p, keys, func(ctx context.Context, b batch) error {
 		for i, d := range b.dumps {

@@ -58,7 +58,7 @@ func (s *keySet) take() map[int]map[string]bool {
 	return keys
 }
 
-// filling reports whether the keys should be taken soon.
+// filling reports whether the set is so full that it should be emptied with take soon.
 func (s *keySet) filling() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,7 +81,7 @@ type watcher struct {
 	streams keySet // all streams that were seen; see importer.noteStream
 
 	switched      bool   // CONFIG SET was sent, and not rejected
-	original, own string // the value of eventsParameter before and after that; own is empty if it is unknown
+	original, own string // eventsParameter before and after the CONFIG SET; own is empty if unknown
 	trusted       bool   // the parameter cannot be read, and the user says that events are on
 	fingerprint   string // the result of readFingerprint at the last call of missed
 	filterWrites  string // the result of readFilterWrites at the start
@@ -117,13 +117,13 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 		w.trusted = true
 	case !hasAllEvents(w.original):
 		_, err := w.master.database(0).do(ctx, "CONFIG", "SET", eventsParameter, w.original+"EA")
-		w.switched = !isReply(err)
+		w.switched = !isReply(err) // after a network error, it may have been applied
 		if err != nil {
 			return err
 		}
 		p.say("%s: keyspace events are switched on; at the end %s is set to %q again", w.master.addr, eventsParameter, w.original)
-		w.own, err = w.setting(ctx)
-		if err != nil { // the server reorders the letters
+		w.own, err = w.setting(ctx) // read it back, because the server reorders the letters
+		if err != nil {
 			return err
 		}
 	}

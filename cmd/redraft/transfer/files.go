@@ -79,11 +79,12 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 	})
 }
 
-// skip reports something that redraft cannot represent, or returns an error if the user does not allow that.
+// skip reports something that redraft cannot represent, or returns an error unless SkipUnsupported is set.
 func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 	switch {
-	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.hasIndexes():
-	case u.IsLibrary && !s.selection.isAll():
+	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)): // not selected
+	case !u.IsKey && !s.selection.hasIndexes(): // not selected
+	case u.IsLibrary && !s.selection.isAll(): // not selected
 	case !s.SkipUnsupported:
 		return fmt.Errorf("%w; to go on without it, add --skip-unsupported", u.Reason)
 	case !u.IsKey || s.countSkipped(u.DB, u.Name):
@@ -103,11 +104,13 @@ func (s *fileSource) addKeys(ctx context.Context) error {
 			}
 			s.progress.visited(1)
 			key := string(k.Name)
-			duplicate := seen.check(k.DB, key, i < len(s.files)-1)
+			moreFilesFollow := i < len(s.files)-1
+			duplicate := seen.check(k.DB, key, moreFilesFollow)
 			if duplicate {
 				return nil
 			}
-			if payload := k.Payload(s.now()); payload == nil {
+			payload := k.Payload(s.now())
+			if payload == nil {
 				s.expired.Add(1)
 			} else {
 				out.add(k.DB, key, dump{string(payload), k.Deadline})

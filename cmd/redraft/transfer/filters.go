@@ -21,9 +21,13 @@ func (w *watcher) readFilterWrites(ctx context.Context) (writes string, err erro
 
 // addFilters adds all Bloom filters to w.changed, if any filter has been written since the start.
 func (w *watcher) addFilters(ctx context.Context) error {
-	raft, _ := w.master.info(ctx, "raft") // only redraft has this section; its counters may lack the clients of other nodes
-	if writes, err := w.readFilterWrites(ctx); err != nil || writes == w.filterWrites && len(raft) == 0 {
+	raft, _ := w.master.info(ctx, "raft") // non-empty for redraft, whose counters may miss writes sent to other nodes
+	writes, err := w.readFilterWrites(ctx)
+	if err != nil {
 		return err
+	}
+	if writes == w.filterWrites && len(raft) == 0 {
+		return nil
 	}
 	counts, err := w.master.keyCounts(ctx)
 	if err != nil {

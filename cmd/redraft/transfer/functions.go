@@ -68,8 +68,9 @@ func (s *sides) copyLibraries(ctx context.Context) (int, error) {
 	}
 	differing := from.differing(to)
 	target := s.target.database(0)
-	for _, name := range differing { // first, because a function may have moved to another library
-		if _, err := target.do(ctx, "FUNCTION", "DELETE", name); err != nil && !hasCode(err, "ERR") { // ERR means that the library does not exist
+	for _, name := range differing { // delete before loading, because a function may have moved to another library
+		_, err := target.do(ctx, "FUNCTION", "DELETE", name)
+		if err != nil && !hasCode(err, "ERR") { // ERR means that the library does not exist
 			return 0, err
 		}
 	}
@@ -78,7 +79,8 @@ func (s *sides) copyLibraries(ctx context.Context) (int, error) {
 		if !ok {
 			continue
 		}
-		if _, err := target.do(ctx, "FUNCTION", "LOAD", "REPLACE", code); hasCode(err, "ERR") && s.SkipUnsupported {
+		_, err := target.do(ctx, "FUNCTION", "LOAD", "REPLACE", code)
+		if hasCode(err, "ERR") && s.SkipUnsupported {
 			s.progress.say("skipped the function library %q: %v", name, err)
 			delete(from, name)
 		} else if err != nil {

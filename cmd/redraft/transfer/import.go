@@ -145,7 +145,7 @@ func (im *importer) stopWatching(ctx context.Context) {
 
 // firstPass copies the libraries, the indexes and all keys. If the target has keys, it copies only the keys that differ.
 func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
-	if _, err := im.copyLibraries(ctx); err != nil { // now, so that an error does not come after hours
+	if _, err := im.copyLibraries(ctx); err != nil { // first, so that a bad library fails the import early
 		return err
 	}
 	if err := im.copyIndexes(ctx); err != nil {
@@ -200,9 +200,11 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 	for {
 		began := time.Now()
 		before := im.copied.Load() + im.deleted.Load()
-		if err := im.catchUp(ctx, afterPage); errors.Is(err, errStop) {
+		err := im.catchUp(ctx, afterPage)
+		if errors.Is(err, errStop) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		if time.Since(reported) >= meter.Interval {
@@ -264,7 +266,8 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 	began := time.Now()
 	im.progress.say("last pass")
 	for m, w := range im.watchers {
-		if w.addFilters(ctx) != nil { // SCAN has the option TYPE only since version 6.0
+		err := w.addFilters(ctx)
+		if err != nil { // for example, SCAN has no TYPE option before Redis 6.0
 			im.mustCompare = true
 		}
 		for db, keys := range w.streams.take() {

@@ -14,7 +14,7 @@ import (
 // An index is the definition of a search index.
 type index struct {
 	fsm.ForeignIndex
-	hidesAliases bool     // its server does not list them
+	hidesAliases bool     // its server does not list aliases
 	hidden       []string // the options that it may have, but its server does not show
 }
 
@@ -54,7 +54,8 @@ func readIndex(ctx context.Context, s *server, name string) (index, error) {
 		return x, nil
 	}
 	x.hidden = hiddenOptions(shown, x.Args)
-	switch synonyms, err := db.do(ctx, "FT.SYNDUMP", name); {
+	synonyms, err := db.do(ctx, "FT.SYNDUMP", name)
+	switch {
 	case isReply(err):
 		x.hidden = append(x.hidden, "synonyms")
 	case err != nil:
@@ -83,7 +84,8 @@ func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
 	return from, to, err
 }
 
-// defines reports whether an index of the target has the definition of x, as far as the source shows it.
+// defines reports whether other, an index of the target, has the same definition as x. It ignores the values of options that the
+// source hides.
 func (x index) defines(other index) bool {
 	if len(x.Args) != len(other.Args) {
 		return false
@@ -107,8 +109,9 @@ func (s *sides) indexDifferences(ctx context.Context) (found []string, err error
 	maps.Copy(both, from)
 	for _, x := range both.sorted() {
 		_, atSource := from[x.Name]
-		switch other, atTarget := to[x.Name]; {
-		case x.Problem != nil && s.SkipUnsupported:
+		other, atTarget := to[x.Name]
+		switch {
+		case x.Problem != nil && s.SkipUnsupported: // skipped, so not a difference
 		case !atSource || !atTarget || !x.defines(other):
 			found = append(found, x.String()+": "+missingOr(atSource, atTarget, "the definition differs"))
 		case !x.hidesAliases && !slices.Equal(x.Aliases, other.Aliases):
@@ -132,10 +135,11 @@ func (im *importer) copyIndexes(ctx context.Context) error {
 	if im.keptIndexes == nil {
 		im.keptIndexes = maps.Clone(to)
 	}
-	var removals []command // first, because an alias may have moved to another index
+	var removals []command // sent before anything is created, because an alias may have moved to another index
 	for _, old := range to.sorted() {
 		_, kept := im.keptIndexes[old.Name]
-		switch x, wanted := from[old.Name]; {
+		x, wanted := from[old.Name]
+		switch {
 		case kept:
 			delete(from, old.Name)
 		case x.Problem != nil:
@@ -173,7 +177,7 @@ func (a *adder) addIndexes(ctx context.Context, from indexSet) error {
 	return a.createIndexes(ctx, from, to)
 }
 
-// createIndexes creates those indexes and aliases of from that are not in to, which describes the target.
+// createIndexes creates the source's indexes and aliases that the target lacks. from describes the source, and to the target.
 func (s *sides) createIndexes(ctx context.Context, from, to indexSet) error {
 	var taken []string // the aliases of indexes that stay as they are
 	for _, x := range to {
@@ -184,9 +188,11 @@ func (s *sides) createIndexes(ctx context.Context, from, to indexSet) error {
 	for _, x := range from.sorted() {
 		old, exists := to[x.Name]
 		if !exists {
-			if created, err := s.createIndex(ctx, x); err != nil {
+			created, err := s.createIndex(ctx, x)
+			if err != nil {
 				return err
-			} else if !created {
+			}
+			if !created {
 				continue
 			}
 		}
@@ -206,7 +212,8 @@ func (s *sides) createIndex(ctx context.Context, x index) (created bool, err err
 		for _, arg := range x.Args {
 			create = append(create, arg)
 		}
-		switch _, err := s.target.database(0).do(ctx, create...); {
+		_, err := s.target.database(0).do(ctx, create...)
+		switch {
 		case isUnknown(err): // the cluster's feature level is too low
 			x.Problem = err
 		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // the first reply may have been lost

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// createArguments returns what follows the name in FT.CREATE, for an index with this reply to FT.INFO. No Redis command returns that.
+// createArguments reconstructs the FT.CREATE arguments that follow an index's name from its FT.INFO reply. No Redis command
+// returns them directly.
 func createArguments(info any) []string {
 	definition := mapValue(info, "index_definition")
 	args := append(asTexts(mapValue(info, "index_options")), counted("PREFIX", asTexts(mapValue(definition, "prefixes")))...)
@@ -29,8 +30,8 @@ func createArguments(info any) []string {
 	return args
 }
 
-// fieldArguments returns the definition of a field. Its description has three names with their values, and then the options. Unknown
-// options are passed on, so that FT.CREATE rejects them.
+// fieldArguments returns the definition of a field. In FT.INFO, a field has three name-value pairs (identifier, attribute and
+// type), followed by its options. Unknown options are passed on, so that FT.CREATE rejects them.
 func fieldArguments(attribute any) []string {
 	get := func(name string) string { return asText(mapValue(attribute, name)) }
 	args := []string{get("identifier"), "AS", get("attribute"), get("type")}
@@ -45,7 +46,7 @@ func fieldArguments(attribute any) []string {
 	var parameters []string
 	for ; len(options) >= 2; options = options[2:] {
 		switch name := strings.ToUpper(options[0]); name {
-		case "ALGORITHM":
+		case "ALGORITHM": // goes in front of the parameters
 		case "TRAINING_THRESHOLD", "REDUCED_DIM": // redraft has one kind of compression, which needs neither
 		case "COMPRESSION":
 			if options[1] != "NO_COMPRESSION" {
@@ -73,6 +74,7 @@ func hiddenOptions(shown, complete []string) []string {
 	return hidden
 }
 
+// counted returns option, followed by the length of list and its elements.
 func counted(option string, list []string) []string {
 	return append([]string{option, strconv.Itoa(len(list))}, list...)
 }

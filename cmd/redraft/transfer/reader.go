@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is sequential, and yet the commands
+// A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is sequential, while the commands
 // of many keys share a pipeline.
 //
 // After the first error reply, or when the caller has given up, all further replies are nil.
@@ -58,9 +58,9 @@ func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 	}
 	n := asInt(replies[1])
 	switch n {
-	case -1:
+	case -1: // no TTL
 		return replies[0], 0
-	case -2:
+	case -2: // no such key
 		return replies[0], -1
 	default:
 		return replies[0], now + n
@@ -81,7 +81,8 @@ func readEach[T any](ctx context.Context, d database, keys []string, read func(r
 		r := &reader{server: d.server, key: key}
 		next, stop := iter.Pull(func(yield func([]command) bool) {
 			r.yield = yield
-			if value := read(r); r.failed == nil {
+			value := read(r)
+			if r.failed == nil {
 				values[i] = value
 			}
 		})
@@ -111,7 +112,8 @@ func resumeAll(ctx context.Context, d database, running []coroutine) error {
 		var commands []command
 		waiting := running[:0]
 		for _, c := range running {
-			if asked, more := c.next(); more {
+			asked, more := c.next()
+			if more {
 				c.asked = len(asked)
 				commands = append(commands, asked...)
 				waiting = append(waiting, c)

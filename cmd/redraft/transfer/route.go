@@ -18,12 +18,13 @@ import (
 
 // routes is what is known about the nodes of a cluster. With the zero value, all commands go to the node that the user has named.
 type routes struct {
-	members []string // the nodes that take turns when one fails; the first gets the commands
-	leader  string   // the address to which that node has redirected
+	members []string // the nodes to fail over to, in order; members[0] is in use
+	leader  string   // the address to which members[0] redirected us, if any
 	owners  []string // in cluster mode, after a redirection: the address of the master of each slot
 }
 
-// learnMembers lets the other members of the cluster get the commands when a node fails. It does nothing if the user may not list them.
+// learnMembers fetches the cluster's members, so that commands can fail over to them. If the user may not run RAFT MEMBERS, only
+// the named node is used.
 func (s *server) learnMembers(ctx context.Context) {
 	reply, _ := s.database(0).do(ctx, "RAFT", "MEMBERS")
 	members := []string{s.addr}
@@ -81,7 +82,7 @@ func (s *server) slotOwners() []string {
 	return s.routes.owners
 }
 
-// learnOwners asks for the masters of the slots. If the node does not report them, the commands only follow MOVED.
+// learnOwners asks for the masters of the slots. If the node does not report them, writes are routed by MOVED redirections alone.
 func (s *server) learnOwners(ctx context.Context) {
 	owners, _ := s.readOwners(ctx)
 	s.mu.Lock()
@@ -94,7 +95,7 @@ func (s *server) dialMember(ctx context.Context, network, addr string) (net.Conn
 	secure := s.options.TLSConfig.Clone()
 	conn, err := s.dial(ctx, network, addr, secure)
 	if _, wrongName := errors.AsType[x509.HostnameError](err); wrongName {
-		secure.ServerName = "" // stands for the host in addr
+		secure.ServerName = "" // verify the certificate against the host in addr instead
 		return s.dial(ctx, network, addr, secure)
 	}
 	return conn, err
@@ -114,8 +115,8 @@ func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
 	var giveUp time.Time
 	for attempt := 0; ; attempt++ {
 		var failed []*keyWrite
-		for addr, some := range d.byNode(writes) {
-			failed = append(failed, d.at(addr).tryWrites(ctx, some)...)
+		for addr, nodeWrites := range d.byNode(writes) {
+			failed = append(failed, d.at(addr).tryWrites(ctx, nodeWrites)...)
 		}
 		if len(failed) == 0 {
 			return nil
@@ -125,12 +126,16 @@ func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
 		}
 		writes = failed
 		moved := slices.ContainsFunc(failed, func(w *keyWrite) bool { return hasCode(w.err, "MOVED") })
-		retry := !time.Now().After(giveUp)
-		if retry && (attempt > 0 || !moved) { // the first redirection is followed without a pause
-			retry = sleep(ctx, retryPause)
+		failure := func() error { return cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, failed[0].err)) }
+		if time.Now().After(giveUp) {
+			return failure()
 		}
-		if !retry {
-			return cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, failed[0].err))
+		firstRedirect := attempt == 0 && moved // followed without a pause
+		if !firstRedirect {
+			slept := sleep(ctx, retryPause)
+			if !slept {
+				return failure()
+			}
 		}
 		if moved || d.slotOwners() != nil {
 			d.learnOwners(ctx)

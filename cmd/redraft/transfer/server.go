@@ -119,7 +119,7 @@ func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.
 	if err == nil {
 		probes, err = s.database(0).pipeline(ctx, []command{{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}})
 	}
-	s.close() // these connections were not prepared
+	s.close() // these connections were opened before prepare knew the kind of server
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +140,13 @@ func (s *server) dial(ctx context.Context, network, addr string, secure *tls.Con
 	return dial.Conn(ctx, s.dialer, network, addr, secure)
 }
 
-// prepare is called for each new connection. The cursors of SCAN are valid for all nodes of redraft, but only for one process of Redis.
+// prepare is called for each new connection. For redraft, it selects linearizable reads. For Redis, it checks that the process
+// has not restarted, because a Redis SCAN cursor is valid only within one process.
 func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	switch {
 	case s.clusterID != "": // a follower must not answer with stale data
-		if err := c.Do(ctx, "RAFT", "CONSISTENCY", "linearizable").Err(); !hasCode(err, "NOPERM") {
+		err := c.Do(ctx, "RAFT", "CONSISTENCY", "linearizable").Err()
+		if !hasCode(err, "NOPERM") {
 			return err
 		}
 	case s.runID != "":
@@ -157,7 +159,8 @@ func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	return nil
 }
 
-// prepareMember is like prepare, for an address that the cluster has named. From this machine, it may lead to another server.
+// prepareMember is like prepare, for an address that the cluster has named. It also checks the cluster ID, because from this
+// machine the address may lead to a different server.
 func (s *server) prepareMember(ctx context.Context, c *redis.Conn) error {
 	text, err := c.Info(ctx, "raft").Result()
 	if err != nil {
@@ -289,7 +292,7 @@ func (d database) pipeline(ctx context.Context, commands []command) ([]result, e
 	}
 }
 
-// try sends commands once. Error replies that concern more than one command are returned as its error.
+// try sends commands once. An error that affects the whole pipeline, not just one command, is returned as try's own error.
 func (d database) try(ctx context.Context, commands []command) ([]result, error) {
 	results := d.send(ctx, commands)
 	for _, r := range results {
@@ -311,16 +314,16 @@ func (d database) send(ctx context.Context, commands []command) []result {
 	for i, c := range commands {
 		sent[i] = pipe.Do(ctx, c...)
 	}
-	_, first := pipe.Exec(ctx)
+	_, pipelineErr := pipe.Exec(ctx)
 	results := make([]result, len(sent))
 	for i, c := range sent {
 		value, err := c.Result()
 		switch {
-		case errors.Is(err, redis.Nil):
-		case value == "OK": // the library adds the error of a later command to it
+		case errors.Is(err, redis.Nil): // a null reply
+		case value == "OK": // ignore err: go-redis attaches a later command's error to this reply
 			results[i] = result{value: value}
-		case err == nil && value == nil && first != nil:
-			results[i] = result{err: first, unsent: true}
+		case err == nil && value == nil && pipelineErr != nil:
+			results[i] = result{err: pipelineErr, unsent: true}
 		default:
 			results[i] = result{value: value, err: err}
 		}

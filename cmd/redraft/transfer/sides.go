@@ -37,7 +37,7 @@ const (
 	slotCount      = 16384
 	pageKeys       = 1024 // keys that SCAN is asked for
 	chunkKeys      = 256  // keys that one goroutine works on
-	parallelChunks = 4    // such goroutines for each master
+	parallelChunks = 4    // chunks that are processed at a time, per master
 )
 
 // sides are the two sides of an import or a comparison.
@@ -70,7 +70,7 @@ func open(ctx context.Context, o Options) (*sides, error) {
 
 // openTarget is like open, for the target alone.
 func openTarget(ctx context.Context, o Options) (*sides, error) {
-	logging.Disable() // the library would print what it also returns as errors
+	logging.Disable() // go-redis would log the errors that it also returns
 	s := &sides{Options: o, progress: &progress{out: o.Log}}
 	var err error
 	s.target, err = s.connect(ctx, o.Target, o.Target.Host)
@@ -175,7 +175,7 @@ func (s *server) readOwners(ctx context.Context) ([]string, error) {
 	host, _, _ := net.SplitHostPort(s.addr)
 	owners := make([]string, slotCount)
 	for _, r := range asList(ranges) {
-		master := element(r, 2)
+		master := element(r, 2) // r is the first slot, the last slot, and the master's host and port
 		addr := net.JoinHostPort(cmp.Or(asText(element(master, 0)), host), asText(element(master, 1)))
 		for slot := max(0, asInt(element(r, 0))); slot <= min(asInt(element(r, 1)), slotCount-1); slot++ {
 			owners[slot] = addr
@@ -195,7 +195,7 @@ func (s *sides) checkOwners(ctx context.Context) error {
 	return s.checkSource(ctx)
 }
 
-// checkSource returns an error if a slot of the source has a different master than at the start, or if checkAllKeys does.
+// checkSource returns an error if a slot of the source has a different master than at the start, or if a master fails checkAllKeys.
 func (s *sides) checkSource(ctx context.Context) error {
 	if err := checkAllKeys(ctx, s.masters...); err != nil || s.owners == nil {
 		return err
@@ -293,7 +293,8 @@ func (s *sides) scanTarget(ctx context.Context, c sourceCounts, counts map[int]i
 				p := s.pair(m, db)
 				_, has := c[m][db]
 				p.empty = !has
-				missing, err := p.missingAtSource(ctx, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !s.owns(m, key) }))
+				owned := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !s.owns(m, key) })
+				missing, err := p.missingAtSource(ctx, owned)
 				if err != nil {
 					return err
 				}
@@ -314,7 +315,7 @@ func (p pair) missingAtSource(ctx context.Context, keys []string) (missing []str
 	}
 	results, err := p.from.pipeline(ctx, commandPerKey(keys, "EXISTS"))
 	for i, r := range results {
-		if asInt(r.value) == 0 { // after an error reply, the visitor finds out more
+		if asInt(r.value) == 0 { // an error reply counts as missing; the visitor reads the key again
 			missing = append(missing, keys[i])
 		}
 	}

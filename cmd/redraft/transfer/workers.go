@@ -13,7 +13,7 @@ type workers struct {
 	running sync.WaitGroup
 }
 
-// newWorkers also returns the context of the functions. The caller has to call wait.
+// newWorkers returns a pool of workers, and the context that their functions get. The caller has to call wait.
 func newWorkers(ctx context.Context, limit int) (*workers, context.Context) {
 	w := &workers{limit: make(chan struct{}, limit)}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)

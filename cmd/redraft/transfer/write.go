@@ -55,7 +55,8 @@ func (w *writer) commands(b batch) (writes []*keyWrite, sizes []int) {
 // write restores keys at the target. With replace, it deletes those that have no payload.
 func (w *writer) write(ctx context.Context, b batch) error {
 	writes, sizes := w.commands(b)
-	if err := b.to.writeEach(ctx, writes); err != nil && len(writes) == 1 && !isReply(err) && ctx.Err() == nil {
+	err := b.to.writeEach(ctx, writes)
+	if err != nil && len(writes) == 1 && !isReply(err) && ctx.Err() == nil {
 		return fmt.Errorf("%s: %w; if the node runs, check that proto-max-bulk-len and client-query-buffer-limit allow %d bytes",
 			describe(b.to.number, writes[0].key), err, sizes[0])
 	} else if err != nil {
@@ -80,7 +81,7 @@ func (w *writer) write(ctx context.Context, b batch) error {
 			skipped = append(skipped, r.key)
 		}
 	}
-	if len(skipped) > 0 && w.replace { // the target may have an earlier value of another type
+	if len(skipped) > 0 && w.replace { // delete the skipped keys: the target may hold an earlier value of another type
 		return w.write(ctx, batch{b.pair, skipped, make([]dump, len(skipped))})
 	}
 	return nil
@@ -90,7 +91,10 @@ func (w *writer) write(ctx context.Context, b batch) error {
 func (w *writer) countExisting(db int, r *keyWrite) {
 	if r.uncertain {
 		w.uncertain.Add(1)
-	} else if w.kept.Add(1) <= shownKept {
+		return
+	}
+	kept := w.kept.Add(1)
+	if kept <= shownKept {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.firstKept = append(w.firstKept, describe(db, r.key))
@@ -101,10 +105,13 @@ func (w *writer) countExisting(db int, r *keyWrite) {
 // cluster does not read, are not a reason to skip a key.
 func isUnsupported(err error) bool { return strings.HasPrefix(replyText(err), "ERR Bad data format") }
 
-// skipRefused counts a key that the target has refused, or returns an error if the user does not allow that.
+// skipRefused counts a key that the target has refused, or returns an error unless SkipUnsupported is set.
 func (w *writer) skipRefused(ctx context.Context, p pair, key string, refusal error) error {
-	if w.SkipUnsupported && !w.countSkipped(p.to.number, key) {
-		return nil
+	if w.SkipUnsupported {
+		report := w.countSkipped(p.to.number, key)
+		if !report {
+			return nil
+		}
 	}
 	what := describe(p.to.number, key)
 	if p.from.server != nil {
@@ -129,8 +136,8 @@ func (w *writer) countSkipped(db int, key string) bool {
 
 var errEvicted = errors.New("redraft has evicted keys during the import, so they are missing")
 
-// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned the count in before. The target's counter may
-// have been reset in the meantime.
+// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned the count given as before.
+// The target's counter may have been reset in the meantime.
 func (w *writer) checkEvictions(ctx context.Context, before int64) error {
 	now, err := w.target.evictedKeys(ctx)
 	if err == nil && now != before && now > 0 {

@@ -72,7 +72,7 @@ func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 	}
 }
 
-// exitLost is the exit status if the feed cannot continue at the cursor. Starting the command again does not help then.
+// exitLost is the exit status if the feed cannot continue at the cursor. Restarting the command would not help.
 const exitLost = 2
 
 // defineFlags declares the flags. The function that it returns checks them after they have been parsed.
@@ -86,7 +86,7 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit after catching up with the feed")
 	flags.BoolVar(&o.progress, "progress", false, "also print the cursor and status of an empty batch, if they have changed")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "switch to another node if the current node is silent for this long")
-	where := remote.AddFlags(env, flags)
+	target := remote.AddFlags(env, flags)
 	return func() (_ options, err error) {
 		for _, name := range []string{"cursor-file", "cursor"} {
 			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably an unset shell variable
@@ -106,7 +106,7 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 		case o.timeout <= 0:
 			return o, errors.New("--timeout must be positive")
 		}
-		o.server, err = where.Server()
+		o.server, err = target.Server()
 		return o, err
 	}
 }

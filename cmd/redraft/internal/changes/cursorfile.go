@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// maxCursorFile is the size in bytes above which a file is not read, because it must be something else.
+// maxCursorFile is the size in bytes above which a file cannot be a cursor file, and is not read.
 const maxCursorFile = 1 << 20
 
 // cursorFile is a file whose only line is a cursor. Each save replaces the file, so the lock is held on a second file, with the suffix
@@ -70,7 +70,8 @@ func resolve(path string) (string, error) {
 	return filepath.EvalSymlinks(path)
 }
 
-// read accepts what an editor may have added: a byte order mark, and white space. Only a node can check the cursor itself.
+// read loads the cursor, ignoring a byte order mark or white space that an editor may have added. Only a node can check the
+// cursor itself.
 func (f *cursorFile) read() error {
 	content, err := os.ReadFile(f.path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -69,7 +69,8 @@ func (p *parser) change() change {
 
 func readArray[E any](p *parser, element func() E) (list []E) {
 	n := p.number('*')
-	for p.require(n >= 0); n > 0 && p.err == nil; n-- {
+	p.require(n >= 0)
+	for ; n > 0 && p.err == nil; n-- {
 		list = append(list, element())
 	}
 	return list

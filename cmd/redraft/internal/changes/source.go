@@ -31,7 +31,7 @@ type source struct {
 	o        options
 	notes    io.Writer
 	contacts contacts
-	reached  bool // some node has answered, so the address and the flags for TLS are right
+	reached  bool // some node has answered, so the address and the TLS flags are right
 	warned   bool // the operator has been told that the members cannot be listed
 
 	conn   *client.Conn // nil while there is no connection
@@ -47,7 +47,9 @@ func newSource(o options, notes io.Writer) *source {
 // next returns the reply for a cursor. It tries the nodes in turn, until ctx ends or an error shows that trying again cannot help.
 func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	reported := map[string]time.Time{} // when the failure of each node was last reported
-	for refusals, shortages := 0, 0; ; {
+	refusals := 0                      // consecutive rejected connections
+	shortages := 0                     // OOM errors
+	for {
 		addr := s.contacts.current()
 		err = s.connect(ctx, addr)
 		if err == nil {
@@ -155,8 +157,7 @@ func (s *source) disconnect() {
 }
 
 // requestInDatabase is like request, but if the user has no access to the selected database, it selects the database given by --db and
-// retries. It does not select that database in advance, because other users then need no permission for SELECT, and cluster mode rejects
-// the command.
+// retries. It sends SELECT only when necessary, because other users may lack permission for it, and cluster mode rejects it.
 func (s *source) requestInDatabase(cursor string) (batch, error) {
 	b, err := s.request(cursor)
 	if code(err) != "NOPERM" || !strings.HasSuffix(err.Error(), "database") {

@@ -1,6 +1,6 @@
-// Package cli runs the subcommands of a program from a table.
+// Package cli runs the subcommands of a program, which are declared in a table.
 //
-// A [Command] declares its name, its texts and its flags once. Parsing, help, suggestions for mistyped names, the completion for shells and
+// A [Command] declares its name, its texts and its flags once. Parsing, help, suggestions for mistyped names, shell completion and
 // the man page all derive from that declaration.
 package cli
 
@@ -34,7 +34,7 @@ type Command struct {
 	Words   []string // shells complete the arguments from this list
 
 	// Define declares the flags, and returns the function that runs after they have been parsed. It does nothing else, because help calls
-	// it too. A word in backquotes in the text of a flag names its value. Shells complete `file`, `directory` and `path` as paths, and
+	// it too. A backquoted word in a flag's help text names its value. Shells complete `file`, `directory` and `path` as paths, and
 	// `a|b` as choices.
 	Define func(*pflag.FlagSet) Run
 	// PassOn, if not nil, returns more flags, which the command parses itself. Run then gets all arguments except the flags that Define
@@ -86,14 +86,14 @@ func All(commands []Command) (all []Command) {
 	for _, c := range commands {
 		all = append(all, c)
 		for _, sub := range All(c.Sub) {
-			all = append(all, sub.below(c))
+			all = append(all, sub.qualifiedBy(c))
 		}
 	}
 	return all
 }
 
-// below returns c with the name of its parent in front of its own.
-func (c Command) below(parent Command) Command {
+// qualifiedBy returns c with its name prefixed by its parent's name.
+func (c Command) qualifiedBy(parent Command) Command {
 	c.Name = parent.Name + " " + c.Name
 	return c
 }
@@ -119,14 +119,15 @@ func (c Command) define() (*pflag.FlagSet, Run) {
 func (c Command) Execute(args []string, out io.Writer) error {
 	if len(args) > 0 {
 		if sub, ok := Find(c.Sub, args[0]); ok {
-			return sub.below(c).Execute(args[1:], out)
+			return sub.qualifiedBy(c).Execute(args[1:], out)
 		}
 	}
 	err := c.run(args)
 	if errors.Is(err, pflag.ErrHelp) {
 		_, err = io.WriteString(out, c.Help())
 	}
-	if _, isOutcome := errors.AsType[*ExitError](err); err == nil || isOutcome {
+	_, isExitError := errors.AsType[*ExitError](err)
+	if err == nil || isExitError {
 		return err
 	}
 	return fmt.Errorf("%s: %w", c.Name, err)

@@ -84,7 +84,8 @@ func awaitsValue(flags *pflag.FlagSet, words []string) (f *pflag.Flag) {
 	return f
 }
 
-// completeValue completes the value of a flag, which may be nil. The name of the value decides: it means a path, or lists choices.
+// completeValue completes the value of a flag, which may be nil. The value's name in the help text says whether it is a path or
+// one of a list of choices.
 func completeValue(f *pflag.Flag, current string) string {
 	if f == nil {
 		return ""

@@ -19,7 +19,7 @@ type Env struct {
 	Getenv         func(name string) string
 	// Notify sends signals to c until stop is called, as signal.Notify does.
 	Notify func(c chan<- os.Signal, signals ...os.Signal) (stop func())
-	// Network carries all connections of the command; nil means the network of the system.
+	// Network carries all connections of the command; nil means the operating system's network.
 	Network Network
 	// Exclusive says that the command is the only job of the process, so it may change the settings of the process.
 	Exclusive bool
@@ -47,8 +47,8 @@ func (e *Env) Sleep(d time.Duration) bool {
 	}
 }
 
-// Interruptible returns a context that also ends with SIGINT or SIGTERM, as that of signal.NotifyContext does. After a call of stop, these
-// signals end the process again.
+// Interruptible returns a context that also ends with SIGINT or SIGTERM, like signal.NotifyContext. After stop is called, these
+// signals terminate the process again.
 func (e *Env) Interruptible() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(e.Context)
 	signals := make(chan os.Signal, 1)

@@ -12,8 +12,8 @@ import (
 // Width is the width of help texts, in columns.
 const Width = 100
 
-// termWidthMost limits the first column of a list. A longer term gets a line of its own.
-const termWidthMost = 26
+// maxTermWidth limits the first column of a list. A longer term gets a line of its own.
+const maxTermWidth = 26
 
 // Item is a term with its explanation: a command, a flag or a parameter.
 type Item struct{ Term, Text string }
@@ -45,7 +45,7 @@ func (s Section) String() string {
 func List(items []Item) string {
 	width := 0
 	for _, item := range items {
-		width = max(width, min(len(item.Term), termWidthMost))
+		width = max(width, min(len(item.Term), maxTermWidth))
 	}
 	var b strings.Builder
 	for _, item := range items {
@@ -58,8 +58,8 @@ func List(items []Item) string {
 	return b.String()
 }
 
-// Wrap breaks text into lines of at most Width columns. The first line begins with prefix, and the others with as many spaces. It returns
-// nothing for an empty text.
+// Wrap breaks text into lines of at most Width columns. The first line begins with prefix, and the others are indented to match.
+// It returns nothing for an empty text.
 func Wrap(prefix, text string) string {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -87,8 +87,8 @@ func (c Command) Help() string {
 
 // Description returns the summary as a sentence, and the details.
 func (c Command) Description() string {
-	_, first := utf8.DecodeRuneInString(c.Summary)
-	return strings.TrimSpace(strings.ToUpper(c.Summary[:first]) + c.Summary[first:] + ". " + c.Details)
+	_, firstLen := utf8.DecodeRuneInString(c.Summary)
+	return strings.TrimSpace(strings.ToUpper(c.Summary[:firstLen]) + c.Summary[firstLen:] + ". " + c.Details)
 }
 
 // Summaries returns the names and summaries of commands.
@@ -102,8 +102,8 @@ func Summaries(commands []Command) (items []Item) {
 // sharedAnnotation marks a flag that many commands share. Its value is the title of the set of flags.
 const sharedAnnotation = "shared"
 
-// AddShared adds a set of flags that many commands have to those of one command. Help lists them last, under the name of the set, and the
-// man page lists them once. A command can have one such set.
+// AddShared adds shared, a set of flags that many commands use, to one command's flags. Help lists them last, under the name of
+// the set, and the man page lists them once. A command can have one such set.
 func AddShared(flags, shared *pflag.FlagSet) {
 	shared.SortFlags = false
 	shared.VisitAll(func(f *pflag.Flag) {

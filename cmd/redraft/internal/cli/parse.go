@@ -55,7 +55,7 @@ func Explain(err error, flags *pflag.FlagSet, args []string, advice string) erro
 		return fmt.Errorf("--%s needs a value; %s", missing.GetFlag().Name, advice)
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return fmt.Errorf("invalid value for --%s: %s", invalid.GetFlag().Name, wanted(invalid))
+		return fmt.Errorf("invalid value for --%s: %s", invalid.GetFlag().Name, valueProblem(invalid))
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := "--" + unknown.GetSpecifiedName()
@@ -75,8 +75,8 @@ func Explain(err error, flags *pflag.FlagSet, args []string, advice string) erro
 	return err
 }
 
-// wanted says what is wrong with the value of a flag.
-func wanted(invalid *pflag.InvalidValueError) string {
+// valueProblem says what is wrong with the value of a flag.
+func valueProblem(invalid *pflag.InvalidValueError) string {
 	switch invalid.GetFlag().Value.Type() {
 	case "int", "int64", "uint", "uint64", "float64":
 		return "want a number"
@@ -89,7 +89,7 @@ func wanted(invalid *pflag.InvalidValueError) string {
 }
 
 // splitArgs separates the flags of a command, with their values, from the arguments that it passes on. A mistyped flag goes to the side
-// that has the most similar one.
+// that has the most similar flag name.
 func splitArgs(flags, passOn *pflag.FlagSet, args []string) (own, others []string) {
 	names := append(FlagNames(flags), FlagNames(passOn)...)
 	for i := 0; i < len(args); i++ {

@@ -3,9 +3,9 @@ package cli
 import "strings"
 
 const (
-	editsMost      = 3 // the most edits between a word and the name that is suggested for it
-	lettersPerEdit = 4 // a short word gets fewer edits, or it would be similar to all short names
-	prefixLeast    = 3 // the fewest letters with which a word counts as an abbreviation
+	maxEdits       = 3 // the most edits between a word and the name that is suggested for it
+	lettersPerEdit = 4 // a short word is allowed fewer edits; otherwise it would match every short name
+	minPrefixLen   = 3 // the minimum length of an abbreviation
 )
 
 // Suggest returns "did you mean NAME?" if one of names is similar to word, and otherwise the fallback.
@@ -22,17 +22,17 @@ func closest(word string, names []string) string {
 	word = strings.ReplaceAll(strings.ToLower(word), "_", "-")
 	letters := len(strings.TrimLeft(word, "-"))
 	best := ""
-	most := min((letters+1)/lettersPerEdit, editsMost)
+	editLimit := min((letters+1)/lettersPerEdit, maxEdits)
 	var related []string
 	for _, name := range names {
-		if letters >= prefixLeast && (strings.HasPrefix(name, word) || strings.HasPrefix(word, name)) {
+		if letters >= minPrefixLen && (strings.HasPrefix(name, word) || strings.HasPrefix(word, name)) {
 			related = append(related, name)
 		}
-		if len(word) > len(name)+most {
+		if len(word) > len(name)+editLimit {
 			continue
 		}
-		if d := distance(word, name); d <= most {
-			best, most = name, d-1
+		if d := distance(word, name); d <= editLimit {
+			best, editLimit = name, d-1
 		}
 	}
 	if best == "" && len(related) == 1 {

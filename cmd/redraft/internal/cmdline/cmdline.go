@@ -1,4 +1,4 @@
-// Package cmdline turns the command line, the configuration file and the environment of the command redraft into the options of a node.
+// Package cmdline turns redraft's command line, configuration file and environment into a node's options.
 package cmdline
 
 import (
@@ -46,7 +46,7 @@ type parameterFlag struct {
 // String returns the default, for help.
 func (f *parameterFlag) String() string { return f.Default }
 
-// Type returns the word for the value in help.
+// Type returns the placeholder that help shows for the value.
 func (f *parameterFlag) Type() string { return valueName(f.Spec) }
 
 // Set keeps a value. It is checked later, together with all others.
@@ -122,15 +122,18 @@ func (l *Line) parseFlags(flags *pflag.FlagSet, args []string) error {
 	known := l.withoutUnknown(joinWords(args, l.Node.Config), flags)
 	err := cli.CheckDashes(flags, known)
 	if err == nil {
-		if err = flags.Parse(known); err != nil {
+		err = flags.Parse(known)
+		if err != nil {
 			err = cli.Explain(err, flags, known, advice)
 		}
 	}
-	if i := slices.Index(known, "-h"); err == nil && l.Help && i >= 0 && i+1 < len(known) && !strings.HasPrefix(known[i+1], "-") {
+	i := slices.Index(known, "-h")
+	looksLikeHostFlag := i >= 0 && i+1 < len(known) && !strings.HasPrefix(known[i+1], "-")
+	if err == nil && l.Help && looksLikeHostFlag {
 		err = errors.New("-h does not name a host here; " + advice) // help would exit with status 0, which a script takes for success
 	}
 	if err != nil && !strings.HasPrefix(args[0], "-") {
-		if _, missing := os.Stat(args[0]); errors.Is(missing, fs.ErrNotExist) {
+		if _, statErr := os.Stat(args[0]); errors.Is(statErr, fs.ErrNotExist) {
 			return &MissingFileError{args[0]} // the flags are probably those of a mistyped subcommand
 		}
 	}
@@ -206,15 +209,15 @@ func joinWords(args []string, c *config.Config) []string {
 
 // valueWords returns the words after a flag that are its value.
 func valueWords(p *parameter.Spec, name string, rest []string) []string {
-	most := 1
+	maxWords := 1
 	isMultiArgAlias := p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name))
 	if p.Line != nil || p.Is(parameter.MultiArg) || isMultiArgAlias {
-		most = len(rest)
+		maxWords = len(rest)
 	}
 	n := 0
-	for n < most && n < len(rest) {
-		another := strings.HasPrefix(rest[n], "--")
-		if another && (most > 1 || p.Kind == parameter.Bool) {
+	for n < maxWords && n < len(rest) {
+		isNextFlag := strings.HasPrefix(rest[n], "--")
+		if isNextFlag && (maxWords > 1 || p.Kind == parameter.Bool) {
 			break
 		}
 		n++

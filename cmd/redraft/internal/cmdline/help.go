@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// choicesWidthMost limits the choices that follow the name of a parameter. Longer lists go into its text.
-const choicesWidthMost = 40
+// maxChoicesWidth limits the choices that follow the name of a parameter. Longer lists go into its text.
+const maxChoicesWidth = 40
 
 // Names returns the names of all flags of a node, without the dashes.
 func Names() (names []string) {
@@ -59,7 +59,7 @@ func ParameterHelp() (groups []cli.Section) {
 func parameterItem(p *parameter.Spec) cli.Item {
 	value := valueName(p)
 	text := p.Help
-	if len(value) > choicesWidthMost && strings.Contains(value, "|") {
+	if len(value) > maxChoicesWidth && strings.Contains(value, "|") {
 		text += ": " + strings.ReplaceAll(value, "|", ", ")
 		value = "word"
 	}
@@ -75,7 +75,7 @@ func parameterItem(p *parameter.Spec) cli.Item {
 // isConstant reports whether a parameter exists only for compatibility with Redis, and cannot be changed.
 func isConstant(p *parameter.Spec) bool { return p.Accepted != nil && p.Derive == nil }
 
-// valueName returns the word for the value of a parameter, or its choices as in "yes|no".
+// valueName returns the placeholder for a parameter's value, or its choices as in "yes|no".
 func valueName(p *parameter.Spec) string {
 	accepted := strings.Join(p.Accepted, "|")
 	switch {

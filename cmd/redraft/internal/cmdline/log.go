@@ -37,7 +37,7 @@ func NewLog(out io.Writer, level slog.Leveler) *slog.Logger {
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: redisLevel}))
 }
 
-// redisLevel gives the levels in log messages the names of the parameter loglevel.
+// redisLevel renames the level in a log message to the name that the loglevel parameter uses.
 func redisLevel(groups []string, a slog.Attr) slog.Attr {
 	level, ok := a.Value.Any().(slog.Level)
 	if len(groups) > 0 || a.Key != slog.LevelKey || !ok {
@@ -76,8 +76,8 @@ func (l *logFile) Write(line []byte) (int, error) {
 		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // this duplicates the descriptor; after an error, the previous one stays
 	}
 	n, err := f.Write(line)
-	if closed := f.Close(); err == nil {
-		err = closed
+	if closeErr := f.Close(); err == nil {
+		err = closeErr
 	}
 	return n, err
 }

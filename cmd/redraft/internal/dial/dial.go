@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Conn connects to addr through d, or through the system if d is nil. If secure is not nil, it also performs a TLS handshake, as tls.Dialer
-// does. ctx limits both steps, and has no effect on the connection afterwards.
+// Conn connects to addr through d, or through a net.Dialer if d is nil. If secure is not nil, it also performs a TLS handshake,
+// as tls.Dialer does. ctx limits both steps, and has no effect on the connection afterwards.
 func Conn(ctx context.Context, d client.Dialer, network, addr string, secure *tls.Config) (net.Conn, error) {
 	if d == nil {
 		d = new(net.Dialer)

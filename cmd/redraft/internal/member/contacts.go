@@ -26,26 +26,26 @@ type contacts struct {
 	clusterID string
 }
 
-// look returns the current state of the cluster. The error has the type waiting, unless the very first request failed.
+// look returns the current state of the cluster. Once any node has answered, errors are of type waiting, so the caller retries.
 func (cs *contacts) look(ctx context.Context) (*overview.Cluster, error) {
-	var first error
+	var firstErr error
 	for tried := 0; tried < len(cs.addrs); tried++ {
 		c, err := cs.lookAt(ctx, cs.addrs[0])
 		if err == nil || !cs.answered {
 			return c, err
 		}
-		if first == nil {
-			first = waitFor("a node that reaches a leader; %s: %s", cs.addrs[0], overview.Printable(err.Error()))
+		if firstErr == nil {
+			firstErr = waitFor("a node that reaches a leader; %s: %s", cs.addrs[0], overview.Printable(err.Error()))
 		}
 		cs.rotate()
 	}
-	return nil, first
+	return nil, firstErr
 }
 
 func (cs *contacts) rotate() { cs.addrs = append(cs.addrs[1:], cs.addrs[0]) }
 
-// avoid switches to a member that stays, if the node that described c is leaving. A removed node cannot tell when the work is done, so
-// avoid returns a refusal if it cannot reach such a member, as happens behind a forwarded port.
+// avoid switches to a remaining member if the node that reported c is leaving, because a removed node cannot tell when the work
+// is done. It returns a refusal if no remaining member is reachable, as happens behind a forwarded port.
 func (cs *contacts) avoid(ctx context.Context, c *overview.Cluster, leaving []string) error {
 	staying := filter(c.Nodes, func(n overview.Node) bool { return n.Up && !slices.Contains(leaving, n.ID) })
 	if slices.ContainsFunc(staying, func(n overview.Node) bool { return n.Self }) {
@@ -73,7 +73,7 @@ func (cs *contacts) reaches(ctx context.Context, n overview.Node) bool {
 func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	_, unready := cs.do(ctx, addr, "RAFT", "READY") // it returns when the node has applied what is committed
+	_, readyErr := cs.do(ctx, addr, "RAFT", "READY") // it returns when the node has applied what is committed
 	c, err := overview.Fetch(ctx, cs.connect, addr)
 	if err != nil {
 		return nil, err
@@ -91,12 +91,12 @@ func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster,
 			cs.addrs = append(cs.addrs, n.Addr)
 		}
 	}
-	migrates := slices.ContainsFunc(c.Work, func(w overview.Work) bool { return w.Kind == overview.Migration })
-	code, _ := splitReply(unready)
-	awaitsSnapshot := code == "LOADING" && migrates // no node is ready while a migration lacks its snapshot
+	migrating := slices.ContainsFunc(c.Work, func(w overview.Work) bool { return w.Kind == overview.Migration })
+	code, _ := splitReply(readyErr)
+	awaitsSnapshot := code == "LOADING" && migrating // no node is ready while a migration lacks its snapshot
 	switch {
-	case unready != nil && code != "NOPERM" && !awaitsSnapshot:
-		return nil, unready
+	case readyErr != nil && code != "NOPERM" && !awaitsSnapshot:
+		return nil, readyErr
 	case c.Groups[0].Leader == "":
 		return nil, errors.New("it knows no leader")
 	}
@@ -117,7 +117,7 @@ func (cs *contacts) do(ctx context.Context, addr string, words ...string) (strin
 	return text, err
 }
 
-// raft sends a subcommand of RAFT. Its error is suitable as the result of a goal.
+// raft sends a RAFT subcommand. A goal can return its error unchanged.
 func (cs *contacts) raft(ctx context.Context, words ...string) error {
 	words = append([]string{"RAFT"}, words...)
 	_, err := cs.do(ctx, cs.addrs[0], words...)

@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// This file rejects work that would cost a group its majority, before anything is changed. The leaders check each individual change again.
+// This file rejects work that would leave a group without a majority, before anything is changed. The leaders check each
+// individual change again.
 
 // checkVotersWithout returns an error unless group 0 keeps a majority once the given nodes are no longer voters.
 func checkVotersWithout(c *overview.Cluster, ids ...string) error {

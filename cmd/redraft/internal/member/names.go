@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// shortestPrefix is the minimum length of an abbreviated ID. A mistaken "3" must not choose the node whose ID happens to begin with it.
-const shortestPrefix = 4
+// minIDPrefixLen is the minimum length of an abbreviated ID. A mistaken "3" must not choose the node whose ID happens to begin with it.
+const minIDPrefixLen = 4
 
 var errNoMember = errors.New("no member has this address or id")
 
@@ -40,7 +40,7 @@ func matches(c *overview.Cluster, name string) []overview.Node {
 			return slices.Contains(aliases(name), n.Addr) || slices.Contains(aliases(name), n.ClusterAddr)
 		},
 		func(n overview.Node) bool { host, _, _ := net.SplitHostPort(n.Name()); return host == name },
-		func(n overview.Node) bool { return len(name) >= shortestPrefix && strings.HasPrefix(n.ID, name) },
+		func(n overview.Node) bool { return len(name) >= minIDPrefixLen && strings.HasPrefix(n.ID, name) },
 	} {
 		if found := filter(c.Nodes, fits); len(found) > 0 {
 			return found

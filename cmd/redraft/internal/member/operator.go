@@ -1,8 +1,8 @@
 // Package member implements the subcommands that change the shape of a cluster: `redraft member`, `spread`, `drain` and `gather`.
 //
 // They are ordinary clients, and each is a sequence of goals. A goal looks at the cluster as package overview describes it, sends a RAFT
-// command if necessary, and says what it is still waiting for. It is checked repeatedly until it is reached. All progress is stored in the
-// cluster, and every command is safe to execute twice, so a subcommand can continue on another node, or be run again.
+// command if necessary, and says what it is still waiting for. Each goal is checked repeatedly until it is reached. All progress
+// is stored in the cluster, and every command is safe to execute twice, so a subcommand can continue on another node, or be run again.
 package member
 
 import (
@@ -39,7 +39,7 @@ func NewOperator(connect overview.Connect, addr string, log io.Writer) *Operator
 // subcommand.
 type goal func(c *overview.Cluster) error
 
-// A waiting is an error that says why a goal has not been reached yet.
+// waiting is the type of errors that say why a goal has not been reached yet.
 type waiting string
 
 func (w waiting) Error() string { return string(w) }
@@ -65,43 +65,44 @@ func (o *Operator) reach(ctx context.Context, goals ...goal) error {
 
 func (o *Operator) reachOne(ctx context.Context, g goal) error {
 	var refused stopwatch
-	last := waitFor("an answer")
+	lastReason := waitFor("an answer")
 	for {
 		c, err := o.contacts.look(ctx)
 		if err == nil {
 			o.cluster = c
 			err = g(c)
 		}
-		_, waits := errors.AsType[waiting](err)
-		_, refuses := errors.AsType[refusal](err)
-		refusedFor := refused.while(refuses)
+		_, isWaiting := errors.AsType[waiting](err)
+		_, isRefused := errors.AsType[refusal](err)
+		refusedFor := refused.while(isRefused)
 		switch {
 		case err == nil:
 			return nil
-		case ctx.Err() != nil: // err is probably just a consequence of that
-		case refusedFor >= refusalPatience, !waits && !refuses:
+		case ctx.Err() != nil: // err is probably due to the cancellation, which is reported below
+		case refusedFor >= refusalPatience, !isWaiting && !isRefused:
 			return err
 		default:
-			last = err
-			if waits {
+			lastReason = err
+			if isWaiting {
 				o.progress.update(err.Error())
 			}
 		}
 		select {
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
-			return fmt.Errorf("%w (%w). What has begun goes on in the cluster; run the command again to finish it", context.Cause(ctx), last)
+			return fmt.Errorf("%w (%w). What has begun goes on in the cluster; run the command again to finish it", context.Cause(ctx), lastReason)
 		}
 	}
 }
 
-// request sends a subcommand of RAFT for a goal. It never returns nil, because only the next look at the cluster shows the effect.
-func (o *Operator) request(ctx context.Context, doing string, words ...string) error {
+// request sends a RAFT subcommand for a goal, and logs activity as progress. It never returns nil, because the goal must be
+// checked again to see the effect.
+func (o *Operator) request(ctx context.Context, activity string, words ...string) error {
 	if err := o.contacts.raft(ctx, words...); err != nil {
 		return err
 	}
-	o.progress.say(doing)
-	return waiting(doing)
+	o.progress.say(activity)
+	return waiting(activity)
 }
 
 // resolve returns the member that a name stands for.

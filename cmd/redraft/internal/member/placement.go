@@ -13,7 +13,8 @@ import (
 // groups look finished for a moment between two steps.
 const quietTime = 1500 * time.Millisecond
 
-// placed returns the goal that no slots and no copies of groups are left to move. Nodes that are down and keep their place do not matter.
+// placed returns a goal that is reached when no slots or copies of groups are left to move. It ignores nodes that are down but
+// are not being replaced.
 func placed() goal {
 	var quiet stopwatch
 	var epoch int64
@@ -40,9 +41,9 @@ func unplaced(c *overview.Cluster) error {
 		}
 	}
 	if len(parts) > 0 {
-		const most = 3
-		if len(parts) > most {
-			parts = append(parts[:most], fmt.Sprintf("and %d more", len(parts)-most))
+		const maxShown = 3
+		if len(parts) > maxShown {
+			parts = append(parts[:maxShown], fmt.Sprintf("and %d more", len(parts)-maxShown))
 		}
 		return waiting(strings.Join(parts, " | "))
 	}

@@ -25,7 +25,7 @@ func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) 
 	return o.finish(ctx, "Removed "+strings.Join(removed, ", "), o.removed(ctx, ids...), placed())
 }
 
-// resolveLeaving is like resolve, for a node that an earlier run may have removed. Such a node has only an Addr.
+// resolveLeaving is like resolve, for a node that an earlier run may have removed. For such a node, only Addr is set.
 func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.Node, error) {
 	n, err := o.resolve(ctx, name)
 	switch {
@@ -38,23 +38,26 @@ func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.No
 	return overview.Node{Addr: name}, nil
 }
 
-// removed returns a goal that is reached when the given nodes are no longer members. Nodes that are down are removed first, because that
-// can only help the majorities.
+// removed returns a goal that is reached when the given nodes are no longer members. Nodes that are down are removed first,
+// because removing them cannot cost a group its majority.
 func (o *Operator) removed(ctx context.Context, ids ...string) goal {
 	return func(c *overview.Cluster) error {
-		left := filter(c.Nodes, func(n overview.Node) bool { return slices.Contains(ids, n.ID) })
-		if len(left) == 0 {
+		pending := filter(c.Nodes, func(n overview.Node) bool { return slices.Contains(ids, n.ID) })
+		if len(pending) == 0 {
 			return nil
 		}
-		if err := cmp.Or(checkVotersWithout(c, ids...), checkLeave(c, ids...), checkStayOut(c, left)); err != nil {
+		if err := cmp.Or(checkVotersWithout(c, ids...), checkLeave(c, ids...), checkStayOut(c, pending)); err != nil {
 			return err
 		}
 		if err := o.contacts.avoid(ctx, c, ids); err != nil {
 			return err
 		}
-		next := left[max(0, slices.IndexFunc(left, func(n overview.Node) bool { return !n.Up }))]
+		next := pending[0]
+		if down := slices.IndexFunc(pending, func(n overview.Node) bool { return !n.Up }); down >= 0 {
+			next = pending[down]
+		}
 		if next.Up {
-			if err := o.leaveGroups(ctx, c, left...); err != nil {
+			if err := o.leaveGroups(ctx, c, pending...); err != nil {
 				return err
 			}
 		}

@@ -29,7 +29,7 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 	if next.Draining || needsVoter && next.Role == overview.Replica {
 		return "", fmt.Errorf("refused: %s is drained or a read-only replica, and cannot take the place of %s", next.Name(), old.Name())
 	}
-	// The successor comes first, so that it gets the slots, and the cluster never has fewer copies.
+	// Put the successor into service before removing the old node, so that it gets the slots, and the cluster never has fewer copies.
 	return o.finish(ctx, next.Name()+" has replaced "+old.Name(), about(next, inService), o.removed(ctx, old.ID), placed())
 }
 
@@ -72,7 +72,7 @@ func inService(c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case !hasCaughtUp(c, n.ID):
 		return catchingUp(c, n)
-	case n.Role == overview.Replica:
+	case n.Role == overview.Replica: // a replica only has to catch up
 	case c.Mode == overview.Spread && len(groupsOf(c, n.ID)) == 0:
 		return waitFor("%s to add its home group", n.Name())
 	case c.Mode != overview.Spread && !n.Voter:

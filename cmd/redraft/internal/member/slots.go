@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// homePatience is how long Spread waits for a ready node to add its home group. That takes a moment, unless the node is not meant to have
-// one: CLUSTER REPLICATE can leave a node without any group.
+// homePatience is how long Spread waits for a ready node to add its home group. That normally takes only a moment, but CLUSTER
+// REPLICATE can leave a node that never gets a group.
 const homePatience = 10 * time.Second
 
 // Spread gives each node a home group with the same number of slots, and waits until all groups have their copies.
@@ -59,7 +59,7 @@ func homesAdded() goal {
 		spread := c.Mode == overview.Spread
 		for _, n := range fresh {
 			if !hasCaughtUp(c, n.ID) || spread && !n.Ready {
-				homeless.while(false)
+				homeless.while(false) // reset the stopwatch
 				return catchingUp(c, &n)
 			}
 		}

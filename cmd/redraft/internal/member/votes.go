@@ -41,7 +41,8 @@ func (o *Operator) Demote(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	return o.finish(ctx, member.Name()+" has no vote", about(member, func(c *overview.Cluster, n *overview.Node) error {
-		switch err := checkVotersWithout(c, n.ID); {
+		err := checkVotersWithout(c, n.ID)
+		switch {
 		case !n.Voter:
 			return nil
 		case len(groupsOf(c, n.ID)) > 0 || n.Draining:
@@ -92,10 +93,13 @@ func (o *Operator) handOver(ctx context.Context, c *overview.Cluster, leaving ..
 		return refusal("no other voter is up that could become the leader")
 	}
 	best := slices.IndexFunc(others, func(n overview.Node) bool { return hasCaughtUp(c, n.ID) && !n.Draining })
-	return o.makeLeader(ctx, c, &others[max(best, 0)])
+	if best < 0 {
+		best = 0
+	}
+	return o.makeLeader(ctx, c, &others[best])
 }
 
-// makeLeader returns nil if n is the leader, and otherwise works towards that. The command names the node, so that it can be sent twice.
+// makeLeader returns nil if n is the leader, and otherwise works towards that. The command names the node, so that it is safe to retry.
 func (o *Operator) makeLeader(ctx context.Context, c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case c.Groups[0].Leader == n.ID:

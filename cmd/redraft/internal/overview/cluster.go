@@ -7,7 +7,7 @@ package overview
 
 import "cmp"
 
-// A Cluster is the state of all nodes and groups, as one node sees it. The facts are newer than the request.
+// A Cluster is the state of all nodes and groups, as one node sees it. All facts were collected after the request was made.
 type Cluster struct {
 	ID       string   `json:"cluster_id"`
 	Headline string   `json:"headline"` // the most important thing to know, in a few words

@@ -46,10 +46,12 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	return f, readMoves(conn, f)
 }
 
-// notAsked is why a node counts as not ready until it has answered. It may well be ready, but a rolling upgrade must not rely on that.
+// notAsked is the not_ready reason of a node that has not answered yet. The node may well be ready, but a rolling upgrade must
+// not rely on that.
 const notAsked = "it could not be asked at that address with this login and these TLS settings; an upgraded node can tell more"
 
-// readMembers returns the records of the nodes. RAFT MEMBERS may be seconds old, so none is ready until readDetails has asked it.
+// readMembers returns the records of the nodes. RAFT MEMBERS may be seconds old, so no node counts as ready until readDetails
+// has asked it.
 func readMembers(conn *client.Conn, self string) (nodes records, err error) {
 	reply, err := conn.Do("RAFT", "MEMBERS")
 	for _, element := range elements(reply) {
@@ -133,9 +135,9 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 	return earlierCopies(node, earlierRefusal(node, config)), nil
 }
 
-// earlierRefusal returns the field refuses for the groups that a node leads.
+// earlierRefusal returns why a node would reject writes as a leader, or "". It is the value of the "refuses" field of its copies.
 func earlierRefusal(node, config record) string {
-	least := config.number("min-replicas-to-write")
+	minReplicas := config.number("min-replicas-to-write")
 	switch {
 	case node.is("disk_writes_refused"):
 		return "disk"
@@ -143,7 +145,7 @@ func earlierRefusal(node, config record) string {
 		return "memory"
 	case !node.is("evicts") && node.number("maxmemory") > 0 && node.number("used_memory") > node.number("maxmemory"):
 		return "maxmemory"
-	case node.numberOr("min_slaves_good_slaves", least) < least:
+	case node.numberOr("min_slaves_good_slaves", minReplicas) < minReplicas:
 		return "replicas"
 	}
 	return ""
@@ -154,7 +156,8 @@ func earlierCopies(node record, refuses string) (copies records) {
 	var keys int64
 	for name, value := range node {
 		number, isGroup := strings.CutPrefix(name, "group")
-		if c := parseRecord(value); strings.HasPrefix(name, "db") {
+		c := parseRecord(value)
+		if strings.HasPrefix(name, "db") {
 			keys += c.number("keys")
 		} else if isGroup && number != "0" && c["role"] != "" && c["role"] != "none" {
 			copies = append(copies, record{"group": number, "node": node["id"], "role": c["role"], "applied": c["applied"],
@@ -199,7 +202,7 @@ func recordOf(reply any) record {
 	return r
 }
 
-// texts returns the elements of an array in a reply that is a map.
+// texts returns the elements of the array in the named field of a map reply.
 func texts(reply any, name string) (list []string) {
 	for _, element := range elements(client.Field(reply, name)) {
 		list = append(list, Printable(fmt.Sprint(element)))

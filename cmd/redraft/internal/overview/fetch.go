@@ -45,12 +45,13 @@ func (connect Connect) use(ctx context.Context, addr string, work func(*client.C
 		return err
 	}
 	defer func() { _ = conn.Close() }() // all replies have been read
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })
+	defer stop()
 	return work(conn)
 }
 
-// addDetails asks the nodes that are up, but have sent no report. asked is the address at which the asked node was reached.
-func addDetails(ctx context.Context, f *facts, connect Connect, asked string) {
+// addDetails fetches the details of nodes that are up, but have sent no report. selfAddr is the address that Fetch was given.
+func addDetails(ctx context.Context, f *facts, connect Connect, selfAddr string) {
 	ctx, cancel := context.WithTimeout(ctx, detailsTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
@@ -58,7 +59,7 @@ func addDetails(ctx context.Context, f *facts, connect Connect, asked string) {
 	for i, node := range f.nodes {
 		addr := node["addr"]
 		if node.is("self") {
-			addr = asked
+			addr = selfAddr
 		}
 		if addr == "" || !node.is("up") || node.is("detailed") {
 			continue

@@ -12,7 +12,7 @@ import (
 // behindEntries is the lowest lag at which a member counts as behind. Under load, a healthy follower lags by a few entries.
 const behindEntries = 1000
 
-// newGroup returns the group of a record.
+// newGroup builds a Group from its record.
 func newGroup(f *facts, r record) Group {
 	g := Group{Number: int(r.number("group")), Home: r["home"], Slots: r["slots"], SlotCount: countSlots(r["slots"]),
 		Incoming: r["incoming"], IncomingCount: countSlots(r["incoming"]), Keys: Unknown, Bytes: r.number("bytes"),
@@ -25,7 +25,8 @@ func newGroup(f *facts, r record) Group {
 		}
 	}
 	if g.Leader != "" {
-		g.MayFail = max(0, count(g.Members, func(m Member) bool { return m.Voter && m.CaughtUp })-g.majority())
+		caughtUpVoters := count(g.Members, func(m Member) bool { return m.Voter && m.CaughtUp })
+		g.MayFail = max(0, caughtUpVoters-g.majority())
 	}
 	waiting := g.Number != 0 && len(f.waits.of(g.Number)) > 0
 	g.Settled = g.IncomingCount == 0 && !g.changesMembers() && !waiting
@@ -34,7 +35,7 @@ func newGroup(f *facts, r record) Group {
 }
 
 func countSlots(text string) int {
-	set, _ := slots.Parse(text) // a text that cannot be read has no slots
+	set, _ := slots.Parse(text) // malformed text counts as no slots
 	return set.Len()
 }
 
@@ -49,7 +50,7 @@ func (g *Group) majority() int { return g.voters()/2 + 1 }
 // isNeeded reports whether clients depend on the group.
 func (g *Group) isNeeded() bool { return g.Number == 0 || g.SlotCount > 0 }
 
-// changesMembers reports whether a node joins or leaves a data group.
+// changesMembers reports whether g is a data group that a node is joining or leaving.
 func (g *Group) changesMembers() bool {
 	return g.Number != 0 && slices.ContainsFunc(g.Members, func(m Member) bool { return m.Leaving || !m.Voter })
 }
@@ -70,7 +71,8 @@ func membersOf(f *facts, group int) []Member {
 		node := f.node(id)
 		follower := followers.find("node", id)
 		m := Member{ID: id, Voter: r.is("voter"), Leaving: r.is("leaving"), Up: node.is("up")}
-		m.Lag = lagOf(id, copies, follower.numberOr("lag", r.numberOr("lag", Unknown)))
+		measuredLag := follower.numberOr("lag", r.numberOr("lag", Unknown))
+		m.Lag = lagOf(id, copies, measuredLag)
 		current := copies.find("node", id).is("current")
 		if !node.is("detailed") { // a member of a data group becomes a voter when it has caught up
 			current = node.is("ready") && (group == 0 || m.Voter)
@@ -82,8 +84,8 @@ func membersOf(f *facts, group int) []Member {
 	return members
 }
 
-// lagOf returns the lag of a member. measured is what another member measured up to a second ago, or Unknown. The reports of the copies are
-// newer. But they are from slightly different moments, so under load a small difference between them means nothing.
+// lagOf returns the lag of a member. measured is what another member measured up to a second ago, or Unknown. The copies' own
+// reports are newer, but were taken at slightly different moments, so under load a small difference between them means nothing.
 func lagOf(id string, copies records, measured int64) int64 {
 	own := copies.find("node", id)
 	if own == nil {
@@ -115,14 +117,14 @@ func leaderOf(f *facts, g *Group, known string) string {
 		return claim["node"]
 	}
 	// The leader may have sent no report, because it runs an older version, or because only the asked node cannot reach it.
-	isEarlier := func(id string) bool { return f.node(id).is("up") && !f.node(id).is("detailed") }
+	runsOlderVersion := func(id string) bool { return f.node(id).is("up") && !f.node(id).is("detailed") }
 	for _, c := range copies {
 		confirmed := g.Number == 0 && f.node(c["node"]).is("ready")
-		if c["leader"] != "" && (confirmed || isEarlier(c["leader"])) {
+		if c["leader"] != "" && (confirmed || runsOlderVersion(c["leader"])) {
 			return c["leader"]
 		}
 	}
-	if isEarlier(known) {
+	if runsOlderVersion(known) {
 		return known
 	}
 	return ""
@@ -153,15 +155,15 @@ func groupHealth(f *facts, g *Group) (string, Severity) {
 	return "up", OK
 }
 
-// mayFail returns Cluster.MayFail. There must be a group.
+// mayFail returns how many more nodes can fail before a needed group loses its majority. groups must not be empty.
 func mayFail(groups []Group) int {
-	least := groups[0].MayFail
+	lowest := groups[0].MayFail
 	for _, g := range groups {
 		if g.isNeeded() {
-			least = min(least, g.MayFail)
+			lowest = min(lowest, g.MayFail)
 		}
 	}
-	return least
+	return lowest
 }
 
 // checkVoters warns of groups with two voters: they look redundant, but survive no failure. A single voter is assumed to be intentional.

@@ -65,7 +65,7 @@ func (j *judgement) root() Group {
 	return j.Groups[0]
 }
 
-// conclude sets what follows from all checks.
+// conclude sorts the problems, and sets the fields that summarize the checks.
 func (j *judgement) conclude() {
 	rank := map[Severity]int{Critical: 0, Warning: 1}
 	slices.SortStableFunc(j.Problems, func(a, b Problem) int { return rank[a.Severity] - rank[b.Severity] })
@@ -74,7 +74,7 @@ func (j *judgement) conclude() {
 	j.Headline = cmp.Or(j.Headline, availableHeadline(&j.Cluster))
 }
 
-// pending returns Cluster.Pending.
+// pending returns the first reason why the cluster is not settled, or "".
 func pending(j *judgement) string {
 	for _, n := range j.Nodes {
 		switch {

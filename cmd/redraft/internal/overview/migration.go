@@ -11,7 +11,7 @@ const migrationLagLimit = 5 * time.Second
 
 // checkMigration describes a live migration. It is always critical, because clients cannot write.
 func checkMigration(j *judgement) {
-	r := j.node(j.root().Leader) // only the leader knows the link
+	r := j.node(j.root().Leader) // only the leader knows the state of the link to the source
 	if !r.is("detailed") {
 		r = j.self()
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// newNode returns the node of a record. j.Groups must be set.
+// newNode builds a Node from its record. j.Groups must be set.
 func newNode(j *judgement, r record) Node {
 	n := Node{ID: r["id"], Addr: r["addr"], ClusterAddr: r["cluster_addr"], Self: r.is("self"), Role: roleOf(j, r), Voter: r.is("voter"),
 		Up: r.is("up"), Ready: r.is("ready"), Draining: r.is("draining"), Lag: Unknown,
@@ -31,7 +31,7 @@ func newNode(j *judgement, r record) Node {
 	return n
 }
 
-// compareAddrs orders addresses by their numbers, and names by their letters.
+// compareAddrs orders IP addresses numerically, and host names alphabetically.
 func compareAddrs(a, b string) int {
 	x, _ := netip.ParseAddrPort(a) // the zero value for a name
 	y, _ := netip.ParseAddrPort(b)
@@ -91,12 +91,12 @@ func nodeHealth(j *judgement, n *Node) (string, Severity) {
 
 func (n *Node) isDiskFull() bool { return n.DiskReserved > 0 && n.DiskFree <= n.DiskReserved }
 
-// isBehind reports whether a node lags in group 0, or in a data group that counts on it.
+// isBehind reports whether a node lags in group 0, or in a data group in which it is a voter and is not leaving.
 func isBehind(j *judgement, n *Node) bool {
 	for _, g := range j.Groups {
 		lags := func(m Member) bool {
-			counts := !m.Leaving && (m.Voter || g.Number == 0)
-			return m.ID == n.ID && counts && !m.CaughtUp
+			matters := !m.Leaving && (m.Voter || g.Number == 0)
+			return m.ID == n.ID && matters && !m.CaughtUp
 		}
 		if g.isNeeded() && g.Leader != "" && slices.ContainsFunc(g.Members, lags) {
 			return true
@@ -191,7 +191,8 @@ func checkResources(j *judgement, n *Node) {
 		j.warn("disk-short", n.ID, fmt.Sprintf("The disk of %s has %s free, and the next snapshot and the log need %s. "+
 			"Enlarge it, or delete keys.", n.Name(), meter.Size(n.DiskFree), meter.Size(n.DiskReserved)))
 	}
-	if n.MaxMemory > 0 && n.Memory > n.MaxMemory/10*9 && !j.node(n.ID).is("evicts") && j.copies.find("refuses", "maxmemory") == nil {
+	nearMaxMemory := n.MaxMemory > 0 && n.Memory > n.MaxMemory/10*9
+	if nearMaxMemory && !j.node(n.ID).is("evicts") && j.copies.find("refuses", "maxmemory") == nil {
 		j.warn("memory-short", n.ID, fmt.Sprintf("%s uses %s, and writes are refused at %s. Raise maxmemory, or delete keys.",
 			n.Name(), meter.Size(n.Memory), meter.Size(n.MaxMemory)))
 	}
@@ -211,14 +212,15 @@ func checkFailures(j *judgement, n *Node) {
 	}
 }
 
-// checkClocks warns of clocks that differ, as the asked node has found them, and of leaders that write a wrong time into their logs.
+// checkClocks warns about clocks that the asked node has found to be wrong, and about leaders whose log time is wrong.
 func checkClocks(j *judgement) {
 	wrong := strings.Split(j.self()["raft_wrong_clocks"], ",")
 	for _, n := range j.Nodes {
 		if n.Up && slices.Contains(wrong, n.Name()) {
 			j.warn("clock-wrong", n.ID, "The clock of "+n.Name()+" differs from the others. Check the synchronisation of time on that host.")
 		}
-		if offset := time.Duration(j.node(n.ID).number("raft_log_clock_offset_ms")) * time.Millisecond; offset.Abs() > time.Second {
+		offset := time.Duration(j.node(n.ID).number("raft_log_clock_offset_ms")) * time.Millisecond
+		if offset.Abs() > time.Second {
 			j.warn("log-time-wrong", n.ID, fmt.Sprintf("The time in a log that %s leads is %v from the nodes' clocks, so keys may expire "+
 				"at the wrong time. Check the clocks of all hosts.", n.Name(), offset.Abs()))
 		}

@@ -8,7 +8,7 @@ import (
 
 // This file finds the states in which commands are rejected, except for a migration.
 
-// checkMembership reports whether the asked node can speak for a cluster. If not, it adds the problem.
+// checkMembership reports whether the asked node is a member of a cluster. If not, it adds a critical problem.
 func checkMembership(j *judgement) bool {
 	self, root := j.self(), j.root()
 	switch {
@@ -70,7 +70,7 @@ func moveAdvice(j *judgement) string {
 		"them. If a voter is lost for good, see docs/moving.md."
 }
 
-// movedVoter names a voter whose new address no leader of a group has confirmed, or returns "".
+// movedVoter names a voter of g whose new address the group's leader has not confirmed, or returns "".
 func movedVoter(j *judgement, g *Group) string {
 	for _, m := range g.Members {
 		if m.Voter && j.copyAt(m.ID, g.Number).is("moving") {
@@ -106,10 +106,10 @@ func votersDown(j *judgement, g *Group) string {
 	return strings.Join(names, " or ")
 }
 
-// A refusal is a reason for which a leader refuses writes.
+// A refusal is a reason why a leader rejects writes.
 type refusal struct{ kind, cause, advice string }
 
-// refusalOf explains a value of the field refuses.
+// refusalOf explains a value of the "refuses" field.
 func refusalOf(name string) refusal {
 	switch name {
 	case "disk":

@@ -8,10 +8,10 @@ import (
 	"unicode"
 )
 
-// ErrNoOverview means that a reply to INFO lacks the section overview, because the node runs an older version.
+// ErrNoOverview means that a reply to INFO lacks the overview section, because the node runs an older version.
 var ErrNoOverview = errors.New("the node has no INFO overview: it runs an earlier version")
 
-// Parse judges a reply to INFO that has the section overview. It ignores other sections.
+// Parse returns the state of a cluster from an INFO reply that includes the overview section. It ignores other sections.
 func Parse(info string) (Cluster, error) {
 	f := parseFacts(info)
 	if len(f.nodes) == 0 {
@@ -20,7 +20,7 @@ func Parse(info string) (Cluster, error) {
 	return f.judge(), nil
 }
 
-// facts are the lines of INFO overview, by their kinds. docs/reference/status.md lists their fields.
+// facts are the lines of INFO overview, grouped by kind. docs/reference/status.md lists their fields.
 type facts struct {
 	cluster                                          record
 	nodes, groups, members, copies, followers, waits records

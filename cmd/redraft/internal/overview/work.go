@@ -34,7 +34,8 @@ func checkPlacement(j *judgement) {
 	}
 	checkMoves(j)
 	for _, n := range j.Nodes {
-		if left := len(memberships(j.Groups, n.ID)) - 1; n.Draining && left > 0 {
+		left := len(memberships(j.Groups, n.ID)) - 1 // not counting group 0
+		if n.Draining && left > 0 {
 			j.Work = append(j.Work, Work{Kind: Drain, Node: n.ID, Text: fmt.Sprintf("Draining %s: %s left", n.Name(), plural(left, "group"))})
 		}
 	}
@@ -79,7 +80,7 @@ func checkMoves(j *judgement) {
 
 // checkNodeWork describes long-running work on individual nodes.
 func checkNodeWork(j *judgement) {
-	migrates := slices.ContainsFunc(j.Work, func(w Work) bool { return w.Kind == Migration })
+	migrating := slices.ContainsFunc(j.Work, func(w Work) bool { return w.Kind == Migration })
 	for _, n := range j.Nodes {
 		r := j.node(n.ID)
 		add := func(kind WorkKind, text, done, total, unit string) {
@@ -88,7 +89,7 @@ func checkNodeWork(j *judgement) {
 		if r.number("master_sync_total_bytes") > 0 {
 			add(SnapshotTransfer, " receives a snapshot", "master_sync_read_bytes", "master_sync_total_bytes", "bytes")
 		}
-		if r.number("loading_total_bytes") > 0 && !migrates { // during a migration, all nodes show the leader's load
+		if r.number("loading_total_bytes") > 0 && !migrating { // during a migration, all nodes show the leader's load
 			add(Load, " loads its data", "loading_loaded_bytes", "loading_total_bytes", "bytes")
 		}
 		if r.number("download_total_bytes") > 0 {

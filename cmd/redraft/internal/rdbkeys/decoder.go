@@ -34,7 +34,7 @@ type decoder struct {
 	visitor Visitor
 	indexes *fsm.IndexCollector
 	limits  keyspace.Limits
-	refused error // the first error of Visitor.Unsupported
+	refused error // the first error that Visitor.Unsupported returned
 
 	owned slots.Set // a group's snapshot may have stale or incomplete keys of other slots
 	db    int       // the database that the file has selected
@@ -142,8 +142,8 @@ func (d *decoder) readKey(e snapshot.Entry) error {
 		d.key.Deadline = max(e.ExpireMS, 1)
 		e.ExpireMS = snapshot.NoExpiry
 	}
-	// Values keep the encoding that they have in the file, so that the limits of the server decide. But only the rules for foreign values
-	// keep all of a stream, and the order of a set in a listpack.
+	// Most values keep the encoding that they have in the file, and the target server applies its own limits. Streams and listpack
+	// sets are read as foreign values, because only that preserves all of a stream's state and the order of the set.
 	foreign := e.Type.Kind() == snapshot.KindStream || e.Type == snapshot.TypeSetListpack
 	err := d.key.scratch.ReadKey(d.in, e, keyspace.ReadOptions{Limits: d.limits, Foreign: foreign, StreamExtras: true,
 		Modules: fsm.ModuleCodecs(fsm.NewestLevel)})

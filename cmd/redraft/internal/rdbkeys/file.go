@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// A File is an open RDB file. It can be read several times, even after another file has taken its name.
+// A File is an open RDB file. It can be read several times, even if it is replaced on disk.
 type File struct {
 	file *os.File
 	size int64
@@ -79,7 +79,7 @@ func (f *File) Read(ctx context.Context, v Visitor) error {
 	return nil
 }
 
-// adviceLoad is for files with commands, which only a server can run.
+// adviceLoad is the advice for a file that contains commands, which only a server can run.
 const adviceLoad = "start a server with this file, and import from that server"
 
 // A Key is a key of a file. It is valid only during the call of Visitor.Key.
@@ -91,7 +91,7 @@ type Key struct {
 	scratch *keyspace.Database // has only this key
 }
 
-// Payload returns the value as DUMP does, without the fields that have expired by now, which is in ms since the epoch. It returns nil if
+// Payload returns the value as DUMP does, without the fields that have expired at the time now (in ms since the epoch). It returns nil if
 // the key has expired, or all its fields have.
 func (k Key) Payload(now int64) []byte {
 	if k.Deadline != 0 && k.Deadline < now {

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// HasModuleType reports whether a reply to TYPE names a module's type that redraft has.
+// HasModuleType reports whether a reply to TYPE names a module type that redraft supports.
 func HasModuleType(name string) bool {
 	return fsm.ModuleCodecs(fsm.NewestLevel).Accepts(snapshot.ModuleID{Name: name})
 }

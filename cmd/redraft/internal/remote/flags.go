@@ -47,8 +47,8 @@ func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
 	return f
 }
 
-// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and --pass. value,
-// the flag's default, must stand for the default host and port.
+// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and
+// --pass. The flag's default, value, must denote the default host and port.
 func (f *Flags) AddAddress(name, value string) {
 	f.addrFlag = name
 	f.set.StringVar(&f.addrText, name, value, "`address` of a node, instead of -h and -p: host:port, or a URL")
@@ -76,9 +76,9 @@ func (f *Flags) Server() (Server, error) {
 	return s, err
 }
 
-// Target is like Server, for a subcommand that also talks to a second server, source. The certificate flags apply to both. The environment
-// variable with the given name may hold the target's password. --tls and PasswordVariable could be meant for the source, so they count only
-// together with -h, -p or -u.
+// Target is like Server, for a subcommand that also talks to a second server, source. The certificate flags apply to both.
+// variable names an environment variable that may hold the target's password. --tls and PasswordVariable could be meant for the
+// source, so they count only together with -h, -p or -u.
 func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endpoint, error) {
 	e, err := f.endpoint()
 	if err != nil {
@@ -99,15 +99,16 @@ func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endp
 	return e, nil
 }
 
-// given returns those of the named flags that are on the command line.
+// given returns the named flags that were set on the command line.
 func (f *Flags) given(names ...string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !f.set.Changed(name) })
 }
 
 // endpoint returns the address and the login that are on the command line.
 func (f *Flags) endpoint() (e transfer.Endpoint, err error) {
-	whole := f.given(f.addrFlag, "uri", "socket")
-	if all := append(whole, f.given("host", "port")...); len(whole) > 0 && len(all) > 1 {
+	fullAddresses := f.given(f.addrFlag, "uri", "socket")
+	all := append(fullAddresses, f.given("host", "port")...)
+	if len(fullAddresses) > 0 && len(all) > 1 {
 		return e, fmt.Errorf("--%s and --%s both name the server: give one of them", all[0], all[1])
 	}
 	switch {

@@ -37,7 +37,7 @@ type Server struct {
 
 	socket string                                 // the value of Addr that means a Unix socket
 	tls    func(host string) (*tls.Config, error) // nil without TLS
-	dialer client.Dialer                          // nil for the network of the system
+	dialer client.Dialer                          // nil for the operating system's network
 }
 
 // String returns the address, so that printing a Server does not show its password.
@@ -94,7 +94,9 @@ func (s Server) Connect(ctx context.Context) (*client.Conn, error) {
 	if !stop() {
 		err = fmt.Errorf("logging in at %s: %w", s.Addr, ctx.Err())
 	}
-	if err = cmp.Or(err, c.SetDeadline(deadline)); err != nil {
+	deadlineErr := c.SetDeadline(deadline)
+	err = cmp.Or(err, deadlineErr)
+	if err != nil {
 		_ = c.Close()
 		return nil, err
 	}
@@ -126,7 +128,7 @@ func (s Server) Login(c *client.Conn) error {
 	return err
 }
 
-// Advise adds a hint on how to give a password to a NOAUTH error. It returns other errors unchanged.
+// Advise extends a NOAUTH error with a hint on how to supply a password. It returns other errors unchanged.
 func Advise(err error) error {
 	if hasPrefix(err, "NOAUTH") {
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, PasswordVariable)

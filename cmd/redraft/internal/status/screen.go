@@ -17,7 +17,7 @@ const (
 	textWidth = 100 // columns at which sentences are wrapped
 )
 
-// screen returns the state of a cluster as text for people.
+// screen returns the state of a cluster as human-readable text.
 func screen(c *overview.Cluster) string {
 	parts := []string{c.Headline + "\n" + summary(c)}
 	if len(c.Nodes) > 0 {
@@ -132,7 +132,7 @@ func figure(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// offset returns a difference of clocks with its sign.
+// offset formats a clock offset, with its sign.
 func offset(millis int64) string {
 	text := (time.Duration(millis) * time.Millisecond).String()
 	if millis > 0 {

@@ -1,4 +1,4 @@
-// Package status implements `redraft status`: it prints the assessment of package overview, and waits until all is well.
+// Package status implements `redraft status`: it prints package overview's assessment, and can wait until the cluster is healthy.
 package status
 
 import (
@@ -25,7 +25,7 @@ const (
 	ExitTimeout  = 4 // the cluster was still not healthy after Options.Wait
 )
 
-// pollInterval is the pause between two looks at the cluster.
+// pollInterval is the pause between two polls of the cluster.
 const pollInterval = 250 * time.Millisecond
 
 // Options say what Run does.
@@ -38,7 +38,7 @@ type Options struct {
 	Progress io.Writer     // gets a line whenever the reason for waiting changes
 }
 
-// Run prints the state of a cluster, and returns the exit status. It returns an error if its last look at the cluster has failed.
+// Run prints the state of a cluster, and returns the exit status. It returns an error if the last attempt to fetch the state failed.
 func Run(ctx context.Context, o Options) (exit int, err error) {
 	c, err := o.await(ctx)
 	if err != nil {
@@ -74,7 +74,7 @@ func obstacle(c *overview.Cluster) string {
 	return c.Pending
 }
 
-// await looks at the cluster until it is healthy or the time is up, and returns the last result. The node may be restarting, so most errors
+// await polls the cluster until it is healthy or the time is up, and returns the last result. The node may be restarting, so most errors
 // are a reason to wait.
 func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 	deadline := time.Now().Add(o.Wait)

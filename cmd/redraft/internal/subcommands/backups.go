@@ -27,18 +27,18 @@ func backupCommand(env *cli.Env) cli.Command {
 		Details: "The backup contains every write that the cluster has acknowledged. You can take it from any node, as a user who is allowed " +
 			"to run RAFT BACKUP.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			where := remote.AddFlags(env, flags)
-			where.AddAddress("from", "127.0.0.1:6379")
+			connFlags := remote.AddFlags(env, flags)
+			connFlags.AddAddress("from", "127.0.0.1:6379")
 			timeout := flags.Duration("timeout", 10*time.Minute,
 				"timeout for each reply; the first reply has to wait for the node to take a snapshot")
 			retries := flags.Int("retries", 5, "how many times to start over if a node fails or the cluster has no majority")
-			return func(args []string) error { return takeBackup(env, where, *timeout, *retries, args) }
+			return func(args []string) error { return takeBackup(env, connFlags, *timeout, *retries, args) }
 		},
 	}
 }
 
 // takeBackup fetches a backup from a node, and writes it to the file in args.
-func takeBackup(env *cli.Env, where *remote.Flags, timeout time.Duration, retries int, args []string) error {
+func takeBackup(env *cli.Env, connFlags *remote.Flags, timeout time.Duration, retries int, args []string) error {
 	switch {
 	case len(args) == 0:
 		return errors.New("no file given; for example: redraft backup -p 6379 backup.rdb")
@@ -49,7 +49,7 @@ func takeBackup(env *cli.Env, where *remote.Flags, timeout time.Duration, retrie
 	case args[0] == "-":
 		return errors.New("a backup is read back to check it, so it cannot go to the standard output: name a file")
 	}
-	from, err := where.Server()
+	from, err := connFlags.Server()
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,8 @@ func takeBackup(env *cli.Env, where *remote.Flags, timeout time.Duration, retrie
 	}
 	ctx, stop := env.Interruptible()
 	defer stop()
-	err = (&download{env: env, connect: from.Connect, timeout: timeout, retries: retries}).run(ctx, args[0])
+	d := &download{env: env, connect: from.Connect, timeout: timeout, retries: retries}
+	err = d.run(ctx, args[0])
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -96,9 +97,9 @@ func (d *download) run(ctx context.Context, path string) error {
 }
 
 func (d *download) attempt(ctx context.Context, path string) error {
-	soon, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
+	connectCtx, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
 	defer cancel()
-	conn, err := d.connect(soon)
+	conn, err := d.connect(connectCtx)
 	if err != nil {
 		d.transient = d.client != nil // otherwise the address or the password is probably wrong
 		return err

@@ -32,7 +32,8 @@ func (p *Program) Main(args []string) (status int) {
 // dispatch runs a subcommand, or a node if args do not start with one.
 func (p *Program) dispatch(args []string) error {
 	if len(args) > 0 {
-		switch sub, ok := cli.Find(p.Commands(), args[0]); {
+		sub, ok := cli.Find(p.Commands(), args[0])
+		switch {
 		case ok && p.isConfigFile(args):
 			p.Notef("warning: %s is taken for the configuration file of that name, not for the subcommand; write ./%[1]s\n", args[0])
 		case ok:
@@ -99,7 +100,8 @@ func (p *Program) subcommandAdvice(word string) string {
 // isConfigFile reports whether args, which begin with the name of a subcommand, would have started a node before that subcommand existed.
 // Such a command line keeps its meaning. The file must contain a directive; otherwise `redraft version > version` would start a node.
 func (p *Program) isConfigFile(args []string) bool {
-	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"} // these names never meant a file
+	// These names have always meant a subcommand, never a file.
+	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"}
 	if info, err := os.Stat(args[0]); err != nil || !info.Mode().IsRegular() || slices.Contains(reserved, args[0]) {
 		return false
 	}

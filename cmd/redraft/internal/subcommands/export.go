@@ -22,7 +22,7 @@ import (
 // exitIncomplete is the exit status of an export that has written a file without the keys of some groups.
 const exitIncomplete = 2
 
-// export is the command line of redraft export.
+// export holds the options of redraft export.
 type export struct {
 	program *Program
 	dirs    []string
@@ -55,10 +55,11 @@ func (e *export) define(flags *pflag.FlagSet) cli.Run {
 // check checks the flags and the arguments.
 func (e *export) check(args []string) error {
 	const example = "; for example: redraft export --dir data --before-flush last before.rdb"
+	modesGiven := e.point.given() + countTrue(e.list, e.flush != "")
 	switch {
 	case len(e.dirs) == 0:
 		return errors.New("name the directory of a node with --dir" + example)
-	case e.point.given()+countTrue(e.list, e.flush != "") != 1:
+	case modesGiven != 1:
 		return errors.New("give one of --list, --before-flush, --to-time, --to-index (1 or more) and --to-latest" + example)
 	case e.list && len(args) > 0:
 		return errors.New("--list writes no file")
@@ -147,7 +148,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	return nil
 }
 
-// rebuild returns the state that the flags name, and lines about it that continue "cluster ID".
+// rebuild returns the state that the flags select, and a description of it, which is printed after "cluster ID".
 func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, description string, err error) {
 	if e.flush == "" {
 		state, err = r.to(ctx, e.point)

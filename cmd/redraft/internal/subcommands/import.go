@@ -53,7 +53,7 @@ func (f *transferFlags) options() (transfer.Options, error) {
 	return f.optionsWith(source)
 }
 
-// optionsWith returns the options for a source, which is zero for files.
+// optionsWith returns the options for a source. For an import from files, source is the zero Endpoint.
 func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Options, err error) {
 	o.Source = source
 	o.Target, err = f.target.Target(o.Source, targetPasswordVariable)
@@ -110,7 +110,10 @@ func defineImport(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 
 func (f *importFlags) run(args []string) error {
 	o, files, err := f.sources(args)
-	if err = cmp.Or(err, f.check(len(files) > 0)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := f.check(len(files) > 0); err != nil {
 		return err
 	}
 	if len(files) > 0 || f.keepExisting {
@@ -147,7 +150,8 @@ func isAddress(source string) bool {
 
 // check returns an error for wrong values, and for flags that make no sense together.
 func (f *importFlags) check(fromFiles bool) error {
-	switch copiesChanges := f.follow || f.changes != transfer.ByAuto; {
+	copiesChanges := f.follow || f.changes != transfer.ByAuto
+	switch {
 	case !slices.Contains([]string{transfer.ByAuto, transfer.ByEvents, transfer.ByComparing}, f.changes):
 		return errors.New("--changes takes auto, events or compare")
 	case slices.ContainsFunc(f.selection.Databases, func(db int) bool { return db < 0 }):
@@ -212,7 +216,8 @@ func importData(env *cli.Env, o transfer.ImportOptions, follow bool) error {
 // After a call of awaitStop, the first SIGINT does not end ctx: it closes the channel that awaitStop has returned.
 func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancelCause(env.Context)
-	signals, stop := make(chan os.Signal, 1), make(chan struct{})
+	signals := make(chan os.Signal, 1)
+	stop := make(chan struct{})
 	stopSignals := env.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	var following atomic.Bool
 	go func() {
@@ -230,11 +235,13 @@ func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan s
 			return
 		}
 	}()
-	return ctx, func() <-chan struct{} {
+	awaitStop = func() <-chan struct{} {
 		following.Store(true)
 		env.Notef("all keys are copied, and changes are followed. To finish, stop the writes to the source, and then press Ctrl-C\n")
 		return stop
-	}, func() { cancel(nil) }
+	}
+	release = func() { cancel(nil) }
+	return ctx, awaitStop, release
 }
 
 func compareCommand(env *cli.Env) cli.Command {
@@ -244,14 +251,14 @@ func compareCommand(env *cli.Env) cli.Command {
 		Details: "Otherwise, it lists the keys that differ. " + targetHelp,
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			common := newTransferFlags(env, flags, "with")
-			most := flags.Int("show", 100, "maximum `number` of differences to list; all of them are counted")
-			return func([]string) error { return compareData(env, common, *most) }
+			maxShown := flags.Int("show", 100, "maximum `number` of differences to list; all of them are counted")
+			return func([]string) error { return compareData(env, common, *maxShown) }
 		},
 	}
 }
 
-// compareData succeeds if a cluster has the same data as another server. It names up to most differences.
-func compareData(env *cli.Env, common *transferFlags, most int) error {
+// compareData succeeds if a cluster has the same data as another server. It prints up to maxShown differences.
+func compareData(env *cli.Env, common *transferFlags, maxShown int) error {
 	o, err := common.options()
 	if err != nil {
 		return err
@@ -259,7 +266,7 @@ func compareData(env *cli.Env, common *transferFlags, most int) error {
 	shown := 0
 	c, err := transfer.Compare(env.Context, o, func(difference string) {
 		shown++
-		if shown <= most {
+		if shown <= maxShown {
 			env.Printf("%s\n", difference)
 		}
 	})

@@ -30,7 +30,7 @@ func pingCommand(env *cli.Env) cli.Command {
 	}
 }
 
-// pinger is the command line of redraft ping.
+// pinger holds the options of redraft ping.
 type pinger struct {
 	env               *cli.Env
 	server            remote.Server
@@ -39,24 +39,24 @@ type pinger struct {
 }
 
 func (p *pinger) define(flags *pflag.FlagSet) cli.Run {
-	where := remote.AddFlags(p.env, flags)
+	connFlags := remote.AddFlags(p.env, flags)
 	flags.BoolVar(&p.ready, "ready", false,
 		"also fail if the node cannot serve clients because it was removed, has not caught up, or cannot reach a majority")
 	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
 	flags.DurationVar(&p.wait, "wait", 0, "keep retrying for this long; a wrong password fails immediately")
 	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "timeout for connecting and getting the reply")
-	return func([]string) error { return p.run(where) }
+	return func([]string) error { return p.run(connFlags) }
 }
 
 // run succeeds if the node is running. A node that asks for a password or is in protected mode also counts as running.
-func (p *pinger) run(where *remote.Flags) (err error) {
+func (p *pinger) run(connFlags *remote.Flags) (err error) {
 	if p.wait < 0 {
 		return errors.New("--wait must not be negative")
 	}
 	if p.timeout <= 0 {
 		return errors.New("--timeout must be positive, such as 5s")
 	}
-	p.server, err = where.Server()
+	p.server, err = connFlags.Server()
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,9 @@ func (p *pinger) run(where *remote.Flags) (err error) {
 
 // repeat checks the node until the check succeeds, the time is up, or the node definitely rejects the password.
 func (p *pinger) repeat() error {
-	for end, said := time.Now().Add(p.wait), ""; ; {
+	end := time.Now().Add(p.wait)
+	lastPrinted := ""
+	for {
 		err := p.attempt()
 		if err == nil || !time.Now().Before(end) {
 			return err
@@ -79,8 +81,8 @@ func (p *pinger) repeat() error {
 				return err
 			}
 		}
-		if text := cmdline.OneLine(err.Error()); text != said {
-			said = text
+		if text := cmdline.OneLine(err.Error()); text != lastPrinted {
+			lastPrinted = text
 			p.env.Notef("waiting: %s\n", text)
 		}
 		awake := p.env.Sleep(pingPause)
@@ -120,7 +122,8 @@ func (p *pinger) attempt() error {
 			return err
 		}
 	} else if p.safeToStop {
-		// The password only adds names to the reason. It may be another user's, so a refusal must not hide the answer.
+		// Logging in only makes the reply name the nodes involved. The password from the environment may be another user's, so a
+		// failed login is ignored.
 		_ = p.server.Login(c)
 	}
 	if p.ready || !p.safeToStop {
@@ -153,7 +156,7 @@ func probe(env *cli.Env, c *client.Conn, ready bool) error {
 	}
 	answer, err := c.Do("PING")
 	switch {
-	case refusesClient(err):
+	case refusesClient(err): // the node is running
 	case hasCode(err, "LOADING"):
 		return withWaitReason(c, err)
 	case errors.Is(err, io.EOF):

@@ -33,7 +33,7 @@ type groupReport struct {
 	hasSlots        bool
 }
 
-// checkPrevious returns nil if the node at the other end of c can be stopped.
+// checkPrevious returns nil if the version 0.1 node at the other end of c can be stopped.
 func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	if err := p.server.Login(c); err != nil {
 		return err
@@ -72,18 +72,19 @@ func reportedVoters(number int64, g groupReport, first, second map[string]map[in
 	if own, ok := first[g.leader][number]; !ok || own.applied < 0 {
 		return nil
 	}
-	var mark int64
+	var highestApplied int64
 	for _, groups := range first {
-		mark = max(mark, groups[number].applied)
+		highestApplied = max(highestApplied, groups[number].applied)
 	}
 	for _, addr := range g.voters {
 		v := cluster.Voter{ID: addr, Name: addr, State: cluster.VoterCurrent}
-		switch own, ok := second[addr][number]; {
+		own, ok := second[addr][number]
+		switch {
 		case !ok:
 			v.State = cluster.VoterSilent
 		case own.applied < 0:
 			v.State = cluster.VoterNoCopy
-		case own.applied < mark:
+		case own.applied < highestApplied:
 			v.State = cluster.VoterBehind
 		}
 		voters = append(voters, v)
@@ -131,7 +132,7 @@ func ownAddress(c *client.Conn) (string, error) {
 	return "", cmp.Or(err, client.ErrProtocol)
 }
 
-// readGroups returns the reply to RAFT GROUPS by the groups' numbers. It always has group 0.
+// readGroups returns the reply to RAFT GROUPS by group number. The result always includes group 0.
 func readGroups(c *client.Conn) (map[int64]groupReport, error) {
 	answer, err := c.Do("RAFT", "GROUPS")
 	list, _ := answer.([]any)

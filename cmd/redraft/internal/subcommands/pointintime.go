@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// pointInTime is the command line of redraft restore.
+// pointInTime holds the options of redraft restore.
 type pointInTime struct {
 	program  *Program
 	from     []string

@@ -20,7 +20,7 @@ import (
 
 // This file contains the code that restore and export share.
 
-// pointFlags name an earlier state.
+// pointFlags are the flags that select a point in the cluster's history.
 type pointFlags struct {
 	time, index string
 	latest      bool
@@ -130,10 +130,10 @@ func (r *rebuild) applied(group int, index uint64, timestamp int64) {
 
 func (r *rebuild) close() {
 	r.stopLoading()
-	_ = os.RemoveAll(r.Dir) // its name says that it is temporary
+	_ = os.RemoveAll(r.Dir) // if this fails, the name still marks the directory as temporary
 }
 
-// describeGroups says how far each group was brought, in lines that continue "cluster ID".
+// describeGroups says up to which entry each group was restored. The text is printed after "cluster ID".
 func describeGroups(groups []backup.Result) string {
 	describe := func(g backup.Result) string {
 		return fmt.Sprintf("up to entry %d of %s: %s, and %d entries.\n", g.Index, g.Time.Format(backup.TimeLayout),

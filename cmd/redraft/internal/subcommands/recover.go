@@ -57,7 +57,7 @@ func (p *Program) recoverCluster(args []string) error {
 	case "":
 		p.Printf(advice, survey.ClusterID)
 		return nil
-	case survey.ClusterID:
+	case survey.ClusterID: // confirmed
 	default:
 		return fmt.Errorf("--force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
 	}
@@ -108,7 +108,7 @@ To do it, repeat this command with --force-new-cluster %s
 
 // stepsAfterCreation returns the last output of a command that has turned this node into a new cluster for other nodes to join.
 func stepsAfterCreation(c *config.Config) string {
-	if c.Int("bootstrap-expect") != 0 { // it needs --join, and never creates a cluster alone
+	if c.Int("bootstrap-expect") != 0 { // such a node needs --join, and never creates a cluster alone
 		return "Start it and the other nodes with their usual flags, the others with empty directories.\n"
 	}
 	return `Start it with its usual flags, without --join this time.

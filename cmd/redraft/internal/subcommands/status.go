@@ -25,14 +25,14 @@ func statusCommand(env *cli.Env) cli.Command {
 			flags.DurationVar(&o.Wait, "wait", 0,
 				"wait up to this long until writes succeed, all nodes are up and caught up, new nodes have become voters, and nothing is moving")
 			timeout := flags.Duration("timeout", 10*time.Second, "timeout for each reply from the node")
-			where := remote.AddFlags(env, flags)
-			return func([]string) error { return runStatus(env, where, *timeout, o) }
+			connFlags := remote.AddFlags(env, flags)
+			return func([]string) error { return runStatus(env, connFlags, *timeout, o) }
 		},
 	}
 }
 
-func runStatus(env *cli.Env, where *remote.Flags, timeout time.Duration, o status.Options) error {
-	server, err := where.Server()
+func runStatus(env *cli.Env, connFlags *remote.Flags, timeout time.Duration, o status.Options) error {
+	server, err := connFlags.Server()
 	switch {
 	case err != nil:
 		return err

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
 )
 
-// Program is the command redraft, without the parts that need a process of their own.
+// Program is the redraft program, without the parts that need a process of their own.
 type Program struct {
 	*cli.Env
 	Version string

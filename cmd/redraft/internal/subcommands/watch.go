@@ -25,16 +25,16 @@ func topCommand(env *cli.Env) cli.Command {
 		Name: "top", Usage: "[-h HOST] [-p PORT]",
 		Summary: "watch a cluster in the terminal: nodes, charts, events, clients and keys",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			where := remote.AddFlags(env, flags)
+			connFlags := remote.AddFlags(env, flags)
 			timeout := flags.Duration("timeout", 3*time.Second, "timeout for connecting")
-			return func([]string) error { return runTop(env, where, *timeout) }
+			return func([]string) error { return runTop(env, connFlags, *timeout) }
 		},
 	}
 }
 
 // runTop shows a node and its cluster in the terminal. A timeout of 0 means no limit.
-func runTop(env *cli.Env, where *remote.Flags, timeout time.Duration) error {
-	server, err := where.Server()
+func runTop(env *cli.Env, connFlags *remote.Flags, timeout time.Duration) error {
+	server, err := connFlags.Server()
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 // version is the version that the nodes of the tests report.
 const version = "test"
 
-// Program returns the path of the command redraft. The first test that asks for it builds it, unless it is up to date.
+// Program returns the path of the redraft binary. The first test that asks for it builds it, unless it is up to date.
 func (t *T) Program() string {
 	t.Helper()
 	path, err := buildProgram()
@@ -107,7 +107,7 @@ func programName() string {
 	return "redraft" + strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "")
 }
 
-// build returns the path of a program in .cache/e2e, which the tests of all packages share. They call update one at a time.
+// build returns the path of a program in .cache/e2e, which the tests of all packages share. A file lock serializes their calls to update.
 func build(name string, update func(path string) error) (string, error) {
 	path, err := filepath.Abs(filepath.Join(Repository, ".cache", "e2e", name))
 	if err != nil {
@@ -127,7 +127,7 @@ func build(name string, update func(path string) error) (string, error) {
 	return path, update(path)
 }
 
-// goBuild builds the command from the module in source, as make does. Go does not link it again if path is up to date.
+// goBuild builds redraft from the source tree in the directory source, as make does. Go does not link it again if path is up to date.
 func goBuild(source, path, version string, flags ...string) error {
 	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.version=" + version, "-o", path}
 	cmd := exec.Command("go", slices.Concat(args, flags, []string{"./cmd/redraft"})...)

@@ -55,7 +55,7 @@ func NewContainer(t *T, limit int) *Container {
 }
 
 // memoryCgroup returns the directory of a cgroup whose children can have memory limits. In version 1 it is the cgroup of this process. In
-// version 2 only the root may have both processes and such children, so it is usually a parent.
+// version 2 only the root may have both processes and such children, so the result is usually an ancestor of this process's cgroup.
 func memoryCgroup() (dir string, isV1 bool, err error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -90,7 +90,7 @@ func (c *Container) set(name string, value int) error {
 	return errors.Join(err, f.Close())
 }
 
-// Start implements Machine. A shell enters the cgroup and then becomes the program, so that all the program's memory counts.
+// Start implements Machine. A shell enters the cgroup and then execs the program, so that all the program's memory counts.
 func (c *Container) Start(cmd *exec.Cmd) error {
 	const enter = `echo $$ >"$0/cgroup.procs" && exec "$@"`
 	cmd.Args = slices.Concat([]string{"sh", "-c", enter, c.dir, cmd.Path}, cmd.Args[1:])

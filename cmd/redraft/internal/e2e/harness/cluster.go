@@ -57,8 +57,8 @@ func (t *T) IdenticalNodes() []*Node {
 // PatientFlags set long timeouts, so that a busy machine does not cause elections.
 var PatientFlags = []string{"--profile", "wan"}
 
-// AvoidElections adds to flags a heartbeat timeout that a busy machine rarely exceeds. A sharded cluster has many leaders, and an election
-// in any group may legitimately cause an error for a client, or a lost message for a subscriber.
+// AvoidElections returns args plus a heartbeat timeout that a busy machine rarely exceeds. A sharded cluster has many leaders,
+// and an election in any group may legitimately cause an error for a client, or a lost message for a subscriber.
 func AvoidElections(args ...string) []string {
 	timeout := "1500"
 	if RaceDetector {

@@ -129,16 +129,16 @@ func (p *Node) Expect(keys, want []string) {
 	if len(values) != len(keys) {
 		p.T.Fatalf("%s: MGET of %d keys returned %d values", p.Name, len(keys), len(values))
 	}
-	missing := 0
+	mismatches := 0
 	for i, v := range values {
 		if v != want[i] {
-			missing++
-			if missing < 4 {
+			mismatches++
+			if mismatches < 4 {
 				p.T.Errorf("%s: %s is %v, want %s", p.Name, keys[i], v, want[i])
 			}
 		}
 	}
-	if missing > 0 {
-		p.T.Fatalf("%s: %d of %d keys have wrong values", p.Name, missing, len(keys))
+	if mismatches > 0 {
+		p.T.Fatalf("%s: %d of %d keys have wrong values", p.Name, mismatches, len(keys))
 	}
 }

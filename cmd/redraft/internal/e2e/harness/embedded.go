@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// startEmbedded executes a command line of redraft in this process, with the output and the exit status of the real command. If that
+// startEmbedded runs a redraft command line in this process, with the output and the exit status of the real command. If that
 // starts a node, startEmbedded waits until the node has opened its directory and its ports.
 func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
 	proc := newFakeProcess()
@@ -49,7 +49,7 @@ func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
 	return r
 }
 
-// embeddedProgram returns the command redraft for a process that has additional environment variables. The caller sets RunNode.
+// embeddedProgram returns the redraft program for a fake process with additional environment variables. The caller sets RunNode.
 func (t *T) embeddedProgram(proc *fakeProcess, variables []string, stdout, stderr io.Writer) *subcommands.Program {
 	env := &cli.Env{Context: proc.ctx, Stdout: stdout, Stderr: stderr, Getenv: lookupIn(slices.Concat(t.env, variables)), Notify: proc.notify}
 	if t.simulation != nil {
@@ -58,7 +58,7 @@ func (t *T) embeddedProgram(proc *fakeProcess, variables []string, stdout, stder
 	return &subcommands.Program{Env: env, Version: version, UntilSignal: proc.untilSignal}
 }
 
-// SimulatedProgram returns the command redraft, for a test that changes its environment before it runs a subcommand. The test must use
+// SimulatedProgram returns the redraft program, for a test that changes its environment before it runs a subcommand. The test must use
 // [AlwaysSimulated].
 func (t *T) SimulatedProgram(stdout, stderr io.Writer) *subcommands.Program {
 	proc := newFakeProcess()

@@ -14,7 +14,7 @@ func (p *Node) AsInProduction() *Node {
 	return p
 }
 
-// NotifyIfEmpty kills a node, and removes its directory.
+// Emptied kills a node and removes its directory. At its next start, the node waits to be contacted, as it would in production.
 func (p *Node) Emptied() *Node {
 	p.T.Helper()
 	p.Kill()

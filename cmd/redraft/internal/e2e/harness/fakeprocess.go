@@ -36,7 +36,7 @@ func (p *fakeProcess) onKill(kill func() error) {
 	p.kill = kill
 }
 
-// notify is cli.Env.Notify.
+// notify implements cli.Env.Notify.
 func (p *fakeProcess) notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +48,7 @@ func (p *fakeProcess) notify(c chan<- os.Signal, signals ...os.Signal) (stop fun
 	}
 }
 
-// untilSignal is subcommands.Program.UntilSignal. It ignores further signals.
+// untilSignal implements subcommands.Program.UntilSignal. It ignores further signals.
 func (p *fakeProcess) untilSignal() context.Context {
 	ctx, end := context.WithCancelCause(p.ctx)
 	signals := make(chan os.Signal, 1)

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// Repository is the top directory of the repository, seen from a package of tests.
+// Repository is the top directory of the repository, relative to the running test's package.
 var Repository = findRepository()
 
 func findRepository() string {

@@ -30,14 +30,14 @@ func (g Group) String() string {
 func (p *Node) Groups() (groups []Group, err error) {
 	answer, err := p.Ask("RAFT", "GROUPS")
 	list, _ := answer.([]any)
-	for _, one := range list {
-		g := Group{Number: int(client.Field(one, "group").(int64)), Home: client.Field(one, "home").(string),
-			Leader:  client.Field(one, "leader").(string),
-			Members: SortedTexts(client.Field(one, "members")), Voters: SortedTexts(client.Field(one, "voters")),
-			Leaving: SortedTexts(client.Field(one, "leaving")),
-			Term:    client.Field(one, "term").(int64), Applied: client.Field(one, "applied").(int64), Keys: client.Field(one, "keys").(int64)}
-		err = errors.Join(err, g.Slots.UnmarshalText([]byte(client.Field(one, "slots").(string))),
-			g.Incoming.UnmarshalText([]byte(client.Field(one, "incoming").(string))))
+	for _, group := range list {
+		g := Group{Number: int(client.Field(group, "group").(int64)), Home: client.Field(group, "home").(string),
+			Leader:  client.Field(group, "leader").(string),
+			Members: SortedTexts(client.Field(group, "members")), Voters: SortedTexts(client.Field(group, "voters")),
+			Leaving: SortedTexts(client.Field(group, "leaving")),
+			Term:    client.Field(group, "term").(int64), Applied: client.Field(group, "applied").(int64), Keys: client.Field(group, "keys").(int64)}
+		err = errors.Join(err, g.Slots.UnmarshalText([]byte(client.Field(group, "slots").(string))),
+			g.Incoming.UnmarshalText([]byte(client.Field(group, "incoming").(string))))
 		groups = append(groups, g)
 	}
 	return groups, err
@@ -70,7 +70,7 @@ func (c *SpreadCluster) Home(p *Node) Group {
 	return c.Find("the home "+p.Name, func(g Group) bool { return g.Home == p.Addr })
 }
 
-// ForeignHome returns a node whose home group has no copy at p.
+// ForeignHome returns a node whose home group has no copy on p.
 func (c *SpreadCluster) ForeignHome(p *Node) *Node {
 	c.T.Helper()
 	return c.Node(c.Find("no copy at "+p.Name, func(g Group) bool { return !slices.Contains(g.Members, p.Addr) }).Home)

@@ -10,9 +10,9 @@
 //		…
 //	}
 //
-// Choose the first that will do of [Simulated], [Loopback] and [Processes]. Each runs the test in parallel with others. Nodes take the same
-// arguments in all three, and with REDRAFT_PROCESSES=1 they are processes. A test in real time fails unless it shows that it needs real
-// time: see [T.NeedsRealTime].
+// Use [Simulated] if possible, otherwise [Loopback], and [Processes] as a last resort. Each runs the test in parallel with
+// others. Nodes take the same arguments in all three, and with REDRAFT_PROCESSES=1 they are processes. A test in real time fails
+// unless it shows that it needs real time: see [T.NeedsRealTime].
 package harness
 
 import (
@@ -46,7 +46,7 @@ type simulation struct {
 	nextPort int
 }
 
-// subtest takes the place of a subtest, which synctest does not allow.
+// subtest emulates testing.T.Run, which synctest does not allow.
 type subtest struct {
 	name     string
 	cleanups []func()
@@ -79,8 +79,9 @@ func awaitTurn() (end func()) {
 	return func() { <-turns }
 }
 
-// simulationTurns has room for as many simulations as may run at once. A simulation never waits in real time, and its nodes keep more than
-// one CPU busy. More simulations would therefore not finish sooner; they would compete for the caches, and need more memory.
+// simulationTurns is a semaphore that limits how many simulations run at once. A simulation never waits in real time, and its
+// nodes keep more than one CPU busy. More simulations would therefore not finish sooner; they would compete for the caches, and
+// need more memory.
 var simulationTurns = sync.OnceValue(func() chan struct{} { return make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)) })
 
 // SimulatedAlone is like AlwaysSimulated, but no other test of the package runs at the same time. That is for tests that measure the heap.

@@ -17,7 +17,7 @@ func (p *Node) LogText() string {
 	return string(b[min(int64(len(b)), p.from):])
 }
 
-// Logs returns a function that returns nil if the output of the current run contains a text.
+// Logs returns a condition for redistest.Eventually, which holds once the output of the current run contains a text.
 func (p *Node) Logs(text string) func() error {
 	return func() error {
 		p.ExpectRunning()

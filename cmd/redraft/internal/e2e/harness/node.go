@@ -21,7 +21,7 @@ import (
 type Node struct {
 	T       *T
 	Name    string
-	Bin     string // the program; empty for a node of this version, which the test's runner starts
+	Bin     string // the program; empty for a node of this version, started in or out of process, as the test chose
 	Level   uint64 // the newest feature level that it announces, or 0 for this version's; needs [AlwaysSimulated]
 	Args    []string
 	Env     []string    // variables in addition to those of the test
@@ -37,7 +37,7 @@ type Node struct {
 	from int64 // the offset in Log at which the output of that run begins
 }
 
-// A run is the time from a start of a node to its end.
+// A run is one execution of a node, from its start to its exit.
 type run struct {
 	pid    int // 0 for a node in the process of the test
 	signal func(os.Signal) error
@@ -61,7 +61,7 @@ func (t *T) NewNode(name string, args ...string) *Node {
 	port := t.FreePort()
 	base := []string{"--port", port, "--raft-port", t.FreePort(), "--dir", dir}
 	if !Nightly() {
-		// A small log has small segments, and reading the last segment is most of the work of a start.
+		// A small log has small segments, and reading the last segment takes most of the startup time.
 		base = append(base, "--max-log-bytes", "16mb")
 	}
 	return &Node{T: t, Name: name, Args: append(base, args...), Addr: "127.0.0.1:" + port, Log: dir + ".log"}
@@ -89,7 +89,7 @@ func (p *Node) Start() *Node {
 	return p
 }
 
-// launch begins a run, which ends with the test at the latest.
+// launch starts a run. If it is still going when the test ends, it is killed.
 func (p *Node) launch(args []string, stdout, stderr io.Writer) *run {
 	p.T.Helper()
 	start := p.startProcess

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Machine is a place for processes that has a network of its own.
+// Machine is an environment, such as a container, in which a test can start processes and connect to them.
 type Machine interface {
 	client.Dialer
 	// Start starts a process there.

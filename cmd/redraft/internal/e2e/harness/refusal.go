@@ -9,28 +9,28 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// Refused runs a command of redraft that must fail. The exit status must be 1, and the standard error must be one line that contains all
+// Refused runs a redraft command that must fail. The exit status must be 1, and the standard error must be one line that contains all
 // of words.
 func Refused(t *T, args []string, words ...string) {
 	t.Helper()
-	_, said, status := t.Redraft(args...)
-	checkRefusal(t, args, status, said, words)
+	_, stderr, status := t.Redraft(args...)
+	checkRefusal(t, args, status, stderr, words)
 }
 
 // RefusedCommand is like Refused for a process that the test has prepared.
 func RefusedCommand(t *T, cmd *exec.Cmd, words ...string) {
 	t.Helper()
-	_, said, status := t.output(cmd, redistest.Timeout)
-	checkRefusal(t, cmd.Args[1:], status, said, words)
+	_, stderr, status := t.output(cmd, redistest.Timeout)
+	checkRefusal(t, cmd.Args[1:], status, stderr, words)
 }
 
-// RefusedWith is like Refused for a start of the node with more flags.
+// RefusedWith is like Refused, but starts the node with additional flags.
 func (p *Node) RefusedWith(flags []string, words ...string) {
 	p.T.Helper()
-	var said strings.Builder
+	var stderr strings.Builder
 	args := slices.Concat(p.Args, flags)
-	status := p.await(p.launch(args, io.Discard, &said))
-	checkRefusal(p.T, args, status, said.String(), words)
+	status := p.await(p.launch(args, io.Discard, &stderr))
+	checkRefusal(p.T, args, status, stderr.String(), words)
 }
 
 func checkRefusal(t *T, args []string, status int, line string, words []string) {

@@ -28,10 +28,10 @@ func LatestRelease() Release {
 	return all[len(all)-1]
 }
 
-// UpgradeTests reports whether all tests of upgrades are to run, as in `make test-upgrade` and in the nightly run.
+// UpgradeTests reports whether all upgrade tests should run, as in `make test-upgrade` and in the nightly run.
 func UpgradeTests() bool { return os.Getenv("REDRAFT_UPGRADE") == "1" || Nightly() }
 
-// OldProgram returns the path of the command redraft of a release. A build takes minutes, so the test is skipped unless [UpgradeTests] is
+// OldProgram returns the path of a release's redraft binary. A build takes minutes, so the test is skipped unless [UpgradeTests] is
 // true. Only the nightly run builds releases before the latest. If the repository does not have the commit, the test is skipped too, but
 // fails in CI.
 func (t *T) OldProgram(release Release) string {

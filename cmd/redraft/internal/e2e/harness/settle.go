@@ -15,9 +15,9 @@ const SettleTimeout = 2 * redistest.Timeout
 
 // Settle waits until the controllers have nothing left to do, and all running nodes have the same map:
 //
-//   - No slots are to move. In a sharded cluster, group 0 has none.
+//   - No slots are waiting to move. In a sharded cluster, group 0 has no slots.
 //   - Each running node has a home group and leads it, or is drained and in no data group. This does not hold for read-only replicas.
-//   - Each data group has a running leader. Its voters are its members, three if possible, and those that run have caught up.
+//   - Each data group has a running leader. It has three members if possible, all are voters, and the running ones have caught up.
 func (c *SpreadCluster) Settle() {
 	c.T.Helper()
 	for deadline := time.Now().Add(SettleTimeout); ; time.Sleep(50 * time.Millisecond) {
@@ -33,7 +33,7 @@ func (c *SpreadCluster) Settle() {
 	}
 }
 
-// Unsettled returns what Settle waits for, or nil.
+// Unsettled returns an error that says what Settle is still waiting for, or nil if the cluster has settled.
 func (c *SpreadCluster) Unsettled() error {
 	var epoch any
 	running := c.Running()
@@ -68,7 +68,7 @@ func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
 	isUsable := func(p *Node) bool {
 		return p != nil && !slices.Contains(draining, p.Addr) && !slices.Contains(p.Args, "--replica")
 	}
-	runs := func(addr string) bool { return slices.Contains(c.Running(), c.Node(addr)) }
+	isRunning := func(addr string) bool { return slices.Contains(c.Running(), c.Node(addr)) }
 	usable := len(slices.DeleteFunc(c.Running(), func(p *Node) bool { return !isUsable(p) }))
 	if !groups[0].Slots.IsEmpty() || isUsable(p) != slices.ContainsFunc(groups, func(g Group) bool { return g.Home == p.Addr }) {
 		return errors.New("group 0 has slots, or the node's home group is yet to be added or dropped")
@@ -78,7 +78,7 @@ func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
 		case len(g.Leaving) > 0 || !slices.Equal(g.Members, g.Voters) || len(g.Members) < min(3, usable),
 			slices.ContainsFunc(g.Members, func(addr string) bool { return !isUsable(c.Node(addr)) }):
 			return fmt.Errorf("the members of %v are changing", g)
-		case !runs(g.Leader), g.Home == "", runs(g.Home) && g.Leader != g.Home:
+		case !isRunning(g.Leader), g.Home == "", isRunning(g.Home) && g.Leader != g.Home:
 			return fmt.Errorf("%v is not led by its home", g)
 		case slices.Contains(g.Members, p.Addr) != (g.Applied >= 0):
 			return fmt.Errorf("the copy of %v is yet to catch up, or to be dropped", g)

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// SpreadCluster is a cluster that is spread over several groups, or is going to be. Only the goroutine of the test may use it.
+// SpreadCluster is a cluster that is sharded, or is about to be. Only the goroutine of the test may use it.
 type SpreadCluster struct {
 	T     *T
 	Args  []string // the flags of every node
@@ -19,7 +19,7 @@ type SpreadCluster struct {
 	Added int      // how many nodes have been added so far
 }
 
-// StartUnspread starts a cluster of n nodes with flags, which has only group 0.
+// StartUnspread starts an unsharded cluster of n nodes with the given flags.
 func (t *T) StartUnspread(n int, args ...string) *SpreadCluster {
 	t.Helper()
 	args = AvoidElections(args...)

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// Redraft runs the command redraft to completion, and returns its output and its exit status. In simulated time the command runs in this
-// process, and otherwise in its own.
+// Redraft runs a redraft command to completion, and returns its output and its exit status. In simulated time the command runs in this
+// process, and otherwise in a separate process.
 func (t *T) Redraft(args ...string) (stdout, stderr string, status int) {
 	t.Helper()
 	if t.simulation == nil {

@@ -14,7 +14,7 @@ type Terminal struct {
 	socket string
 }
 
-// StartTerminal runs a command line of the shell in a terminal.
+// StartTerminal runs a shell command in a terminal.
 func StartTerminal(t *T, line string) *Terminal {
 	t.Helper()
 	RequirePrograms(t, "tmux")
@@ -24,7 +24,7 @@ func StartTerminal(t *T, line string) *Terminal {
 	return term
 }
 
-// Tmux runs a command of tmux, and returns its output.
+// Tmux runs a tmux command, and returns its output.
 func (term *Terminal) Tmux(args ...string) string {
 	term.t.Helper()
 	out, errs, status := term.t.Execute(nil, "tmux", append([]string{"-u", "-f", "/dev/null", "-S", term.socket}, args...)...)

@@ -43,7 +43,8 @@ func LeaderBesidesLast(t *T, nodes []*Node) (at int) {
 	return at
 }
 
-// AwaitLeaderShown waits until an overview shows the current leader of the running nodes, its election, and all of want.
+// AwaitLeaderShown waits until the text returned by overview shows the running nodes' current leader, its election, and every
+// string in want.
 func AwaitLeaderShown(t *T, running []*Node, overview func() string, want ...string) {
 	t.Helper()
 	redistest.Eventually(t, "the overview", func() error {

@@ -110,7 +110,7 @@ func (w *Wire) Read() error {
 
 // readLong records a reply whose first line contains a number.
 func (w *Wire) readLong(kind byte, n int64) error {
-	parts := int(n)
+	elements := int(n)
 	switch kind {
 	case ':':
 		w.Out.Int(n)
@@ -136,18 +136,18 @@ func (w *Wire) readLong(kind byte, n int64) error {
 			w.Out.NullArray()
 			return nil
 		}
-		w.Out.Array(parts)
+		w.Out.Array(elements)
 	case '~':
-		w.Out.Set(parts)
+		w.Out.Set(elements)
 	case '>':
-		w.Out.Push(parts)
+		w.Out.Push(elements)
 	case '%':
-		w.Out.Map(parts)
-		parts *= 2
+		w.Out.Map(elements)
+		elements *= 2
 	default:
 		return fmt.Errorf("a reply begins with the unknown type %q", kind)
 	}
-	for range parts {
+	for range elements {
 		if err := w.Read(); err != nil {
 			return err
 		}

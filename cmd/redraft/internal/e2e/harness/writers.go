@@ -195,7 +195,7 @@ func (w *Writers) Verify(t *T, p *Node) {
 	if s, ok := got.(string); ok {
 		_, err = fmt.Sscan(s, &n)
 	}
-	if least, most := w.counted.Load(), w.started.Load(); err != nil || n < least || n > most {
-		t.Errorf("%s: the counter is %v (error %v), but %d increments were acknowledged and %d sent", p.Name, got, err, least, most)
+	if acked, sent := w.counted.Load(), w.started.Load(); err != nil || n < acked || n > sent {
+		t.Errorf("%s: the counter is %v (error %v), but %d increments were acknowledged and %d sent", p.Name, got, err, acked, sent)
 	}
 }

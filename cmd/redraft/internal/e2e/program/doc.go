@@ -1,3 +1,3 @@
-// Package program tests the command redraft as a process: its configuration, signals, limits, full disks and TLS, and the subcommands dev
+// Package program tests the redraft binary as a process: its configuration, signals, limits, full disks and TLS, and the subcommands dev
 // and ping.
 package program
