@@ -26,8 +26,8 @@ func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, 
 	return inspect.ScanLengths(m.core(), number, cursor, visit)
 }
 
-// AwaitedKeys counts distinct keys: those that clients watch, those for which the blocking writes of a node's clients wait, and those among
-// the latter whose deletion ends the wait.
+// AwaitedKeys returns three counts of distinct keys. watched is the keys that clients WATCH, awaited is the keys on which the
+// given node's clients are blocked in a write, and needed is the awaited keys whose deletion would unblock a client.
 func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
 	return inspect.AwaitedKeys(m.core(), node)
 }
@@ -94,7 +94,7 @@ func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, f
 // ErrReloadTwice is returned by Reload if keep is set and the state is not empty.
 var ErrReloadTwice = inspect.ErrReloadTwice
 
-// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. keep stands for the option NOFLUSH.
+// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. keep corresponds to the NOFLUSH option.
 func (m *Machine) Reload(keep bool) error { return inspect.Reload(m.core(), keep) }
 
 // TestSketches runs PFSELFTEST, with elements that depend on seed.

@@ -30,13 +30,14 @@ func (m *Machine) ConcernsAllGroups(item []byte) bool { return m.core().Concerns
 // MayTravel reports whether a read may be proposed together with the writes around it in a pipeline; see logitem.Header.Travels.
 func MayTravel(spec *command.Spec) bool { return machine.MayTravel(spec) }
 
-// Refusal returns an item that only replies with an error: that the disks are full if disks is set, and otherwise that memory is.
+// Refusal returns an item that only replies with an error: "disks full" if disks is set, and otherwise "out of memory".
 func Refusal(disks bool) []byte { return machine.Refusal(disks) }
 
-// RefusalWith is like Refusal, but takes the text of the error. A text other than those of Refusal needs LevelSizes.
+// RefusalWith is like Refusal, but takes the text of the error. Any text that Refusal does not use requires LevelSizes.
 func RefusalWith(text string) []byte { return machine.RefusalWith(text) }
 
-// NeedsLimit reports whether the leader should wrap an item with Limited. If it also calls AdmitShort, it wraps the result of that.
+// NeedsLimit reports whether the leader should wrap an item with Limited. If the leader also calls AdmitShort, it wraps
+// AdmitShort's result.
 func (m *Machine) NeedsLimit(item []byte) bool { return admission.NeedsLimit(m.core(), item) }
 
 // AdmitShort returns what to propose in place of an item while the leader is out of memory or, if disks is set, out of disk space. It

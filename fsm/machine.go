@@ -21,7 +21,7 @@ func NewDataMachine(group int) *Machine {
 	return (*Machine)(machine.NewForDataGroup(components.Catalog(), group))
 }
 
-// NewSibling returns an empty machine for a group, whose scripts can call the same commands as those of m.
+// NewSibling returns an empty machine for a group, which shares m's table of the commands that scripts can call.
 func (m *Machine) NewSibling(group int) (sibling *Machine) {
 	return (*Machine)(m.core().NewSibling(group))
 }

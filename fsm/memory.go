@@ -12,8 +12,8 @@ type MemoryUse = keyspace.MemoryUse
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
 
-// Room returns by how many bytes the fullest database may still grow. If that is negative, the leader must refuse commands that need
-// memory.
+// Room returns how many bytes the fullest database may still grow by. If the result is negative, the leader must refuse commands
+// that need memory.
 func (m *Machine) Room() int64 { return m.core().Room() }
 
 // Tidy frees about the given number of cells of deleted values, and defragments memory. It reports whether work is left. Apply does the

@@ -50,9 +50,9 @@ const (
 // Observer is called for each keyspace event when it happens, under the machine's lock.
 type Observer = machine.Observer
 
-// Observe sets the function that chooses the Observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, with
-// ok false if it has none, and returns nil if no events are wanted. It is called under the machine's lock: now, and whenever the value may
-// have changed.
+// Observe sets the function that chooses the Observer of keyspace events. choose gets the cluster's value of
+// notify-keyspace-events, or ok false if the cluster has no value, and returns nil if no events are wanted. It is called under
+// the machine's lock: now, and whenever the value may have changed.
 func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
 	messages.Of(m.core()).Observe(choose)
 }

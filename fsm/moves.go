@@ -57,7 +57,7 @@ func CancelArrival(a Attempt) []byte { return moves.CancelArrival(a) }
 // Seal returns the item with which a data group that owns no slots stops accepting them for good; see ownership.State.Seal.
 func Seal() []byte { return moves.Seal() }
 
-// Fence returns the item after which the group numbered to refuses all attempts of an abandoned source; see ownership.State.Fence.
+// Fence returns the item after which the target group (to) rejects all attempts from an abandoned source; see ownership.State.Fence.
 func Fence(source, to int, known uint64) []byte { return moves.Fence(source, to, known) }
 
 // ParseFenced parses the reply to the item that Fence returns.
@@ -72,8 +72,8 @@ var ErrAttemptEnded = moves.ErrAttemptEnded
 // Send returns a Sender for an attempt whose Leave item this machine has applied. The caller must close it.
 func (m *Machine) Send(a Attempt) (*Sender, error) { return moves.Send(m.core(), a) }
 
-// SendSalvaged is like Send for a machine that no longer belongs to a group, and will apply no more entries. end has the number of keys and
-// the clock for the receipt.
+// SendSalvaged is like Send for a machine that no longer belongs to a group, and will apply no more entries. The result end
+// holds the key count and the clock for the receipt.
 func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
 	return moves.SendSalvaged(m.core(), a)
 }

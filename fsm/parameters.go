@@ -71,9 +71,9 @@ func (m *Machine) ImportMode() bool { return m.core().Settings().Data.ImportMode
 // Renames returns the current value of rename-command, or nil if no command is renamed.
 func (m *Machine) Renames() *command.Renames { return m.core().Settings().Renames }
 
-// MinReplicas returns the condition under which the leader accepts writes: it must have been in contact with at least this many followers
-// within this many seconds. least is 0 if there is no condition.
-func (m *Machine) MinReplicas() (least int, seconds int64) {
+// MinReplicas returns the condition under which the leader accepts writes: how many followers it must have heard from, and
+// within how many seconds. followers is 0 if there is no such requirement.
+func (m *Machine) MinReplicas() (followers int, seconds int64) {
 	return m.core().Settings().RequiredReplicas()
 }
 

@@ -17,8 +17,8 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return m.core().Read(elapsed, seed, calls)
 }
 
-// SetReadTimeout limits how long a large read waits for its turn while the queue does not move. after returns a channel that receives when
-// a fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+// SetReadTimeout limits how long a large read waits in a queue that is not advancing. The after function returns a channel that
+// receives when the given fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
 	m.core().SetReadTimeout(after)
 }

@@ -56,8 +56,9 @@ func (m *Machine) HintScript(spec *command.Spec, args [][]byte) (h ScriptHint) {
 	return scripts.HintScript(m.core(), spec, args)
 }
 
-// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If it failed only because the same command
-// came before it, as when a client sends FUNCTION LOAD to every master, AnswerRepeated writes the successful reply to out and returns true.
+// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If it failed only because an
+// identical command had already run, as when a client sends FUNCTION LOAD to every master, AnswerRepeated writes the successful
+// reply to out and returns true.
 func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
 	return m.core().AnswerRepeated(spec, args, out)
 }

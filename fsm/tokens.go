@@ -9,8 +9,8 @@ import (
 // A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
 type Token = tokens.Token
 
-// NewTokenFor returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. Token.Add must
-// follow.
+// NewTokenFor returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. The
+// caller must then call Token.Add.
 func NewTokenFor(name []byte, user string, identity uint64) Token {
 	return tokens.NewToken(name, user, identity)
 }

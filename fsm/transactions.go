@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// Transaction returns the item of an EXEC, which applies items unless a watched key has changed. watched comes from Vouch. author may be
-// nil.
+// Transaction returns the item of an EXEC, which applies items unless a watched key has changed. watched is the result of
+// Machine.Vouch. author may be nil.
 func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
 	return transactions.Transaction(author, watched, items)
 }
@@ -33,8 +33,8 @@ func (m *Machine) CountWatched(w *watch.Watcher) int {
 	return transactions.Of(m.core()).CountWatched(w)
 }
 
-// Vouch returns the keys that w watches, encoded for Transaction. same is false if one of them has changed or expired.
-func (m *Machine) Vouch(w *watch.Watcher) (watched []byte, same bool) {
+// Vouch returns the keys that w watches, encoded for Transaction. unchanged is false if one of them has changed or expired.
+func (m *Machine) Vouch(w *watch.Watcher) (watched []byte, unchanged bool) {
 	return transactions.Of(m.core()).Vouch(w)
 }
 

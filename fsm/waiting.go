@@ -51,7 +51,7 @@ func (m *Machine) Deadlines(node string) int { return waiting.Deadlines(m.core()
 // A Waiter is a client of this node that waits for the answer to a blocking command.
 type Waiter = waiting.Waiter
 
-// Await registers a waiter. It must be called before the command is proposed, and Leave must follow.
+// Await registers a waiter. It must be called before the command is proposed, and the caller must call Leave afterwards.
 func (m *Machine) Await(w *Waiter) { waiting.Of(m.core()).Await(w) }
 
 // Sent tells the machine that the waiter's command is part of the entry at index, which this node may not have applied yet.

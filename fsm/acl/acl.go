@@ -68,14 +68,14 @@ func (l *Users) Add(u *User) {
 		l.list = append(l.list, u) // the usual case: users are added in order
 		return
 	}
-	if i, there := l.find(u.name); there {
+	if i, found := l.find(u.name); found {
 		l.list[i] = u
 	} else {
 		l.list = slices.Insert(l.list, i, u)
 	}
 }
 
-// Without returns a list without the named users, and how many of these existed. It never removes the default
+// Without returns a list without the named users, and how many of them existed. It never removes the default
 // user.
 func (l *Users) Without(names ...string) (*Users, int) {
 	gone := setOf(names)

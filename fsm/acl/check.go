@@ -84,9 +84,9 @@ type invocation struct {
 	spec   *command.Spec
 	args   [][]byte
 	place  Place
-	room   [8]command.KeyRef
+	room   [8]command.KeyRef // backing array for keys, which saves an allocation
 	keys   []command.KeyRef
-	found  bool
+	found  bool // keys has been computed
 	budget Budget
 
 	inexact        bool // see CheckScriptInexact
@@ -159,11 +159,11 @@ func (p *pattern) grants(read, write bool) bool {
 	return (p.read || !read) && (p.write || !write)
 }
 
-func (s *selector) allowsKey(key []byte, flags command.KeyFlags, left *Budget) bool {
+func (s *selector) allowsKey(key []byte, flags command.KeyFlags, budget *Budget) bool {
 	read, write := keyAccess(flags)
-	for i := 0; i < len(s.keys) && *left >= 0 && !s.allKeys; i++ {
+	for i := 0; i < len(s.keys) && *budget >= 0 && !s.allKeys; i++ {
 		p := &s.keys[i]
-		if p.grants(read, write) && left.match(p.text, key) {
+		if p.grants(read, write) && budget.match(p.text, key) {
 			return true
 		}
 	}
@@ -172,23 +172,22 @@ func (s *selector) allowsKey(key []byte, flags command.KeyFlags, left *Budget) b
 
 // allowsChannel reports whether a channel may be used. A channel pattern is allowed only if it is literally one of the
 // user's patterns.
-func (s *selector) allowsChannel(channel []byte, isPattern bool, left *Budget) bool {
+func (s *selector) allowsChannel(channel []byte, isPattern bool, budget *Budget) bool {
 	if isPattern && !s.allChannels {
-		*left -= Budget(len(s.channels))
-		return *left >= 0 && slices.Contains(s.channels, string(channel))
+		*budget -= Budget(len(s.channels))
+		return *budget >= 0 && slices.Contains(s.channels, string(channel))
 	}
-	for i := 0; i < len(s.channels) && *left >= 0; i++ {
-		if left.match(s.channels[i], channel) {
+	for i := 0; i < len(s.channels) && *budget >= 0; i++ {
+		if budget.match(s.channels[i], channel) {
 			return true
 		}
 	}
 	return s.allChannels
 }
 
-// AllowsChannel reports whether the user may subscribe to a channel, or to a pattern of channels. It subtracts the
-// cost from left.
-func (u *User) AllowsChannel(channel []byte, isPattern bool, left *Budget) bool {
-	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(channel, isPattern, left) })
+// AllowsChannel reports whether the user may subscribe to a channel, or to a pattern of channels. It subtracts the cost from budget.
+func (u *User) AllowsChannel(channel []byte, isPattern bool, budget *Budget) bool {
+	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(channel, isPattern, budget) })
 }
 
 // CanReadAllKeys reports whether one selector allows a command and also reading every key. That is required for
@@ -210,9 +209,8 @@ func (u *User) canReadAllKeys(a *invocation) bool {
 	})
 }
 
-// KeepsChannels reports whether the user may still subscribe to everything that an earlier version of it could. It
-// compares only the patterns themselves, so it may return false even though the new ones match everything that the old
-// ones did.
+// KeepsChannels reports whether the user may still subscribe to everything that earlier, a previous version of the user, could. It
+// compares only the patterns themselves, so it may return false even though the new patterns match everything that the old ones did.
 func (u *User) KeepsChannels(earlier *User) bool {
 	now := map[string]bool{}
 	for i := range u.selectors {
@@ -237,15 +235,15 @@ func (u *User) KeepsChannels(earlier *User) bool {
 }
 
 // CheckScript decides whether a script that runs as a user may run a command. It returns the error for the script,
-// or "" if the command may run. A user that no longer exists may run nothing. CheckScript subtracts the cost from
-// left; if that is negative afterwards, there is no decision.
-func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return Script{User: user, Place: firstDatabase()}.Check(l, spec, args, left)
+// or "" if the command may run. A user that no longer exists may run nothing. CheckScript subtracts the cost from budget; if the
+// budget is negative afterwards, the decision is meaningless.
+func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, budget *Budget) (v Decision, problem string) {
+	return Script{User: user, Place: firstDatabase()}.Check(l, spec, args, budget)
 }
 
 // CheckScriptInexact is like CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
-func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return Script{User: user, Place: firstDatabase(), Inexact: true}.Check(l, spec, args, left)
+func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, budget *Budget) (v Decision, problem string) {
+	return Script{User: user, Place: firstDatabase(), Inexact: true}.Check(l, spec, args, budget)
 }
 
 // Script describes a running script, so that its commands can be checked.
@@ -259,7 +257,7 @@ type Script struct {
 }
 
 // Check is like Users.CheckScript for any database and wording.
-func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
+func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, budget *Budget) (v Decision, problem string) {
 	u := l.Named(s.User)
 	if u == nil {
 		u = NewUser(s.User, 0, false)
@@ -267,8 +265,8 @@ func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget)
 	if u.unrestricted && spec.DynamicKeysOption(args) == "" { // saves the allocation below
 		return v, ""
 	}
-	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters, budget: *left}
-	defer func() { *left = a.budget }()
+	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters, budget: *budget}
+	defer func() { *budget = a.budget }()
 	v = u.check(a)
 	if v.Reason != Allowed {
 		return v, s.Wording.inScript(v.Reason, s.User, spec.FullName())

@@ -35,7 +35,7 @@ type databases struct {
 	numbers []int // sorted, and never changed; empty unless limited
 }
 
-// IsDatabaseRule reports whether a word is a rule about databases. Versions below feature level 9 do not know these.
+// IsDatabaseRule reports whether a word is a rule about databases. Versions below feature level 9 do not support such rules.
 func IsDatabaseRule(word string) bool {
 	return word == allDatabases || word == noDatabases || strings.HasPrefix(word, someDatabases)
 }
@@ -47,8 +47,8 @@ func (u *User) LimitsDatabases() bool {
 
 // set applies a rule about databases. It replaces all earlier ones.
 func (d *databases) set(word string) error {
-	list, some := strings.CutPrefix(word, someDatabases)
-	if !some {
+	list, isList := strings.CutPrefix(word, someDatabases)
+	if !isList {
 		*d = databases{limited: word == noDatabases}
 		return nil
 	}
@@ -107,9 +107,9 @@ func (d *databases) check(a *invocation) Decision {
 			return Decision{DeniedDatabase, i}
 		}
 	}
-	existing, _ := slices.BinarySearch(d.numbers, a.place.Databases)
-	lacksOne := a.spec.Spread.Scope == command.ScopeAllDatabases && existing < a.place.Databases
-	if lacksOne || usesSelected(a.spec) && !d.has(a.place.DB) {
+	allowedCount, _ := slices.BinarySearch(d.numbers, a.place.Databases) // how many of the existing databases are allowed
+	needsAllButLacksOne := a.spec.Spread.Scope == command.ScopeAllDatabases && allowedCount < a.place.Databases
+	if needsAllButLacksOne || usesSelected(a.spec) && !d.has(a.place.DB) {
 		return Decision{Reason: DeniedDatabase}
 	}
 	return Decision{}

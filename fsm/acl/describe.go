@@ -68,7 +68,7 @@ func (n Notation) Describe(u *User) string {
 }
 
 // line returns the user as a line of an ACL file. Unlike the output of ACL LIST it is unambiguous: quotes and
-// parentheses have a meaning in a selector, and the pattern "*" alone means something else.
+// parentheses have a meaning in a selector, and "~*" would mean allkeys rather than one pattern among several.
 func (n Notation) line(u *User) string {
 	return "user " + u.name + " " + u.describe(n, style{key: pattern.word, inner: quoted})
 }
@@ -85,7 +85,7 @@ func quoted(word string) string {
 const quotedRule = `"+`
 
 // QuoteRule returns a rule as one word without white space, which Set and Load read back. Only a first argument can contain white space.
-// Such a rule is quoted, and has \x20 for a space: "+select|a\x20b". Any other text is returned as it is.
+// Such a rule is quoted, with \x20 in place of each space: "+select|a\x20b". Any other text is returned as it is.
 func QuoteRule(rule string) string {
 	name, arg, _ := strings.Cut(rule, "|")
 	if !strings.HasPrefix(name, "+") || hasSpace(name) || !hasSpace(arg) {
@@ -220,14 +220,15 @@ const lastCountedLevel = 8
 // bestCategory returns a category in which most commands still need to be described. It prefers the category with the
 // fewest other commands, and breaks ties by the most commands that need to be described.
 func (sum *summary) bestCategory() (best command.Categories, ok bool) {
-	leastOff, mostOn := 0, 0
+	bestOff, bestOn := 0, 0
 	for c := command.Categories(1); c <= command.AnyCategory; c <<= 1 {
 		if sum.applied&c != 0 {
 			continue
 		}
-		on, off := 0, 0
+		on, off := 0, 0 // the category's commands that still need to be described, and its other commands
 		for i := range sum.specs {
-			switch e := &sum.specs[i]; {
+			e := &sum.specs[i]
+			switch {
 			case e.categories&c == 0, e.spec.Level > lastCountedLevel:
 			case e.remaining != sum.base:
 				on++
@@ -235,11 +236,11 @@ func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 				off++
 			}
 		}
-		better := off < leastOff || off == leastOff && on > mostOn
+		better := off < bestOff || off == bestOff && on > bestOn
 		if on > off && (!ok || better) {
 			best = c
-			leastOff = off
-			mostOn = on
+			bestOff = off
+			bestOn = on
 			ok = true
 		}
 	}
@@ -260,7 +261,8 @@ func (sum *summary) describeCategory(c command.Categories) {
 	}
 }
 
-// appendSingle appends what the words so far do not say about the i-th command and its subcommands.
+// appendSingle appends a rule for the i-th command, and for each of its subcommands, unless the words so far already describe it
+// correctly.
 func (sum *summary) appendSingle(words []string, s *selector, i int) []string {
 	e := &sum.specs[i]
 	if e.spec.Level > sum.level {

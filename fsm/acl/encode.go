@@ -25,7 +25,9 @@ func (u *User) SameRights(other *User) bool {
 func (u *User) rightsWords() []string {
 	words := u.selectors[0].words()
 	for i := range u.selectors[1:] {
-		words = append(append(append(words, "("), u.selectors[i+1].words()...), ")")
+		words = append(words, "(")
+		words = append(words, u.selectors[i+1].words()...)
+		words = append(words, ")")
 	}
 	return words
 }
@@ -58,7 +60,7 @@ func AppendWords(dst []byte, words []string) []byte {
 	return dst
 }
 
-// CountWords returns the number of words that ReadWords finds, or that it finds before an error.
+// CountWords returns the number of words encoded in b. If b is malformed, it counts the words before the error.
 func CountWords(b []byte) (n int) {
 	r := wire.NewReader(b)
 	for ; r.Len() > 0; n++ {

@@ -22,8 +22,8 @@ func (n Notation) Text(l *Users) string {
 }
 
 // Load parses an ACL file, which consists of lines that begin with "user", comments and empty lines. If the file omits the
-// default user, that user may do everything. The error lists all mistakes in one line, with the messages of ACL LOAD, which
-// call the file path. channels is the parameter acl-pubsub-default: whether a new user may use all channels.
+// default user, that user may do everything. The error lists all mistakes in one line, in the words of ACL LOAD; path is used
+// only to name the file in them. channels is the parameter acl-pubsub-default: whether a new user may use all channels.
 func Load(path, text string, table *command.Table, channels bool) (*Users, error) {
 	l := &fileParser{path: path, table: table, channels: channels, users: &Users{}}
 	for i, line := range strings.Split(command.PlainText(text), "\n") {
@@ -81,7 +81,7 @@ func (l *fileParser) rules(u *User, args []string) {
 	if err != nil {
 		l.addError("%s:%d: Unmatched parenthesis in selector definition.", l.path, l.number)
 	}
-	told := false
+	reported := false
 	for _, m := range modifiers {
 		m = strings.Trim(m, "\t\r\n")
 		_, err := u.setOne(m, l.table, l.channels)
@@ -89,8 +89,8 @@ func (l *fileParser) rules(u *User, args []string) {
 		case err == nil:
 		case errors.Is(err, errUnknown):
 			l.addError("%s:%d: Error in applying operation '%s': %s. ", l.path, l.number, m, err)
-		case !told:
-			told = true
+		case !reported:
+			reported = true
 			l.addError("%s:%d: %s. ", l.path, l.number, err)
 		}
 	}

@@ -14,7 +14,7 @@ type index struct {
 	keyPositions  map[string]int // positions of patterns in selector.keys
 	channelSet    map[string]bool
 	rulePositions map[string]int   // positions of rules in selector.commands, by folded names; without the first rule
-	below         map[string][]int // for "config" the positions of rules such as "config|get", some of which may be removed
+	below         map[string][]int // maps "config" to the positions of rules such as "config|get"; may include removed rules
 	lastCategory  int              // position of the last rule about a category, or 0
 }
 
@@ -86,15 +86,15 @@ func (s *selector) remove(at int) {
 // lastBelow returns the position of the last rule about a part of a command, such as "config|get" for "config", or
 // 0.
 func (s *selector) lastBelow(name string) int {
-	places := s.index.below[name]
-	for len(places) > 0 && s.commands[places[len(places)-1]].name == "" {
-		places = places[:len(places)-1]
-		s.index.below[name] = places
+	positions := s.index.below[name]
+	for len(positions) > 0 && s.commands[positions[len(positions)-1]].name == "" {
+		positions = positions[:len(positions)-1]
+		s.index.below[name] = positions
 	}
-	if len(places) == 0 {
+	if len(positions) == 0 {
 		return 0
 	}
-	return places[len(places)-1]
+	return positions[len(positions)-1]
 }
 
 // finishChanges removes the index and the empty rules after the selector was changed.
@@ -108,14 +108,14 @@ func (s *selector) finishChanges() {
 // folded returns the same text for all names that strings.EqualFold considers equal.
 func folded(name string) string {
 	return strings.Map(func(c rune) rune {
-		least := c
+		smallest := c
 		for f := unicode.SimpleFold(c); f != c; f = unicode.SimpleFold(f) {
-			least = min(least, f)
+			smallest = min(smallest, f)
 		}
-		if 'A' <= least && least <= 'Z' {
-			least += 'a' - 'A' // most names are in lower case and do not change
+		if 'A' <= smallest && smallest <= 'Z' {
+			smallest += 'a' - 'A' // most names are in lower case and do not change
 		}
-		return least
+		return smallest
 	}, name)
 }
 

@@ -37,7 +37,7 @@ func (u *User) setOne(modifier string, table *command.Table, channels bool) ([]s
 	return words, err
 }
 
-// mergeSelectors joins the arguments of each selector in parentheses into one modifier. With reopens, a second opening
+// mergeSelectors joins the arguments of each selector in parentheses into one modifier. If reopens is set, a second opening
 // parenthesis discards the selector that is open, as in Redis 7.0.
 func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	var merged []string
@@ -162,7 +162,7 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	return sign + spec.FullName(), nil
 }
 
-// publicCommand returns the named command, unless it is internal. It also finds those that only Redis or Valkey have.
+// publicCommand returns the named command, unless it is internal. It also finds commands that only Redis or Valkey has.
 func publicCommand(table *command.Table, name string) *command.Spec {
 	spec := table.Named(name)
 	if spec == nil {

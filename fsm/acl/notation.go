@@ -24,14 +24,14 @@ type Notation struct {
 // summarized returns the Notation of Redis 7.0, with all commands of a table.
 func summarized(table *command.Table) Notation { return Notation{Table: table, Level: math.MaxUint64} }
 
-// Words converts the arguments of ACL SETUSER for a user to words. Errors and channels are as in User.Set.
+// Words converts the arguments of ACL SETUSER for a user to words. The errors and the channels parameter are as in User.Set.
 func (n Notation) Words(u *User, args []string, channels bool) ([]string, error) {
 	modifiers, err := mergeSelectors(args, !n.AsGiven)
 	if err != nil {
 		return nil, err
 	}
 	_, words, err := u.Set(modifiers, n.Table, channels)
-	if i := slices.IndexFunc(words, n.isLater); i >= 0 {
+	if i := slices.IndexFunc(words, n.needsHigherLevel); i >= 0 {
 		return nil, &ModifierError{words[i], errUnknown}
 	}
 	if err != nil || !n.AsGiven {
@@ -44,19 +44,19 @@ func (n Notation) Words(u *User, args []string, channels bool) ([]string, error)
 func (n Notation) CheckLevel(users *Users) error {
 	for _, u := range users.All() {
 		words := u.rightsWords()
-		if i := slices.IndexFunc(words, n.isLater); i >= 0 {
+		if i := slices.IndexFunc(words, n.needsHigherLevel); i >= 0 {
 			return fmt.Errorf("The rule '%s' of user '%s' needs a higher feature level; upgrade all nodes", QuoteRule(words[i]), u.Name())
 		}
 	}
 	return nil
 }
 
-// Rules about the commands up to acceptedLevel are accepted at any feature level, because a released version does so.
+// Rules about commands of a level up to acceptedLevel are accepted at any feature level, because a released version accepts them.
 const acceptedLevel = 5
 
-// isLater reports whether a word names a command or a category of a higher feature level. A node of an earlier version would store the rule,
-// but could not start with it in its ACL file.
-func (n Notation) isLater(word string) bool {
+// needsHigherLevel reports whether a word names a command or a category of a higher feature level. A node of an earlier version
+// would store the rule, but could not start with it in its ACL file.
+func (n Notation) needsHigherLevel(word string) bool {
 	if word[0] != '+' && word[0] != '-' || word[1:] == all {
 		return false
 	}
@@ -90,7 +90,7 @@ func movedToEnd(words []string) (moved []string) {
 
 // Flags returns a user's flags as ACL GETUSER shows them.
 func (n Notation) Flags(u *User) []string {
-	if n.AsGiven && u.sanitize == sanitizeUnsaid {
+	if n.AsGiven && u.sanitize == sanitizeUnset {
 		return append(u.Flags(), "sanitize-payload")
 	}
 	return u.Flags()
@@ -107,8 +107,8 @@ func (n Notation) commands(s *selector) (words []string) {
 	return words
 }
 
-// beyondSummary returns the rules about commands that a summary leaves out, but that a selector names: those of command.Absent, and
-// those of a higher feature level.
+// beyondSummary returns the rules about commands that a summary leaves out, but that a selector names: commands known only to
+// command.Absent, and commands of a higher feature level.
 func (n Notation) beyondSummary(s *selector) (words []string) {
 	done := map[string]bool{}
 	for _, r := range s.commands {

@@ -8,12 +8,12 @@ import (
 )
 
 // AllowsPrefixes reports whether one selector lets the user run a command in database 0, and use every key that has one of the prefixes.
-func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, use command.KeyFlags, left *Budget) bool {
+func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, use command.KeyFlags, budget *Budget) bool {
 	if u.unrestricted {
 		return true
 	}
-	a := &invocation{spec: spec, args: args, place: firstDatabase(), budget: *left}
-	defer func() { *left = a.budget }()
+	a := &invocation{spec: spec, args: args, place: firstDatabase(), budget: *budget}
+	defer func() { *budget = a.budget }()
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		denies := func(prefix string) bool { return !s.allowsPrefix(prefix, use, &a.budget) }
@@ -50,12 +50,12 @@ func (s *selector) readsAllOf(other *selector) bool {
 	return readable["*"] || !other.allKeys && !slices.ContainsFunc(other.keys, lost)
 }
 
-// allowsPrefix looks for a pattern that matches the prefix and ends with a star. That also matches every longer key.
-func (s *selector) allowsPrefix(prefix string, use command.KeyFlags, left *Budget) bool {
+// allowsPrefix reports whether a pattern matches the prefix and ends with a star. Such a pattern matches every key with that prefix.
+func (s *selector) allowsPrefix(prefix string, use command.KeyFlags, budget *Budget) bool {
 	read, write := keyAccess(use)
-	for i := 0; i < len(s.keys) && *left >= 0 && !s.allKeys; i++ {
+	for i := 0; i < len(s.keys) && *budget >= 0 && !s.allKeys; i++ {
 		p := &s.keys[i]
-		matches := left.match(p.text, []byte(prefix)) || p.text == "*" // as in Redis, a star does not match an empty string
+		matches := budget.match(p.text, []byte(prefix)) || p.text == "*" // "*" covers every prefix, even the empty one
 		if matches && p.grants(read, write) && endsWithStar(p.text) {
 			return true
 		}

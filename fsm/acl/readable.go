@@ -24,8 +24,8 @@ func (r Readable) Denied() bool { return len(r.selectors) == 0 }
 
 // Key reports whether the user may read a key of a database.
 func (r Readable) Key(db int, key []byte) bool {
-	left := Unlimited
-	return slices.ContainsFunc(r.selectors, func(s *selector) bool { return s.allowsDatabase(db) && s.allowsKey(key, command.Access, &left) })
+	budget := Unlimited
+	return slices.ContainsFunc(r.selectors, func(s *selector) bool { return s.allowsDatabase(db) && s.allowsKey(key, command.Access, &budget) })
 }
 
 // Database reports whether the user may use a database.

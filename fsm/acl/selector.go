@@ -87,14 +87,14 @@ func (s *selector) addKeys(word string) error {
 	case !ok:
 		return errSyntax
 	}
-	places := s.keyIndex().keyPositions
-	if i, there := places[p.text]; there {
+	positions := s.keyIndex().keyPositions
+	if i, found := positions[p.text]; found {
 		k := &s.keys[i]
 		k.read = k.read || p.read
 		k.write = k.write || p.write
 		return nil
 	}
-	places[p.text] = len(s.keys)
+	positions[p.text] = len(s.keys)
 	s.keys = append(s.keys, p)
 	return nil
 }
@@ -102,7 +102,7 @@ func (s *selector) addKeys(word string) error {
 // parsePattern reads ~pattern, %R~pattern, %W~pattern or %RW~pattern. As in Redis the tilde may be missing if the
 // pattern is empty.
 func parsePattern(word string) (p pattern, ok bool) {
-	if text, both := strings.CutPrefix(word, "~"); both {
+	if text, isReadWrite := strings.CutPrefix(word, "~"); isReadWrite {
 		return pattern{text, true, true}, !hasSpace(text)
 	}
 	access, text, _ := strings.Cut(word[1:], "~")
@@ -120,8 +120,8 @@ func parsePattern(word string) (p pattern, ok bool) {
 	return p, (p.read || p.write) && !hasSpace(text)
 }
 
-// word returns the word that adds the pattern. For "*" with full access the shortest form would mean something
-// else: that it is the only pattern.
+// word returns the word that adds the pattern. For "*" with full access, it avoids the short form "~*", which means allkeys and
+// would replace all other patterns.
 func (p pattern) word() string {
 	if p.read && p.write && p.text == "*" {
 		return "%RW~*"
@@ -147,8 +147,8 @@ func (s *selector) addChannels(text string) error {
 	case hasSpace(text):
 		return errSyntax
 	}
-	if there := s.channelIndex().channelSet; !there[text] {
-		there[text] = true
+	if known := s.channelIndex().channelSet; !known[text] {
+		known[text] = true
 		s.channels = append(s.channels, text)
 	}
 	return nil
@@ -175,11 +175,11 @@ func (s *selector) addCommand(r rule) {
 		return
 	}
 	x := s.commandIndex()
-	at, there := x.rulePositions[folded(r.name)] // the case of first arguments does not matter
-	if there && !r.isCategory() && s.commands[at].allow == r.allow && max(x.lastCategory, s.lastBelow(r.name)) < at {
-		return // no later rule is about the same commands; this keeps the order of first arguments
+	at, found := x.rulePositions[folded(r.name)] // the case of first arguments does not matter
+	if found && !r.isCategory() && s.commands[at].allow == r.allow && max(x.lastCategory, s.lastBelow(r.name)) < at {
+		return // the rule is already in effect; leaving it in place keeps the order of first arguments
 	}
-	if there {
+	if found {
 		s.remove(at)
 	}
 	for _, narrower := range x.below[r.name] {

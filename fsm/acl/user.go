@@ -30,7 +30,7 @@ type User struct {
 type sanitize byte
 
 const (
-	sanitizeUnsaid sanitize = iota
+	sanitizeUnset sanitize = iota
 	sanitizeSkip
 	sanitizeAlways
 )
@@ -90,7 +90,7 @@ func (u *User) CheckPassword(password []byte) bool {
 	return u.enabled && (u.nopass || found == 1)
 }
 
-// WithPassword returns the user with this as its only password, or with no password required if it is empty. For the
+// WithPassword returns a copy of the user whose only password is password. If password is empty, the copy needs no password. For the
 // default user that is the effect of the parameter requirepass.
 func (u *User) WithPassword(password string) *User {
 	next := u.clone()
@@ -125,7 +125,7 @@ func (u *User) clone() *User {
 	return &c
 }
 
-// finishChanges removes what is needed only for changes, and computes what follows from the rules.
+// finishChanges drops the temporary indexes and the removed entries, and computes the fields that derive from the rules.
 func (u *User) finishChanges() {
 	u.passwords = slices.DeleteFunc(u.passwords, func(p string) bool { return p == "" })
 	u.passwordPositions = nil
@@ -190,15 +190,15 @@ func (u *User) applyPassword(word string) error {
 	if !isHash(password) {
 		return errHash
 	}
-	at, there := u.placeOf(password)
+	at, found := u.placeOf(password)
 	switch {
 	case word[0] == '#':
 		u.nopass = false
-		if !there {
+		if !found {
 			u.passwordPositions[password] = len(u.passwords)
 			u.passwords = append(u.passwords, password)
 		}
-	case !there:
+	case !found:
 		return errNoPassword
 	default:
 		delete(u.passwordPositions, password)
@@ -207,16 +207,16 @@ func (u *User) applyPassword(word string) error {
 	return nil
 }
 
-// placeOf finds the hash of a password of a user that is being changed.
-func (u *User) placeOf(password string) (at int, there bool) {
+// placeOf returns the position of a password hash in u.passwords. u must be a user that is being changed.
+func (u *User) placeOf(password string) (at int, found bool) {
 	if u.passwordPositions == nil {
 		u.passwordPositions = make(map[string]int, len(u.passwords))
 		for i, p := range u.passwords {
 			u.passwordPositions[p] = i
 		}
 	}
-	at, there = u.passwordPositions[password]
-	return at, there
+	at, found = u.passwordPositions[password]
+	return at, found
 }
 
 // applyNext applies the first word, or a whole selector in parentheses, and returns the number of words used.

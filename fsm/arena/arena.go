@@ -21,7 +21,7 @@
 // it. Neither regions nor slabs move.
 //
 // For each cell size there are two lists of slabs with free cells: those that are at least half full, and the sparse ones.
-// Alloc uses the first list first. Sparse reports which cells should be moved, so that sparse slabs become empty.
+// Alloc prefers the fuller slabs. Sparse reports which cells should be moved, so that sparse slabs become empty.
 //
 // # Concurrency and checks
 //
@@ -123,7 +123,7 @@ func (a *Arena) Free(r Ref) {
 // until the cell is freed, and only while the caller holds the lock that protects the Arena.
 func (a *Arena) Bytes(r Ref) []byte {
 	s := a.slab(uint32(r) >> slabBits)
-	if poisoned && !a.readOnly { // the owner changes what the check reads
+	if poisoned && !a.readOnly { // a Reader skips the check, which would race with the Arena's owner
 		s.checkLive(uint16(r % slabGranules))
 	}
 	return s.cell(r)

@@ -32,7 +32,7 @@ func classOf(size int) (index int, granules uint16) {
 	}
 	doubling := bits.Len(uint(size-1)) - 1 - fineBits
 	step := fineCells / 8 << doubling
-	steps := (size - 1) / step // 8 to 15 full steps lie below the cell's size
+	steps := (size - 1) / step // from 8 to 15; the cell's size is one step more
 	return fineClasses + 8*doubling + steps - 8, uint16((steps + 1) * step / granule)
 }
 

@@ -11,7 +11,7 @@ type region [regionSlabs]slab
 // regionBytes is the size of a region: 24 bytes for each descriptor on a 64-bit machine.
 const regionBytes = regionSlabs * 24
 
-// fill says how full a slab is, and so in which list of its class it is.
+// fill says how full a slab is, which determines the list of its class that it is on.
 type fill uint8
 
 const (
@@ -38,7 +38,7 @@ type slab struct {
 	firstUnused uint16 // no cell at or after this position has ever been allocated
 }
 
-// fill compares the total size of live cells with the size of the slab, which needs no division. A remainder that is
+// fill returns how full the slab is. It compares sizes rather than cell counts, to avoid a division. A remainder that is
 // too small for a cell counts as empty.
 func (s *slab) fill() fill {
 	used := int(s.live) * int(s.granules)

@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// KeysMost is the maximum number of keys that all commands together may wait for, and bytesMost is the maximum total size of
+// KeysMost is the maximum number of keys that all commands together may wait for, and maxBytes is the maximum total size of
 // their items. One entry may unblock many commands, so their number contributes to the cost of an entry.
 const (
-	KeysMost  = 500_000
-	bytesMost = 256 << 20
+	KeysMost = 500_000
+	maxBytes = 256 << 20
 )
 
 // A Key is a key of one of the databases.
@@ -87,7 +87,7 @@ func New() *Commands {
 
 // HasRoom reports whether there is room for one more command with the given number of keys and item size.
 func (l *Commands) HasRoom(keys, bytes int) bool {
-	return l.byKey.Len()+keys <= KeysMost && l.bytes+bytes <= bytesMost
+	return l.byKey.Len()+keys <= KeysMost && l.bytes+bytes <= maxBytes
 }
 
 // Add adds a command after all others. No other command may have the same origin.
@@ -103,7 +103,8 @@ func (l *Commands) Add(c *Command) {
 		l.byDeadline.Set(c)
 	}
 	for _, k := range c.Keys {
-		if _, twice := l.byKey.Set(wait{k, c.process.id, c.arrival, c}); c.NeedsKey && !twice {
+		_, duplicate := l.byKey.Set(wait{k, c.process.id, c.arrival, c})
+		if c.NeedsKey && !duplicate {
 			l.needed[k]++
 		}
 	}
@@ -118,7 +119,8 @@ func (l *Commands) Remove(c *Command) {
 	delete(l.byOrigin, c.Origin)
 	l.byDeadline.Delete(c)
 	for _, k := range c.Keys {
-		if _, there := l.byKey.Delete(wait{k, c.process.id, c.arrival, c}); !there || !c.NeedsKey {
+		_, deleted := l.byKey.Delete(wait{k, c.process.id, c.arrival, c})
+		if !deleted || !c.NeedsKey {
 			continue
 		}
 		l.needed[k]--
@@ -140,13 +142,12 @@ func (l *Commands) Of(o logitem.Origin) *Command { return l.byOrigin[o] }
 // Awaited reports whether a command waits for a key, including commands whose process is away.
 func (l *Commands) Awaited(key Key) bool { return l.firstFrom(wait{Key: key}) != nil }
 
-// Next returns the next command that waits for a key, in order of arrival, or nil if there is none. It starts after the
-// command after, which may have been removed, or at the beginning if after is nil. Commands whose process is away are skipped
-// at no cost.
-func (l *Commands) Next(key Key, after *Command) (next *Command) {
+// Next returns the next command that waits for a key, in order of arrival, or nil if there is none. It resumes after prev, which
+// may have been removed, or starts at the beginning if prev is nil. Commands whose process is away are skipped at no cost.
+func (l *Commands) Next(key Key, prev *Command) (next *Command) {
 	from := wait{Key: key}
-	if after != nil {
-		from.arrival = after.arrival + 1
+	if prev != nil {
+		from.arrival = prev.arrival + 1
 	}
 	for _, p := range l.processes {
 		if p.away {
@@ -228,7 +229,7 @@ type Keys struct {
 
 // Add adds a key, unless it is already present.
 func (l *Keys) Add(key Key) {
-	if _, there := l.has[key]; there {
+	if _, found := l.has[key]; found {
 		return
 	}
 	if l.has == nil {

@@ -23,9 +23,9 @@ const (
 //	origin        as in items
 //	number        the deadline
 //	number        1 for NeedsKey, plus 2 if the client's process is away, plus 4 if Retry is not 0
-//	number        only with 4: Retry
-//	number        only if it is away: since when, in ms since the epoch; 0 if no entry has come since
-//	number        of keys; for each its database, a number, and its name, a byte string
+//	number        Retry, only if it is not 0
+//	number        only if the process is away: since when, in ms since the epoch; 0 if no entry has been applied since
+//	number        the key count; then, for each key, its database (a number) and its name (a byte string)
 //	item          up to the end
 func (c *Command) Append(dst []byte) []byte {
 	dst = c.Origin.Append(dst)

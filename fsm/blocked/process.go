@@ -26,8 +26,8 @@ const AwayMost = 10_000
 func (l *Commands) join(c *Command) {
 	p := l.process(c.Origin.Node, c.Origin.Incarnation)
 	if p == nil {
-		p = c.process
-		if p == nil { // otherwise the command comes from a snapshot
+		p = c.process // set only if the command was read from a snapshot, and its process is away
+		if p == nil {
 			p = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation}
 		}
 		p.id = c.arrival
@@ -102,8 +102,8 @@ func (l *Commands) Present() (nodes []string) {
 	return nodes
 }
 
-// Gone returns the commands whose processes have been away for AwayMost. now is the timestamp of the entry being applied. It must
-// be called for each entry: the first one after MarkAway starts the timer.
+// Gone returns the commands whose processes have been away for AwayMost. now is the timestamp of the entry being applied. Gone
+// must be called for each entry: the first call after MarkAway starts the timer.
 func (l *Commands) Gone(now int64) []*Command {
 	gone := false
 	for _, p := range l.processes {

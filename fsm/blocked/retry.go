@@ -34,7 +34,8 @@ func (r retries) add(c *Command) {
 }
 
 func (r retries) remove(c *Command) {
-	if _, there := r.byTime.Delete(c); !there {
+	_, deleted := r.byTime.Delete(c)
+	if !deleted {
 		return
 	}
 	for _, k := range c.Keys {

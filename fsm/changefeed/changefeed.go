@@ -42,7 +42,7 @@ type Move struct {
 // A Position holds what a consumer needs to start at the end of a group's feed.
 type Position struct {
 	Head
-	// Given is the number up to which the group's attempts have all ended, or have given their slots away.
+	// Given is an attempt number. Each of the group's attempts up to that number has ended, or has given its slots away.
 	Given uint64 `json:"given"`
 	// Taken holds, for each source, the last attempt whose slots the group may have taken.
 	Taken []Move `json:"taken,omitempty"`
@@ -70,5 +70,6 @@ type Page struct {
 // A Chooser says whether a key belongs in a Page. If more is false, the page ends as soon as it can.
 type Chooser func(key []byte) (wanted, more bool)
 
-// A SizeChooser says whether a Page has room for a key whose frames have size bytes. If not, the page ends before that key, and may be empty.
+// A SizeChooser says whether a Page has room for a key, given the size of its frames in bytes. If not, the page ends before that
+// key, and may be empty.
 type SizeChooser func(key []byte, size int64) (fits bool)

@@ -13,7 +13,7 @@ const (
 	frameHeader  = checksumSize + 2
 	maxPiece     = 1<<14 - 1
 	notFirst     = 1 << 14 // not the first frame of its record
-	notLast      = 1 << 15
+	notLast      = 1 << 15 // not the last frame of its record
 
 	// MaxFrame is the size of the longest frame.
 	MaxFrame = frameHeader + maxPiece

@@ -16,7 +16,7 @@ const MaxGroups = 1024
 // A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
 //
 // A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail in
-// that case. docs/internals/formats/cluster-map.md says which steps can do without it.
+// that case. docs/internals/formats/cluster-map.md says which steps don't need the epoch.
 type Change struct {
 	// IfEpoch, if not nil, is the epoch that the map must have. A new map has epoch 0.
 	IfEpoch *uint64 `json:"if_epoch,omitempty"`
@@ -86,8 +86,9 @@ type CancelMove struct {
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map
 // already has this attempt or a later one.
 //
-// It fails if the target was dropped or abandoned, and the slots stay where they were. After DropGroup that loses no write: either no map
-// has ever routed commands to the target, or it was sealed, and so cannot have taken the slots. After DropUnsealed or Abandon it may.
+// It fails if the target was dropped or abandoned, and the slots stay where they were. After DropGroup, this failure loses no
+// writes: either no map has ever routed commands to the target, or it was sealed, and so cannot have taken the slots. After
+// DropUnsealed or Abandon, writes may be lost.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`
@@ -121,7 +122,8 @@ func (c Change) Encode() []byte {
 // DecodeChange decodes the output of Change.Encode. It rejects unknown fields, so a new field needs a feature level, below which it
 // must be rejected with the same error.
 func DecodeChange(b []byte) (c Change, err error) {
-	if decodeStrictly(b, &c) != nil {
+	err = decodeStrictly(b, &c)
+	if err != nil {
 		return Change{}, errStep // the text of the library's error may differ between versions
 	}
 	return c, nil
@@ -241,7 +243,8 @@ func (m *Map) addGroup(a *AddGroup) error {
 }
 
 func (m *Map) dropGroup(number int, unsealed bool) error {
-	switch g := m.dataGroup(number); {
+	g := m.dataGroup(number)
+	switch {
 	case g == nil:
 		return ErrNoGroup
 	case !g.Slots.IsEmpty():

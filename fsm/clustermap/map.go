@@ -58,7 +58,7 @@ type Group struct {
 	// TakenAt is the index in the group's log at which it last took slots. A member that has not applied that entry may have stale
 	// keys in slots that have been elsewhere meanwhile.
 	TakenAt uint64 `json:"taken_at,omitempty"`
-	// LastAttempt is the number of the last attempt with which slots have moved away from this group.
+	// LastAttempt is the number of the last attempt that moved slots away from this group.
 	LastAttempt uint64 `json:"last_attempt,omitempty"`
 
 	// Home is the node that leads a data group whenever it is up; empty if there is none.
@@ -70,7 +70,7 @@ type Group struct {
 	// copies of the group.
 	Members []string `json:"members,omitempty"`
 	Leaving []string `json:"leaving,omitempty"`
-	// Vacated are the leaving nodes whose clients no longer use their copies. The leader waits for that before it removes a node that is up.
+	// Vacated are the leaving nodes whose clients no longer use their copies. The leader removes a running node only once it is listed here.
 	Vacated []string `json:"vacated,omitempty"`
 
 	// Status is what the leader of a data group last reported.
@@ -94,7 +94,7 @@ type Role struct {
 	ReplicaOf int `json:"replica_of,omitempty"`
 	// Draining is set if the node should hand over its slots and leave all data groups.
 	Draining bool `json:"draining,omitempty"`
-	// Claim are slots that should move to the node's home group as soon as the group can take slots.
+	// Claim holds the slots that should move to the node's home group as soon as the group can take slots.
 	Claim slots.Set `json:"claim,omitzero"`
 }
 

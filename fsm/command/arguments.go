@@ -4,11 +4,11 @@ import "github.com/redraftdb/redraft/fsm/command/usage"
 
 // arity returns the arity of a command whose name has the given number of words.
 func arity(words int, args []*usage.Argument) int {
-	least, most := usage.WordCount(args)
-	if least == most {
-		return words + least
+	minWords, maxWords := usage.WordCount(args)
+	if minWords == maxWords {
+		return words + minWords
 	}
-	return -(words + least)
+	return -(words + minWords)
 }
 
 // assignKeySpecs sets the KeySpec of each argument that is a key:

@@ -32,7 +32,7 @@ const (
 	// CatOnly is not a category. In a declaration it prevents the group from adding one, as for SORT, which is
 	// generic but not in @keyspace.
 	CatOnly
-	// CatModule is not a category either. It says that the group is that of a Module, and so is a further category.
+	// CatModule is not a category either. It marks a command of a Module, whose Group is then an additional category.
 	CatModule
 )
 
@@ -42,7 +42,7 @@ var categoryWords = [...]string{
 	"connection", "transaction", "scripting",
 }
 
-// groupCategory returns the category that follows from a group. ok is false if there is no such group. The
+// groupCategory returns the category that a group implies. ok is false if there is no such group. The
 // category of publish/subscribe follows from the flag instead, since PUBSUB HELP is not in it.
 func groupCategory(group string) (c Categories, ok bool) {
 	switch group {

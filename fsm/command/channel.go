@@ -50,8 +50,8 @@ func (c ChannelSpec) check(d *derived) error {
 	if use := c.Flags &^ ChannelPattern; use == 0 || use&(use-1) != 0 {
 		return errors.New("channels need exactly one of ChannelPublish, ChannelSubscribe and ChannelUnsubscribe")
 	}
-	_, most := usage.WordCount(d.args)
-	pastEnd := most != usage.Unbounded && (c.First > most || c.Last > most)
+	_, maxWords := usage.WordCount(d.args)
+	pastEnd := maxWords != usage.Unbounded && (c.First > maxWords || c.Last > maxWords)
 	if c.First < 1 || pastEnd {
 		return fmt.Errorf("there are no arguments %d to %d for channels", c.First, c.Last)
 	}

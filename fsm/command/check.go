@@ -71,14 +71,14 @@ func (k *KeySpec) check(d *derived) error {
 			return errors.New("keys need exactly one of RO, RW, OW and RM")
 		}
 	}
-	_, most := usage.WordCount(d.args)
-	words := 1
+	_, maxArgs := usage.WordCount(d.args)
+	words := 1 // the words of the command's name
 	if d.parent != nil {
 		words = 2
 	}
 	switch k.Begin.Kind {
 	case BeginIndex:
-		if k.Begin.Index < words || most != usage.Unbounded && k.Begin.Index >= words+most {
+		if k.Begin.Index < words || maxArgs != usage.Unbounded && k.Begin.Index >= words+maxArgs {
 			return fmt.Errorf("no argument has index %d", k.Begin.Index)
 		}
 	case BeginKeyword:
@@ -94,11 +94,11 @@ func (k *KeySpec) check(d *derived) error {
 	default:
 		return nil
 	}
-	return k.Find.check(k.Begin, words, most)
+	return k.Find.check(k.Begin, words, maxArgs)
 }
 
 // check returns an error if the keys would lie outside the arguments or the search would not end.
-func (f *FindKeys) check(b BeginSearch, words, most int) error {
+func (f *FindKeys) check(b BeginSearch, words, maxArgs int) error {
 	if f.Kind == FindUnknown {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (f *FindKeys) check(b BeginSearch, words, most int) error {
 		}
 		return nil
 	}
-	if b.Kind == BeginIndex && f.Last >= 0 && most != usage.Unbounded && b.Index+f.Last >= words+most {
+	if b.Kind == BeginIndex && f.Last >= 0 && maxArgs != usage.Unbounded && b.Index+f.Last >= words+maxArgs {
 		return fmt.Errorf("no argument has index %d", b.Index+f.Last)
 	}
 	return nil
@@ -121,7 +121,7 @@ func (f *FindKeys) check(b BeginSearch, words, most int) error {
 // key if there are specifications.
 func (s *Spec) checkKeyArguments(d *derived) error {
 	var err error
-	keys, found := 0, 0
+	keys, keySpecs := 0, 0
 	usage.Walk(d.args, "", func(a *usage.Argument, _ string) {
 		if a.Type != usage.Key {
 			return
@@ -133,10 +133,10 @@ func (s *Spec) checkKeyArguments(d *derived) error {
 	})
 	for i := range s.Keys {
 		if s.Keys[i].Flags&NotKey == 0 {
-			found++
+			keySpecs++
 		}
 	}
-	if err == nil && found > 0 && keys == 0 {
+	if err == nil && keySpecs > 0 && keys == 0 {
 		err = errors.New("there are key specs, but the usage line has no key")
 	}
 	return err

@@ -2,9 +2,9 @@ package command
 
 import "strings"
 
-// Absent returns a command of Redis or Valkey that no Table of a node lists, by its full name in upper or lower case, or nil. Files
-// that were written for those servers may name it, in ACL rules and in rename-command. The result has only Name, which is the full
-// name, and categories.
+// Absent looks up a Redis or Valkey command that no node's Table lists, by its full name in any case. It returns nil for other
+// names. Files that were written for those servers may name it, in ACL rules and in rename-command. The result has only Name,
+// which is the full name, and categories.
 func Absent(name string) *Spec {
 	s := &Spec{Name: strings.ToLower(name)}
 	switch s.Name {

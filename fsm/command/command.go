@@ -127,7 +127,7 @@ type Spec struct {
 	// Spread says which groups of a sharded cluster run the command. The Scope of a container also applies to its subcommands.
 	Spread Spread
 
-	done *derived
+	done *derived // set by NewTable
 }
 
 // EarlierArity is the arity of a command below a feature level, in the convention of Spec.Arity.
@@ -146,7 +146,7 @@ const (
 	ByFunction                       // by the name of a function of a library: FCALL
 )
 
-// derived is what follows from a declaration. NewTable computes it once.
+// derived holds the data that is derived from a declaration. NewTable computes it once.
 type derived struct {
 	parent     *Spec            // the container of a subcommand, else nil
 	subs       map[string]*Spec // the subcommands of a container, by name
@@ -159,7 +159,7 @@ type derived struct {
 	categories Categories
 }
 
-// derive returns what follows from the declaration. Before NewTable has completed the Spec, each call computes it
+// derive returns the Spec's derived data. Before NewTable has completed the Spec, each call computes it
 // again, omitting what depends on the table.
 func (s *Spec) derive() *derived {
 	if s.done != nil {
@@ -169,8 +169,8 @@ func (s *Spec) derive() *derived {
 	return d
 }
 
-// compute derives what follows from the declaration of s, as a subcommand of parent or, if that is nil, as a
-// command. If the usage line is invalid, it returns the error together with what follows from the rest.
+// compute computes the derived data of s, as a subcommand of parent or, if parent is nil, as a command. If the usage line is
+// invalid, it returns the error along with the data that does not depend on that line.
 func (s *Spec) compute(parent *Spec) (*derived, error) {
 	d := &derived{parent: parent, full: s.Name}
 	words := 1

@@ -39,7 +39,7 @@ const (
 	MayReplicate
 	// NoMandatoryKeys: has keys, but is also valid without any.
 	NoMandatoryKeys
-	// Protected: enabled by its own configuration parameter only (DEBUG, MODULE).
+	// Protected: disabled unless its own configuration parameter enables it (DEBUG, MODULE).
 	Protected
 	// NoAsyncLoading: refused while a replica loads new data and still serves the old.
 	NoAsyncLoading

@@ -122,8 +122,8 @@ func (s *Spec) DynamicKeysOption(args [][]byte) (option string) {
 // first key.
 func (s *Spec) DeniedKeysOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	for i := range s.Keys {
-		if reaches := s.Keys[i].dynamicOption; reaches != nil {
-			return reaches(args, ownSlotAllowed)
+		if findOption := s.Keys[i].dynamicOption; findOption != nil {
+			return findOption(args, ownSlotAllowed)
 		}
 	}
 	return ""
@@ -214,8 +214,8 @@ func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 }
 
 // newKeyRun returns an invalid run if there would be no key or a key outside the arguments.
-func newKeyRun(first, last, step, args int) keyRun {
-	if first < 1 || last < first || last >= args || step < 1 {
+func newKeyRun(first, last, step, numArgs int) keyRun {
+	if first < 1 || last < first || last >= numArgs || step < 1 {
 		return invalidRun
 	}
 	return keyRun{first: first, last: last, step: step}
@@ -240,19 +240,18 @@ func (b *BeginSearch) after(args [][]byte) int {
 }
 
 // lastKey returns the index of the last key of a range that begins at first.
-func (f *FindKeys) lastKey(first, args int) int {
+func (f *FindKeys) lastKey(first, numArgs int) int {
 	switch {
 	case f.Last >= 0:
 		return first + f.Last
 	case f.Limit > 1:
-		return first + (args-first)/f.Limit + f.Last
+		return first + (numArgs-first)/f.Limit + f.Last
 	default:
-		return args + f.Last
+		return numArgs + f.Last
 	}
 }
 
-// keyCount reads a numkeys argument. It accepts what Redis accepts as an integer, digits without a leading zero,
-// up to 9 digits.
+// keyCount reads a numkeys argument. It accepts up to 9 digits, without a leading zero, which Redis also rejects.
 func keyCount(b []byte) (int, bool) {
 	leadingZero := len(b) > 1 && b[0] == '0'
 	if len(b) == 0 || len(b) > 9 || leadingZero {

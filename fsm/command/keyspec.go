@@ -77,7 +77,7 @@ type KeySpec struct {
 	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may mistake the value of an
 	// option for its keyword.
 	exactBegin func(args [][]byte) int
-	// dynamicOption returns what DeniedKeysOption returns. It is nil if no option does that.
+	// dynamicOption implements DeniedKeysOption. It is nil if no option makes the command read keys that are named by the data.
 	dynamicOption func(args [][]byte, ownSlotAllowed bool) (option string)
 	// actualFlags returns the flags that apply to an invocation. It is nil if they are always Flags.
 	actualFlags func(args [][]byte) KeyFlags

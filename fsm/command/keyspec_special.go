@@ -62,9 +62,9 @@ func BitfieldKey() []KeySpec {
 // SortROKeys declares the keys of SORT_RO: the one that is sorted, and those that BY and GET make from its
 // elements.
 func SortROKeys() []KeySpec {
-	made := UnknownKeys(RO|Access, "Keys of BY and GET are made from the elements that are sorted")
-	made[0].dynamicOption = sortDynamicOption
-	return Keys(OneKey(RO|Access), made)
+	patternKeys := UnknownKeys(RO|Access, "Keys of BY and GET are made from the elements that are sorted")
+	patternKeys[0].dynamicOption = sortDynamicOption
+	return Keys(OneKey(RO|Access), patternKeys)
 }
 
 // sortDynamicOption returns the first option of SORT that reads keys made from elements. As in Redis that is any
@@ -74,16 +74,17 @@ func sortDynamicOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	if ownSlotAllowed {
 		slot = int(Slot(args[1]))
 	}
-	counts := func(pattern []byte) bool {
+	isDenied := func(pattern []byte) bool {
 		return !ownSlotAllowed || string(pattern) != "#" && PatternSlot(pattern) != slot
 	}
 	for i := 2; i+1 < len(args); i++ {
-		switch word, pattern := args[i], args[i+1]; {
+		word, pattern := args[i], args[i+1]
+		switch {
 		case IsWord(word, "LIMIT"):
 			i += 2
-		case IsWord(word, "GET") && counts(pattern):
+		case IsWord(word, "GET") && isDenied(pattern):
 			return "GET"
-		case IsWord(word, "BY") && bytes.IndexByte(pattern, '*') >= 0 && counts(pattern):
+		case IsWord(word, "BY") && bytes.IndexByte(pattern, '*') >= 0 && isDenied(pattern):
 			return "BY"
 		case IsWord(word, "GET"), IsWord(word, "BY"), IsWord(word, "STORE"):
 			i++
@@ -141,7 +142,7 @@ func GeoRadiusKeys(options int) []KeySpec {
 // MigrateKeys declares the keys of MIGRATE: the third argument or, if that is empty, all arguments after KEYS. It
 // is an error to use both. The word KEYS may also be a user name or a password.
 func MigrateKeys() []KeySpec {
-	behind := func(args [][]byte) int {
+	afterKeysOption := func(args [][]byte) int {
 		for i := 6; i < len(args); i++ {
 			switch {
 			case IsWord(args[i], "AUTH"):
@@ -157,7 +158,7 @@ func MigrateKeys() []KeySpec {
 	one := KeyAt(3, RW|Access|Delete)
 	one[0].locate = func(args [][]byte) (int, int, bool) {
 		switch {
-		case behind(args) == 0:
+		case afterKeysOption(args) == 0:
 			return 3, 3, true
 		case len(args[3]) > 0:
 			return 0, 0, true // index 0: the invocation is invalid
@@ -166,7 +167,7 @@ func MigrateKeys() []KeySpec {
 	}
 	many := KeysAfter("KEYS", -2, RW|Access|Delete|Incomplete)
 	many[0].locate = func(args [][]byte) (int, int, bool) {
-		first := behind(args)
+		first := afterKeysOption(args)
 		return first, len(args) - 1, first > 0
 	}
 	return Keys(one, many)

@@ -13,7 +13,7 @@ import (
 // Renames is immutable. A nil *Renames changes no name.
 type Renames struct{ list []rename }
 
-// A rename has two names in upper case. given is empty if the command is disabled.
+// A rename holds a command's real name and the name that clients must use, both in upper case. given is empty if the command is disabled.
 type rename struct{ real, given string }
 
 // maxRenames limits the number of renames. Each request is compared with all of them.
@@ -68,8 +68,8 @@ func (r *Renames) add(from, to []byte, table *Table) error {
 	return nil
 }
 
-// find returns the real name for a name in a request, or "" if a command has lost that name. changed is false if no rename involves
-// the name.
+// find returns the real name for a name in a request, or "" if the command with that name was renamed or disabled. changed is
+// false if no rename involves the name.
 func (r *Renames) find(name []byte) (real string, changed bool) {
 	for _, e := range r.list {
 		if e.given != "" && IsWord(name, e.given) {
@@ -80,7 +80,7 @@ func (r *Renames) find(name []byte) (real string, changed bool) {
 	return "", changed
 }
 
-// realName is find for any name.
+// realName is like find, but returns the name itself, in upper case, if no rename involves it.
 func (r *Renames) realName(name []byte) string {
 	if real, changed := r.find(name); changed {
 		return real
@@ -88,8 +88,8 @@ func (r *Renames) realName(name []byte) string {
 	return upperASCII(name)
 }
 
-// Translate returns a request with the real name of its command. It returns nil, which no Table finds, if a command has lost the name.
-// It does not change args, and allocates only for a renamed command.
+// Translate returns a request with the real name of its command. It returns nil, which no Table finds, if the request uses the
+// old name of a renamed or disabled command. It does not change args, and allocates only for a renamed command.
 func (r *Renames) Translate(args [][]byte) [][]byte {
 	if r == nil {
 		return args

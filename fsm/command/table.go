@@ -54,7 +54,7 @@ func NewTable(specs ...*Spec) (*Table, error) {
 	return t, nil
 }
 
-// complete checks a declaration and its subcommands, and computes what follows from them.
+// complete checks a declaration and its subcommands, and computes their derived data.
 func (s *Spec) complete(parent *Spec) error {
 	if s.done != nil {
 		if s.done.parent != parent {

@@ -10,6 +10,7 @@ import (
 // line.
 func PlainText(text string) string {
 	const mark = "\ufeff"
+	// Turn each lone CR into LF. The first pair keeps CRLF from being changed.
 	text = strings.NewReplacer("\r\n", "\r\n", "\r", "\n").Replace(fromUTF16(text))
 	return strings.ReplaceAll(strings.TrimPrefix(text, mark), "\n"+mark, "\n")
 }

@@ -61,7 +61,7 @@ func Atan2(y, x float64) float64 {
 	return math.Copysign(z.hi, y)
 }
 
-// angle returns the angle, 0 to π/2, at which the point (x, y) lies. Neither is negative, and one is about 1.
+// angle returns the angle, 0 to π/2, at which the point (x, y) lies. Neither coordinate may be negative, and one must be about 1.
 func angle(y, x pair) pair {
 	if y.hi > x.hi {
 		return pair{halfPi1, halfPi2}.minus(angle(x, y))
@@ -69,12 +69,12 @@ func angle(y, x pair) pair {
 	// Rotate the point back by its angle, rounded to 32nds. The remaining angle is so small that only a few terms of
 	// the series matter.
 	ratio := y.hi / x.hi
-	about := float64(math.Round(32*ratio*(0.785+float64(0.273*(1-ratio)))) / 32)
-	if about != 0 {
-		sine := sinePlusQuarters(pair{hi: about}, 0)
-		cosine := sinePlusQuarters(pair{hi: about}, 1)
+	approx := float64(math.Round(32*ratio*(0.785+float64(0.273*(1-ratio)))) / 32)
+	if approx != 0 {
+		sine := sinePlusQuarters(pair{hi: approx}, 0)
+		cosine := sinePlusQuarters(pair{hi: approx}, 1)
 		y, x = y.times(cosine).minus(x.times(sine)), x.times(cosine).plus(y.times(sine))
 	}
 	t := y.over(x)
-	return pair{hi: about}.plus(t.times(oddSeries(t.times(t).negative())))
+	return pair{hi: approx}.plus(t.times(oddSeries(t.times(t).negative())))
 }

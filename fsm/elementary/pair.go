@@ -29,7 +29,7 @@ func product(a, b float64) pair {
 	return pair{p, math.FMA(a, b, -p)}
 }
 
-// quickSum does what sum does. The absolute value of a must not be smaller than that of b.
+// quickSum does what sum does. It requires |a| >= |b|.
 func quickSum(a, b float64) pair {
 	s := a + b
 	return pair{s, (a - s) + b}

@@ -13,8 +13,8 @@ const (
 
 // Limits of the argument of Exp, beyond which the result is infinite or 0.
 const (
-	expMost  = 710
-	expLeast = -746
+	maxExpArg = 710
+	minExpArg = -746
 )
 
 // Exp returns e^x.
@@ -22,9 +22,9 @@ func Exp(x float64) float64 {
 	switch {
 	case math.IsNaN(x):
 		return x
-	case x > expMost:
+	case x > maxExpArg:
 		return math.Inf(1)
-	case x < expLeast:
+	case x < minExpArg:
 		return 0
 	}
 	return scaled(exponential(pair{hi: x}))
@@ -68,13 +68,14 @@ func Pow(x, y float64) float64 {
 	}
 	x = math.Abs(x)
 	exponent := logarithm(x)
-	switch about := y * exponent.hi; {
-	case about > expMost:
+	switch approx := y * exponent.hi; {
+	case approx > maxExpArg:
 		return sign * math.Inf(1)
-	case about < expLeast:
+	case approx < minExpArg:
 		return sign * 0
 	}
 	m, n := exponential(exponent.times(pair{hi: y}))
+	// If m.hi is odd and m.lo is very close to half a unit in its last place, the exact result may be a tie.
 	if math.Float64bits(m.hi)&1 != 0 && m.hi+float64(m.lo*(1+0x1p-26)) != m.hi && isHalfway(x, y) {
 		m = pair{hi: m.hi + 2*m.lo} // round to even
 	}
@@ -97,9 +98,9 @@ func isHalfway(x, y float64) bool {
 	odd >>= bits.TrailingZeros64(odd)
 	power := odd
 	for n := 1.0; n < y && n <= digits; n++ {
-		var over uint64
-		over, power = bits.Mul64(power, odd)
-		if over != 0 {
+		var overflow uint64
+		overflow, power = bits.Mul64(power, odd)
+		if overflow != 0 {
 			return false
 		}
 	}
@@ -163,7 +164,7 @@ func expBothSigns(x float64) (up, down pair) {
 
 // halfExp returns e^x / 2.
 func halfExp(x float64) float64 {
-	if !(x <= expMost+1) {
+	if !(x <= maxExpArg+1) {
 		return x * math.Inf(1)
 	}
 	m, n := exponential(pair{hi: x})

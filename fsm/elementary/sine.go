@@ -80,13 +80,13 @@ func cosineSeries(x pair) pair {
 // reduce subtracts quarter turns from x, so that at most half a quarter turn is left. It returns the remainder and the
 // number of quarter turns modulo 4.
 func reduce(x float64) (rest pair, quarters int) {
-	const few = 12 // up to eight quarters, whose product with halfPi1 is exact
+	const nearLimit = 12 // up to eight quarters, whose product with halfPi1 is exact
 	switch {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		return pair{hi: math.NaN()}, 0
-	case x > few:
+	case x > nearLimit:
 		return reduceFar(x)
-	case x < -few:
+	case x < -nearLimit:
 		rest, quarters = reduceFar(-x)
 		return rest.negative(), -quarters & 3
 	}
@@ -106,14 +106,14 @@ func reduceFar(x float64) (rest pair, quarters int) {
 	carry := uint64(0)
 	for i := 3; i >= 0; i-- {
 		hi, lo := bits.Mul64(m, digitsOfTwoOverPi(e+62+64*i))
-		var over uint64
-		turns[i], over = bits.Add64(lo, carry, 0)
-		carry = hi + over
+		var overflow uint64
+		turns[i], overflow = bits.Add64(lo, carry, 0)
+		carry = hi + overflow
 	}
 	quarters = int(turns[0] >> 62)
 	turns[0] &= 1<<62 - 1
-	past := turns[0]>>61 != 0 // more than half a quarter turn: subtract from the next one
-	if past {
+	roundUp := turns[0]>>61 != 0 // more than half a quarter turn: subtract from the next one
+	if roundUp {
 		quarters++
 		turns[0] ^= 1<<62 - 1
 		turns[1] = ^turns[1]
@@ -126,7 +126,7 @@ func reduceFar(x float64) (rest pair, quarters int) {
 		rest = pair{hi: math.Ldexp(float64(turns[i]>>32), unit+32)}.plus(rest)
 	}
 	rest = rest.times(pair{halfPi1, halfPi2})
-	if past {
+	if roundUp {
 		rest = rest.negative()
 	}
 	return rest, quarters & 3

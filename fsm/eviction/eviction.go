@@ -110,7 +110,7 @@ func (s *sampling) next() (Victim, bool) {
 		return s.any()
 	}
 	for range 4 * poolSize {
-		if s.Policy != VolatileTTL || len(s.pool) == 0 { // deadlines are in order: the pool is exact
+		if s.Policy != VolatileTTL || len(s.pool) == 0 { // VolatileTTL visits keys in expiry order, so its pool lasts until it is empty
 			s.refill()
 		}
 		n := len(s.pool)
@@ -180,7 +180,8 @@ func (s *sampling) refill() {
 		if n == 0 {
 			continue
 		}
-		switch samples := min(n, s.Samples); {
+		samples := min(n, s.Samples)
+		switch {
 		case s.Policy == VolatileTTL:
 			s.soonest(i, db)
 		case s.Policy.Volatile():
@@ -244,7 +245,7 @@ func (s *sampling) pooled(number int, key []byte) bool {
 func (s *sampling) score(ref keyspace.Ref) uint64 {
 	switch {
 	case s.Policy == VolatileTTL:
-		return ^uint64(ref.Deadline())
+		return ^uint64(ref.Deadline()) // an earlier deadline gets a higher score
 	case s.Policy.LFU():
 		return uint64(math.MaxUint8 - ref.Access().Count(keyspace.AccessedAt(s.now, true), s.LFU))
 	}

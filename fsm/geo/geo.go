@@ -19,7 +19,7 @@ const (
 	MaxLatitude  = 85.05112878
 )
 
-// steps is the number of bits for longitude and for latitude.
+// steps is the number of bits in each coordinate.
 const steps = 26
 
 // Point is a point on the earth, in degrees.
@@ -42,7 +42,7 @@ func Decode(bits uint64) Point {
 	}
 }
 
-func clamp(x, most float64) float64 { return max(-most, min(most, x)) }
+func clamp(x, limit float64) float64 { return max(-limit, min(limit, x)) }
 
 // BitsOfScore returns the number that a score stands for. For scores that are not 52-bit integers, the result matches
 // Redis on x86-64.
@@ -83,24 +83,24 @@ type area struct{ west, east, south, north float64 }
 
 // cellAt returns the cell that contains a point, in a grid of latitudes from -maxLatitude to maxLatitude.
 func cellAt(p Point, maxLatitude float64, step int) cell {
-	coordinate := func(x, most float64) uint64 {
-		return uint64(uint32((x + most) / (2 * most) * float64(uint64(1)<<step)))
+	coordinate := func(x, limit float64) uint64 {
+		return uint64(uint32((x + limit) / (2 * limit) * float64(uint64(1)<<step)))
 	}
 	return cell{interleave(coordinate(p.Latitude, maxLatitude)) | interleave(coordinate(p.Longitude, MaxLongitude))<<1, step}
 }
 
 func (c cell) area() (a area) {
-	edges := func(n uint64, most float64) (low, high float64) {
+	edges := func(n uint64, limit float64) (low, high float64) {
 		divisions := float64(uint64(1) << c.step)
-		return -most + float64(float64(n)/divisions*(2*most)), -most + float64(float64(n+1)/divisions*(2*most))
+		return -limit + float64(float64(n)/divisions*(2*limit)), -limit + float64(float64(n+1)/divisions*(2*limit))
 	}
 	a.south, a.north = edges(deinterleave(c.bits), MaxLatitude)
 	a.west, a.east = edges(deinterleave(c.bits>>1), MaxLongitude)
 	return a
 }
 
-// neighbour returns the cell at a distance to the east and to the north, wrapping around the earth. A point at an upper
-// limit has a cell after the last one; in a direction without movement the result stays there.
+// neighbour returns the cell that is the given number of cells to the east and to the north, wrapping around the earth. A point
+// exactly at an upper limit lies one cell past the grid; such a coordinate is not wrapped if its offset is 0.
 func (c cell) neighbour(east, north int) cell {
 	mask := uint64(1)<<c.step - 1
 	latitude, longitude := deinterleave(c.bits), deinterleave(c.bits>>1)

@@ -27,11 +27,11 @@ func NewPolygon(vertices []Point) *Polygon {
 func meanDirection(points []Point) Point {
 	var x, y, z float64
 	for _, p := range points {
-		around, up := radians(p.Longitude), radians(p.Latitude)
-		fromAxis := elementary.Cos(up)
-		x += float64(fromAxis * elementary.Cos(around))
-		y += float64(fromAxis * elementary.Sin(around))
-		z += elementary.Sin(up)
+		lon, lat := radians(p.Longitude), radians(p.Latitude)
+		fromAxis := elementary.Cos(lat)
+		x += float64(fromAxis * elementary.Cos(lon))
+		y += float64(fromAxis * elementary.Sin(lon))
+		z += elementary.Sin(lat)
 	}
 	return Point{degrees(elementary.Atan2(y, x)), degrees(elementary.Atan2(z, math.Sqrt(float64(x*x)+float64(y*y))))}
 }
@@ -71,8 +71,10 @@ func (g *Polygon) Ranges() []Range {
 	const margin = 1e-9 // a point at an upper limit is outside the grid
 	middle := Point{clamp(g.center.Longitude, MaxLongitude-margin), clamp(g.center.Latitude, MaxLatitude-margin)}
 	c := cellAt(middle, MaxLatitude, circle.step())
-	for small := c.coversTooLittle(b); c.step > 1 && (small || !c.area().tripled().covers(b)); small = false {
+	tooSmall := c.coversTooLittle(b) // Valkey's check, which enlarges the cells at most once
+	for c.step > 1 && (tooSmall || !c.area().tripled().covers(b)) {
 		c = cellAt(middle, MaxLatitude, c.step-1)
+		tooSmall = false
 	}
 	return c.rangesAround(b)
 }

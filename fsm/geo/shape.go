@@ -64,13 +64,13 @@ func (s *Shape) bounds() area {
 		width, height = s.Width/2, s.Height/2
 	}
 	lat, lon := s.Center.Latitude, s.Center.Longitude
-	up := degrees(s.Unit * height / earthRadius)
-	side := lat + up
+	deltaLat := degrees(s.Unit * height / earthRadius)
+	polewardLat := lat + deltaLat
 	if lat < 0 {
-		side = lat - up
+		polewardLat = lat - deltaLat
 	}
-	across := degrees(s.Unit * width / earthRadius / elementary.Cos(radians(side)))
-	return area{west: lon - across, east: lon + across, south: lat - up, north: lat + up}
+	deltaLon := degrees(s.Unit * width / earthRadius / elementary.Cos(radians(polewardLat)))
+	return area{west: lon - deltaLon, east: lon + deltaLon, south: lat - deltaLat, north: lat + deltaLat}
 }
 
 // step returns the finest grid in which nine cells cover the shape, or nearly so.
@@ -114,7 +114,7 @@ func (s *Shape) Ranges() []Range {
 	return center.rangesAround(within)
 }
 
-// rangesAround returns the scores of the cell, and of those of its neighbours into which an area reaches.
+// rangesAround returns the scores of the cell, and of each neighbour that overlaps the area within.
 func (c cell) rangesAround(within area) []Range {
 	a := c.area()
 	all := c.step == 1 // with only four cells, all are searched

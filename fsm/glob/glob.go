@@ -54,15 +54,15 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 		return len(pattern) == 0 || len(pattern) == 1 && pattern[0] == '*', 0
 	}
 	p, i := 0, 0
-	// The atoms after the last star begin at pattern[row]. They are being compared with s beginning at start.
-	row, start := -1, 0
+	// The atoms after the last star begin at pattern[afterStar]. They are being compared with s beginning at start.
+	afterStar, start := -1, 0
 	for i < len(s) {
 		if p < len(pattern) && pattern[p] == '*' {
 			p = skipStars(pattern, p)
 			if p == len(pattern) {
 				return true, tries
 			}
-			row, start = p, i
+			afterStar, start = p, i
 			continue
 		}
 		if p < len(pattern) {
@@ -73,11 +73,11 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 				continue
 			}
 		}
-		if row < 0 || tries > limit {
+		if afterStar < 0 || tries > limit {
 			return false, tries
 		}
 		start++
-		p, i = row, start
+		p, i = afterStar, start
 	}
 	return skipStars(pattern, p) == len(pattern), tries
 }
@@ -105,8 +105,7 @@ func skipStars(pattern []byte, p int) int {
 	return p
 }
 
-// matchAtom compares c with the atom at pattern[p], which is not a star. It returns the position after the atom if
-// it matches.
+// matchAtom compares c with the atom at pattern[p], which is not a star. It returns the position after the atom, and whether it matches.
 func matchAtom(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {
 	switch pattern[p] {
 	case '?':
@@ -124,13 +123,14 @@ func matchAtom(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {
 // matchClass compares c with the class whose content begins at pattern[p]. It returns the position after the
 // class.
 func matchClass(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {
-	not := p < len(pattern) && pattern[p] == '^'
-	if not {
+	negated := p < len(pattern) && pattern[p] == '^'
+	if negated {
 		p++
 	}
 	found := false
 	for p < len(pattern) && pattern[p] != ']' {
-		switch left := len(pattern) - p; {
+		left := len(pattern) - p
+		switch {
 		case pattern[p] == '\\' && left >= 2:
 			found = found || pattern[p+1] == c
 			p += 2
@@ -145,7 +145,7 @@ func matchClass(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {
 	if p < len(pattern) {
 		p++
 	}
-	return p, found != not
+	return p, found != negated
 }
 
 // inRange reports whether c lies between two bounds, which may be in either order. They are sorted before they are

@@ -37,10 +37,10 @@ func DecodeRuns(b []byte) []byte {
 }
 
 // SelfTest implements PFSELFTEST. It writes and reads registers, and counts up to ten million elements, which are
-// derived from the argument where. The count must be nearly right, and the same in both encodings. A sketch longer than
-// most bytes is dense. The error contains the text of the reply.
-func SelfTest(where uint64, most int) error {
-	if err := testRegisters(where); err != nil {
+// derived from salt. The count must be nearly right, and the same in both encodings. A sketch longer than maxSparse bytes is
+// dense. The error contains the text of the reply.
+func SelfTest(salt uint64, maxSparse int) error {
+	if err := testRegisters(salt); err != nil {
 		return err
 	}
 	both := [2][]byte{New(), New()}
@@ -48,10 +48,10 @@ func SelfTest(where uint64, most int) error {
 	checkpoint := uint64(1)
 	var element [8]byte
 	for n := uint64(1); n <= 10_000_000; n++ {
-		binary.LittleEndian.PutUint64(element[:], n^where)
+		binary.LittleEndian.PutUint64(element[:], n^salt)
 		for i := range both {
 			var err error
-			both[i], _, err = Add(both[i], element[:], most)
+			both[i], _, err = Add(both[i], element[:], maxSparse)
 			if err != nil {
 				return fmt.Errorf("TESTFAILED %w", err)
 			}
@@ -59,7 +59,7 @@ func SelfTest(where uint64, most int) error {
 		if n < checkpoint {
 			continue
 		}
-		if err := testCount(both, n, most); err != nil {
+		if err := testCount(both, n, maxSparse); err != nil {
 			return err
 		}
 		checkpoint *= 10
@@ -68,10 +68,10 @@ func SelfTest(where uint64, most int) error {
 }
 
 // testRegisters writes numbers to the registers of a dense sketch and reads them back.
-func testRegisters(where uint64) error {
+func testRegisters(salt uint64) error {
 	for round := range uint64(1000) {
 		d, _ := ToDense(New())
-		at := func(i int) byte { return byte((where+round+1)*uint64(i)*seed>>20) % (1 << registerBits) }
+		at := func(i int) byte { return byte((salt+round+1)*uint64(i)*seed>>20) % (1 << registerBits) }
 		for i := range Registers {
 			raiseDense(d, i, at(i))
 		}
@@ -86,8 +86,8 @@ func testRegisters(where uint64) error {
 
 // testCount checks the counts of two sketches with n elements. The first was always dense; the second began in the
 // sparse encoding.
-func testCount(both [2][]byte, n uint64, most int) error {
-	if IsDense(both[1]) && n < uint64(most)/2 {
+func testCount(both [2][]byte, n uint64, maxSparse int) error {
+	if IsDense(both[1]) && n < uint64(maxSparse)/2 {
 		return fmt.Errorf("TESTFAILED sparse encoding not used")
 	}
 	a, _ := Count(both[0])
@@ -95,13 +95,13 @@ func testCount(both [2][]byte, n uint64, most int) error {
 	if a != b || err != nil {
 		return fmt.Errorf("TESTFAILED dense/sparse disagree")
 	}
-	off := math.Abs(float64(n) - float64(a))
+	absError := math.Abs(float64(n) - float64(a))
 	limit := math.Ceil(1.04 / math.Sqrt(Registers) * 6 * float64(n)) // six standard errors
 	if n == 10 {
 		limit = 1
 	}
-	if off > limit {
-		return fmt.Errorf("TESTFAILED Too big error. card:%d abserr:%.0f", n, off)
+	if absError > limit {
+		return fmt.Errorf("TESTFAILED Too big error. card:%d abserr:%.0f", n, absError)
 	}
 	return nil
 }

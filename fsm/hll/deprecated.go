@@ -28,8 +28,8 @@ func Dense(b []byte) ([]byte, error) { return ToDense(b) }
 // Raise sets a register to n if it is smaller.
 //
 // Deprecated: Use [RaiseRegister].
-func Raise(b []byte, index int, n byte, most int) (sketch []byte, changed bool, err error) {
-	return RaiseRegister(b, index, n, most)
+func Raise(b []byte, index int, n byte, maxSparse int) (sketch []byte, changed bool, err error) {
+	return RaiseRegister(b, index, n, maxSparse)
 }
 
 // Values returns the registers of a dense sketch.

@@ -90,18 +90,18 @@ func SetCachedCount(b []byte, n uint64) { binary.LittleEndian.PutUint64(b[countA
 func InvalidateCount(b []byte) { b[headerSize-1] |= 0x80 }
 
 // Add adds an element and reports whether a register has changed. It may modify the sketch in place. The result is
-// dense if a sparse one would be longer than most bytes.
-func Add(b, element []byte, most int) (sketch []byte, changed bool, err error) {
+// dense if a sparse one would be longer than maxSparse bytes.
+func Add(b, element []byte, maxSparse int) (sketch []byte, changed bool, err error) {
 	hash := murmur.Sum64(element, seed)
-	return RaiseRegister(b, int(hash%Registers), byte(bits.TrailingZeros64(hash>>indexBits|1<<hashBits)+1), most)
+	return RaiseRegister(b, int(hash%Registers), byte(bits.TrailingZeros64(hash>>indexBits|1<<hashBits)+1), maxSparse)
 }
 
 // RaiseRegister sets a register to n if it is smaller. n must not be 0. Otherwise it does what Add does.
-func RaiseRegister(b []byte, index int, n byte, most int) (sketch []byte, changed bool, err error) {
+func RaiseRegister(b []byte, index int, n byte, maxSparse int) (sketch []byte, changed bool, err error) {
 	if IsDense(b) {
 		return b, raiseDense(b, index, n), nil
 	}
-	return raiseSparse(b, index, n, most)
+	return raiseSparse(b, index, n, maxSparse)
 }
 
 // register returns a register of a dense sketch.
@@ -169,13 +169,15 @@ func appendRun(dst []byte, value byte, n int) []byte {
 	}
 }
 
-func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
+func raiseSparse(b []byte, index int, n byte, maxSparse int) ([]byte, bool, error) {
 	if n > maxSparseValue {
 		return raiseAsDense(b, index, n)
 	}
-	first, before, at := 0, headerSize, headerSize // before is where the run preceding the current one begins
+	first := 0           // the first register of the current run
+	at := headerSize     // where the current run begins in b
+	before := headerSize // where the previous run begins
 	var old run
-	for ; ; first, before, at = first+old.length, at, at+old.size {
+	for {
 		if at >= len(b) {
 			return b, false, ErrCorrupt
 		}
@@ -183,6 +185,9 @@ func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
 		if index < first+old.length {
 			break
 		}
+		first += old.length
+		before = at
+		at += old.size
 	}
 	switch {
 	case at+old.size > len(b):
@@ -199,7 +204,7 @@ func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
 	if tail := first + old.length - index - 1; tail > 0 {
 		replacement = appendRun(replacement, old.value, tail)
 	}
-	if more := len(replacement) - old.size; more > 0 && len(b)+more > most {
+	if more := len(replacement) - old.size; more > 0 && len(b)+more > maxSparse {
 		return raiseAsDense(b, index, n)
 	}
 	b = mergeRuns(slices.Replace(b, at, at+old.size, replacement...), before)
@@ -223,7 +228,7 @@ func mergeRuns(b []byte, at int) []byte {
 		r := runAt(b, at)
 		if r.value > 0 && at+1 < len(b) {
 			if next := runAt(b, at+1); next.value == r.value && r.length+next.length <= maxValueRun {
-				appendRun(b[:at], r.value, r.length+next.length)
+				appendRun(b[:at], r.value, r.length+next.length) // overwrites b[at]
 				b = slices.Delete(b, at+1, at+2)
 				continue
 			}

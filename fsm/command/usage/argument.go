@@ -60,58 +60,58 @@ func (a *Argument) FlagWords() []string {
 	return words
 }
 
-// Unbounded is the maximum of WordCount if an argument may be repeated.
+// Unbounded is the maximum that WordCount returns if an argument may be repeated.
 const Unbounded = -1
 
 // words returns the minimum and maximum number of words that the argument takes if it is present.
-func (a *Argument) words() (least, most int) {
+func (a *Argument) words() (minWords, maxWords int) {
 	switch a.Type {
 	case OneOf:
 		for i, alt := range a.Args {
-			l, m := alt.words()
+			altMin, altMax := alt.words()
 			if i == 0 {
-				least, most = l, m
+				minWords, maxWords = altMin, altMax
 				continue
 			}
-			least = min(least, l)
-			if m == Unbounded || most == Unbounded {
-				most = Unbounded
+			minWords = min(minWords, altMin)
+			if altMax == Unbounded || maxWords == Unbounded {
+				maxWords = Unbounded
 			} else {
-				most = max(most, m)
+				maxWords = max(maxWords, altMax)
 			}
 		}
 	case Block:
-		least, most = WordCount(a.Args)
+		minWords, maxWords = WordCount(a.Args)
 	default:
-		least, most = 1, 1
+		minWords, maxWords = 1, 1
 	}
 	if a.Token != "" && a.Type != PureToken {
-		least++
-		if most != Unbounded {
-			most++
+		minWords++
+		if maxWords != Unbounded {
+			maxWords++
 		}
 	}
 	if a.Multiple {
-		most = Unbounded
+		maxWords = Unbounded
 	}
-	return least, most
+	return minWords, maxWords
 }
 
 // WordCount returns the minimum and maximum number of words that a sequence of arguments takes. The maximum may be
 // Unbounded.
-func WordCount(args []*Argument) (least, most int) {
+func WordCount(args []*Argument) (minWords, maxWords int) {
 	for _, a := range args {
-		l, m := a.words()
+		argMin, argMax := a.words()
 		if !a.Optional {
-			least += l
+			minWords += argMin
 		}
-		if m == Unbounded || most == Unbounded {
-			most = Unbounded
+		if argMax == Unbounded || maxWords == Unbounded {
+			maxWords = Unbounded
 		} else {
-			most += m
+			maxWords += argMax
 		}
 	}
-	return least, most
+	return minWords, maxWords
 }
 
 // Walk calls visit for all arguments of a tree in the order of the usage line. It also passes the token of the

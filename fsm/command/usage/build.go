@@ -49,7 +49,7 @@ func argument(row []node) (a *Argument, used int) {
 	return a, 1 + operands
 }
 
-// isOperand reports whether a token directly before the node belongs to it.
+// isOperand reports whether the node is an operand of a token directly before it.
 func (n node) isOperand() bool {
 	switch n.open {
 	case 0:

@@ -36,14 +36,14 @@ func (n *node) fold() error {
 				out = append(out, r)
 				continue
 			}
-			again := writtenAll(r.alts)
+			repeatedText := writtenAll(r.alts)
 			k := len(out) - 1
 			switch {
-			case len(r.alts) == 1 && endsWith(out, again, len(r.alts[0])):
+			case len(r.alts) == 1 && endsWith(out, repeatedText, len(r.alts[0])):
 				out = repeated(out, len(r.alts[0]))
-			case k >= 0 && out[k].written == "<"+again+">" && !out[k].multiple:
+			case k >= 0 && out[k].written == "<"+repeatedText+">" && !out[k].multiple:
 				out[k].multiple = true
-			case again == choice && n.open != 0 && i == len(n.alts)-1 && j == len(row)-1:
+			case repeatedText == choice && n.open != 0 && i == len(n.alts)-1 && j == len(row)-1:
 				n.multiple = true
 			default:
 				return &usageError{r.at, r.written + " does not repeat what is before it"}

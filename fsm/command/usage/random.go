@@ -35,8 +35,8 @@ type generator struct {
 func (g *generator) word(w string) { g.out = append(g.out, []byte(w)) }
 
 // row writes a sequence of arguments. Adjacent options are shuffled, unless one of them takes everything that
-// follows. In a listing, as after STREAMS, a list that follows the keys has as many elements as there are keys.
-func (g *generator) row(args []*Argument, listing bool) {
+// follows. If afterToken is set, as after STREAMS, a list that follows the keys gets one element per key.
+func (g *generator) row(args []*Argument, afterToken bool) {
 	paired := false
 	for len(args) > 0 {
 		n := 0
@@ -45,7 +45,7 @@ func (g *generator) row(args []*Argument, listing bool) {
 		}
 		if n < 2 {
 			g.argument(args[0], paired)
-			if listing && args[0].Type == Key && args[0].Multiple {
+			if afterToken && args[0].Type == Key && args[0].Multiple {
 				paired = true
 			}
 			args = args[1:]
@@ -63,12 +63,12 @@ func (g *generator) row(args []*Argument, listing bool) {
 
 // movable reports whether the argument is an option that can be recognized and whose end is known, wherever it appears.
 func (a *Argument) movable() bool {
-	_, most := a.words()
+	_, maxWords := a.words()
 	if !a.Optional || !a.announced() {
 		return false
 	}
 	hasCount := a.Args == nil && a.counted()
-	return most != Unbounded || a.MultipleToken || hasCount
+	return maxWords != Unbounded || a.MultipleToken || hasCount
 }
 
 // announced reports whether the argument always begins with a token.
@@ -94,8 +94,8 @@ func (a *Argument) counted() bool { return a.Name == "weight" }
 
 // argument writes one argument, or omits it if it is optional.
 func (g *generator) argument(a *Argument, paired bool) {
-	keys := a.Type == Key && a.Multiple
-	if a.Optional && !(keys && g.loose) && g.pick(2) == 0 {
+	isKeyList := a.Type == Key && a.Multiple
+	if a.Optional && !(isKeyList && g.loose) && g.pick(2) == 0 {
 		return
 	}
 	n := 1
@@ -104,7 +104,7 @@ func (g *generator) argument(a *Argument, paired bool) {
 	case g.count > 0:
 		n = g.count
 		g.count = 0
-	case keys, a.counted(), paired, a.Type == Block && a.Args[0].Type == Key:
+	case isKeyList, a.counted(), paired, a.Type == Block && a.Args[0].Type == Key:
 		n = g.keys
 		if !a.Optional {
 			n = max(n, 1) // only an optional list may be empty

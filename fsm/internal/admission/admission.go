@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// NeedsLimit reports whether the leader should wrap an item, or what AdmitShort makes of it, with headroom.Limited.
+// NeedsLimit reports whether the leader should wrap an item, or AdmitShort's replacement for it, with headroom.Limited.
 func NeedsLimit(m *machine.Machine, item []byte) bool {
 	if tokens.HasToken(item) {
 		if m.HasLevel(call.LevelProduction) {
@@ -33,8 +33,8 @@ func NeedsLimit(m *machine.Machine, item []byte) bool {
 	return m.HasLevel(call.LevelProduction) && (writesModuleValue || search.Of(m).MayGrow(spec))
 }
 
-// AdmitShort returns the item to propose instead of the given one, which machine.Machine.CheckItem has accepted, while the leader is out of
-// memory or, if disks is set, out of disk space. It returns nil if the item must be refused.
+// AdmitShort returns what to propose in place of item while the leader is out of memory or, if disks is set, out of disk space.
+// It returns nil if the item must be refused. machine.Machine.CheckItem must have accepted the item.
 func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
 	if m.HasFlag(item, command.DenyOOM) {
 		return nil
@@ -49,7 +49,7 @@ func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
 	return headroom.Short(item, headroom.OutOfMemory)
 }
 
-// NeedsSpace reports whether an item may make the data larger. Scripts are assumed to, unless AdmitShort has wrapped the item.
+// NeedsSpace reports whether an item may make the data larger. A script is assumed to add data, unless AdmitShort has wrapped the item.
 func NeedsSpace(m *machine.Machine, item []byte) bool {
 	item, _ = headroom.UnwrapGrowth(item)
 	if _, short := headroom.UnwrapShortage(item); short != headroom.NoShortage {
