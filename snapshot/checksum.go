@@ -30,7 +30,7 @@ var jonesTables = sync.OnceValue(func() *[8][256]uint64 {
 	return &tables
 })
 
-// Checksum returns the CRC-64 of some bytes followed by p. crc is the checksum of the bytes before p, and 0 if there are none.
+// Checksum returns a running CRC-64, extended by p. crc is the checksum of the bytes before p, and 0 if there are none.
 func Checksum(crc uint64, p []byte) uint64 {
 	t := jonesTables()
 	for len(p) >= 8 {

@@ -28,8 +28,8 @@ func compactError(form string, at int, what string) error {
 	return fmt.Errorf("%w: byte %d of a %s: %s", ErrFormat, at, form, what)
 }
 
-// text returns the element at the beginning of b that is a string of the given length. The string follows head bytes. size is the
-// size of both, or 0 if b is too short.
+// text decodes a string element at the beginning of b: a header of head bytes, and then length bytes of text. size is their total size, or
+// 0 if b is too short.
 func text(b []byte, head int, length uint64) (e Element, size int) {
 	if head > len(b) || length > uint64(len(b)-head) {
 		return Element{}, 0
@@ -38,8 +38,8 @@ func text(b []byte, head int, length uint64) (e Element, size int) {
 	return Element{Text: b[head:size:size]}, size
 }
 
-// integer returns the element at the beginning of b that is a little-endian number of width bytes. The number follows one byte.
-// size is the size of both, or 0 if b is too short.
+// integer decodes an integer element at the beginning of b: a one-byte header, and then a little-endian number of width bytes. size is
+// their total size, or 0 if b is too short.
 func integer(b []byte, width int) (e Element, size int) {
 	if len(b) < 1+width {
 		return Element{}, 0

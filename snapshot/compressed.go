@@ -21,7 +21,7 @@ func isCompressed(h []byte) bool { return bytes.HasPrefix(h, []byte(compressedMa
 // Compressed reports whether the file is compressed as a whole. It is false until Next has read the header.
 func (r *Reader) Compressed() bool { return r.compressed }
 
-// decompress makes the Reader read the content of a compressed file, of which it has consumed the first bytes, h.
+// decompress makes the Reader read the content of a compressed file. h holds the file's first bytes, which have already been consumed.
 func (r *Reader) decompress(h []byte) error {
 	content, err := newDecompressor(h, io.MultiReader(bytes.NewReader(r.buf[r.pos:r.input.end]), r.r))
 	if err == nil {

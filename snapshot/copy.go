@@ -12,9 +12,13 @@ func (r *Reader) CopyKey(e Entry, w *Writer) error {
 		if e.Type == TypeModule2 {
 			w.Length(r.modules.next.number())
 		}
+		// The value is copied by skipping it: checksum passes all bytes that are consumed from here on to r.consumed.
 		r.checksum()
 		r.consumed = w.bytes
-		defer func() { r.checksum(); r.consumed = nil }()
+		defer func() {
+			r.checksum() // passes the last consumed bytes to w
+			r.consumed = nil
+		}()
 	}
 	each := func(layout string) error { return r.repeat(func() error { return r.skipLayout(layout) }) }
 	switch e.Type {

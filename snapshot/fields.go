@@ -48,7 +48,7 @@ func (r *Reader) pair() (field, value []byte, err error) {
 	return field, value, err
 }
 
-// visited takes the result of a visitor or a check. If that is an error, the Reader fails with it.
+// visited makes the Reader fail with err, the result of a visitor or a check, unless err is nil.
 func (r *Reader) visited(err error) error {
 	if err != nil {
 		return r.badValue(err)
@@ -56,7 +56,8 @@ func (r *Reader) visited(err error) error {
 	return nil
 }
 
-// redisField reads a number, a field and its value. The number is 0 for no deadline, and 1 for the earliest deadline.
+// redisField reads a number, a field and its value. The number is 0 for no deadline. Otherwise it is 1 plus the deadline's distance from
+// earliest.
 func (r *Reader) redisField(earliest int64, visit FieldVisitor) error {
 	var n uint64
 	if err := r.numbers(&n); err != nil {
@@ -82,7 +83,8 @@ func (r *Reader) valkeyField(visit FieldVisitor) error {
 	if err != nil {
 		return err
 	}
-	switch deadline, err := r.time(); {
+	deadline, err := r.time()
+	switch {
 	case err != nil:
 		return err
 	case deadline < NoExpiry:
@@ -90,7 +92,7 @@ func (r *Reader) valkeyField(visit FieldVisitor) error {
 	case deadline == NoExpiry:
 		return r.visited(visit(field, value, 0))
 	default:
-		return r.visited(visit(field, value, max(deadline, 1))) // a deadline of 0 has passed too
+		return r.visited(visit(field, value, max(deadline, 1))) // 0 would mean no deadline, and 1 is equally in the past
 	}
 }
 
@@ -129,8 +131,8 @@ func (r *Reader) listpack() (p listpackCursor, count int, err error) {
 	return listpackCursor{lp: lp, at: listpackHeader}, count, r.visited(err)
 }
 
-// fieldNames are the names of a template's fields. Each is a uvarint with its length, and its bytes. So they take hardly more
-// memory than in the file.
+// fieldNames are the names of a template's fields. Each name is stored as a uvarint length followed by its bytes, so the names take hardly
+// more memory than in the file.
 type fieldNames []byte
 
 func (f fieldNames) with(name []byte) fieldNames {
@@ -174,10 +176,12 @@ func (r *Reader) plainNames() (names fieldNames, err error) {
 	return names, err
 }
 
-// ownNames reads the names of a hash that does not refer to a template. They are in a listpack after a 0, or plain after a 1.
+// ownNames reads the names of a hash that does not refer to a template. A number comes first: 0 if the names are in a listpack, and 1 if
+// they are plain strings.
 func (r *Reader) ownNames() (names fieldNames, err error) {
 	var form uint64
-	switch err = r.numbers(&form); {
+	err = r.numbers(&form)
+	switch {
 	case err != nil:
 		return nil, err
 	case form == 1:
@@ -211,7 +215,8 @@ func (r *Reader) templateFields(t Type, visit FieldVisitor) (err error) {
 		names, err = r.ownNames()
 	case TypeHashTemplateRef:
 		var id uint64
-		if err = r.numbers(&id); err == nil {
+		err = r.numbers(&id)
+		if err == nil {
 			names, err = r.namesOf(id)
 		}
 	}

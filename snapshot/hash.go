@@ -40,8 +40,8 @@ func (r *Reader) PairListpack() ([]byte, error) {
 	return lp, nil
 }
 
-// pairCheck checks whether a listpack is as PairListpack promises. To find fields that are equal, it compares keyed hashes, which
-// is much faster than comparing the fields. Nobody can create fields with equal hashes on purpose, because the key is random.
+// pairCheck checks whether a listpack has the properties that PairListpack promises. To find fields that are equal, it compares keyed
+// hashes, which is much faster than comparing the fields. Nobody can create fields with equal hashes on purpose, because the key is random.
 type pairCheck struct {
 	seed maphash.Seed
 	sums []uint64 // a reusable buffer
@@ -57,7 +57,7 @@ func (c *pairCheck) check(lp []byte) error {
 		count++
 		return nil
 	})
-	if cap(sums) <= chunk/8 {
+	if cap(sums) <= chunk/8 { // keep the buffer only if it is at most a chunk, at 8 bytes per hash
 		c.sums = sums
 	}
 	switch {

@@ -51,7 +51,7 @@ func WalkListpack(lp []byte, visit func(Element) error) error {
 		}
 		at += size + back
 	}
-	if said := int(binary.LittleEndian.Uint16(lp[4:])); said != uncounted && said != count {
+	if declared := int(binary.LittleEndian.Uint16(lp[4:])); declared != uncounted && declared != count {
 		return compactError(form, 4, "wrong number of elements")
 	}
 	return nil

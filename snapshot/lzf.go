@@ -10,8 +10,8 @@ package snapshot
 // The high bits of d come first. A copy may include bytes that it has itself produced.
 
 // lzfItem returns the size of the item at the beginning of src, the number of bytes to which it expands, and the distance from
-// which these are copied. If the distance is 0, they are the last bytes of the item. If taken is greater than len(src), the item
-// is incomplete. src must not be empty.
+// which these are copied. A distance of 0 means a literal, whose bytes are the last count bytes of the item. If taken is greater than
+// len(src), the item is incomplete. src must not be empty.
 func lzfItem(src []byte) (taken, count, distance int) {
 	low := int(src[0] & 0x1f)
 	count = int(src[0] >> 5)

@@ -98,7 +98,7 @@ func (m *ModuleReader) Spend(units int64) {
 }
 
 // begin reads the kind of the next item, and reports whether it is within the given range.
-func (m *ModuleReader) begin(least, most uint64) bool {
+func (m *ModuleReader) begin(minKind, maxKind uint64) bool {
 	if m.err != nil {
 		return false
 	}
@@ -109,8 +109,8 @@ func (m *ModuleReader) begin(least, most uint64) bool {
 		return false
 	}
 	m.ended = kind == itemEnd
-	if kind < least || kind > most {
-		m.err = m.unexpected(kind, most)
+	if kind < minKind || kind > maxKind {
+		m.err = m.unexpected(kind, maxKind)
 	}
 	return m.err == nil
 }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// errLayout means that the items of a module's data is well formed, but are not the items that the caller expects.
+// errLayout means that the items of a module's data are well formed, but are not the items that the caller expects.
 var errLayout = errors.New("the layout is not the expected one")
 
 // ReadModuleData makes Next call read for data outside keys, if accepts returns true for it. This takes precedence over SkipModuleData.
-// read must end with ModuleReader.End. It returns a description of each piece that redraft cannot store. After an error, that is all of the
-// data. Next treats these like keys of unsupported types; see SkipUnsupported.
+// read must end with ModuleReader.End. It returns a description of each piece that redraft cannot store. If read fails, all of the data
+// counts as unsupported. Next treats such pieces like keys of unsupported types; see SkipUnsupported.
 func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, read func(*ModuleReader) (unsupported []string, err error)) {
 	r.modules.acceptsData = accepts
 	r.modules.readData = read

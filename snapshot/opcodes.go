@@ -75,19 +75,20 @@ func (r *Reader) command() (args [][]byte, err error) {
 
 // respLength reads a line of RESP that consists of a mark and a number up to limit.
 func (r *Reader) respLength(mark byte, limit uint64) (n uint64, err error) {
-	const longest = 18 // digits, so that the number cannot overflow
+	const maxLengthDigits = 18 // digits, so that the number cannot overflow
 	if err := r.expect(string(mark)); err != nil {
 		return 0, err
 	}
 	for digits := 0; ; digits++ {
-		switch c, err := r.byte(); {
+		c, err := r.byte()
+		switch {
 		case err != nil:
 			return 0, err
 		case c == '\r' && digits > 0 && n > limit:
 			return 0, r.over(n, limit)
 		case c == '\r' && digits > 0:
 			return n, r.expect("\n")
-		case c < '0' || c > '9' || digits == longest:
+		case c < '0' || c > '9' || digits == maxLengthDigits:
 			return 0, r.corrupt("a command with a wrong length")
 		default:
 			n = 10*n + uint64(c-'0')
@@ -117,7 +118,8 @@ func (r *Reader) earlyFunction() ([]byte, error) {
 	}
 	source := fmt.Appendf(nil, "#!%s name=%s\n", engine, name)
 	var described uint64
-	if err = r.numbers(&described); err == nil && described != 0 {
+	err = r.numbers(&described)
+	if err == nil && described != 0 {
 		err = r.skipString()
 	}
 	if err == nil {

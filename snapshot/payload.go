@@ -58,7 +58,8 @@ func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
 	}
 	first, err := r.byte()
 	for err == nil && r.isAttribute(Op(first)) {
-		if err = r.skipAttribute(Op(first)); err == nil {
+		err = r.skipAttribute(Op(first))
+		if err == nil {
 			first, err = r.byte()
 		}
 	}
@@ -117,7 +118,8 @@ func EachFunction(b []byte, use func(source []byte) error) error {
 		return ErrPayload
 	}
 	for r.pos < r.input.end {
-		if op, _ := r.byte(); Op(op) != OpFunction2 {
+		op, _ := r.byte()
+		if Op(op) != OpFunction2 {
 			return ErrNoFunction
 		}
 		source, _, err := r.scratch(&r.value)

@@ -123,7 +123,8 @@ func (r *Reader) Next() (Entry, error) {
 	}
 	for {
 		e := Entry{ExpireMS: NoExpiry, Idle: -1, Freq: -1}
-		switch wanted, err := r.entry(&e); {
+		wanted, err := r.entry(&e)
+		switch {
 		case err != nil:
 			return Entry{}, err
 		case wanted:
@@ -134,6 +135,7 @@ func (r *Reader) Next() (Entry, error) {
 
 // entry reads an entry into e. wanted is false if the Reader has dealt with the entry itself.
 func (r *Reader) entry(e *Entry) (wanted bool, err error) {
+	// qualified is true once an opcode that describes the next key, such as its deadline, has been read.
 	for qualified := false; ; qualified = true {
 		b, err := r.byte()
 		if err != nil {
@@ -151,7 +153,8 @@ func (r *Reader) entry(e *Entry) (wanted bool, err error) {
 		case op == opRAMUse:
 			err = r.skipLayout("l")
 		case op == opSlotNumber:
-			if err = r.skipLayout("l"); !qualified {
+			err = r.skipLayout("l")
+			if !qualified {
 				return false, err // no key has to follow
 			}
 		case qualified:
@@ -236,7 +239,7 @@ func (r *Reader) qualifier(op Op, e *Entry) error {
 	return nil
 }
 
-// operands reads the operands of the opcode e.Op. wanted is as for entry.
+// operands reads the operands of the opcode e.Op. wanted is false if the Reader has dealt with the entry itself.
 func (r *Reader) operands(e *Entry) (wanted bool, err error) {
 	switch e.Op {
 	case OpAux:

@@ -61,7 +61,7 @@ func (r *Reader) Intset() ([]byte, error) {
 	return b, nil
 }
 
-// checkIntset returns an error unless an intset is as Intset promises. It consists of
+// checkIntset returns an error unless b has the properties that Intset promises. An intset consists of
 //
 //	bytes of an integer u32 | number of integers u32 | integer …
 func checkIntset(b []byte) error {

@@ -55,8 +55,8 @@ func (r *Reader) SkipModuleData(report func(module string)) { r.modules.onData =
 // Skipped returns what the Reader has skipped so far.
 func (r *Reader) Skipped() Skipped { return r.skipped }
 
-// CheckType returns an error unless a value can be read whose type OpenPayload or Next returned. For a type that redraft does not have, it
-// is an *UnsupportedError with the given key.
+// CheckType returns an error unless the Reader can read a value of type t, which OpenPayload or Next has returned. For a type that redraft
+// does not have, the error is an *UnsupportedError with the given key.
 func (r *Reader) CheckType(t Type, key []byte) error {
 	knownModule := t == TypeModule2 && r.modules.next.Name != ""
 	if r.err != nil || t.Kind() != KindUnsupported || knownModule {
@@ -101,7 +101,8 @@ func (r *Reader) moduleAux() error {
 		return r.readModuleData(at, id)
 	}
 	if r.modules.onData != nil {
-		if err = r.skipModuleParts(); err == nil {
+		err = r.skipModuleParts()
+		if err == nil {
 			r.skipped.ModuleData++
 			r.modules.onData(id.Name)
 		}
@@ -189,9 +190,9 @@ func (r *Reader) skipString() error {
 	switch {
 	case err != nil:
 		return err
-	case kind != lengthSpecial:
+	case kind != lengthSpecial: // n is the length of a plain string
 	case n <= specialInt32:
-		n = 1 << n
+		n = 1 << n // an integer of 1, 2 or 4 bytes
 	case n == specialLZF:
 		var expanded uint64
 		if err := r.numbers(&n, &expanded); err != nil {
@@ -234,7 +235,8 @@ func (r *Reader) skipArray() error {
 		err = r.numbers(&unused)
 	}
 	for ; err == nil && elements > 0; elements-- {
-		if err = r.numbers(&unused, &tag); err == nil {
+		err = r.numbers(&unused, &tag)
+		if err == nil {
 			err = r.skipTagged("s88s", tag)
 		}
 	}
@@ -247,8 +249,8 @@ func (r *Reader) isAttribute(op Op) bool {
 	return hasAttributes && (op == opNoEvict || op == opKeyMeta)
 }
 
-// skipAttribute skips the operands of such an opcode. Those of opKeyMeta are a list of classes, each with 4 bytes that name it and the
-// items that its module wrote.
+// skipAttribute skips the operands of an opcode for which isAttribute is true. The operands of opKeyMeta are a list of classes, each with 4
+// bytes that name it and the items that its module wrote.
 func (r *Reader) skipAttribute(op Op) error {
 	r.skipped.Attributes++
 	if op == opNoEvict {

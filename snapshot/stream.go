@@ -70,31 +70,31 @@ type StreamParts interface {
 	EndGroup() error
 }
 
-// Stream reads the value of a stream of any of its types, and passes its parts to the methods of to. It has checked that
+// Stream reads the value of a stream of any of its types, and passes its parts to the methods of visitor. It checks that
 //
 //   - each node is a valid listpack, and all numbers in it are correct
 //   - the ids of nodes are in ascending order
 //   - the ids of entries that are not deleted are in ascending order, from the id of their node up to that of the next node
 //   - the length and the last id of the totals agree with the nodes
 //
-// It does not check whether the parts of a group agree. Unless to is a LaterStreamParts, it leaves out what streams of Redis 7.0 do not
-// have: the time at which a consumer last got an entry, and what the stream remembers about idempotent producers.
-func (r *Reader) Stream(t Type, to StreamParts) error {
+// It does not check whether the parts of a group agree. Unless visitor is a LaterStreamParts, it leaves out what streams of Redis 7.0 do
+// not have: the time at which a consumer last got an entry, and what the stream remembers about idempotent producers.
+func (r *Reader) Stream(t Type, visitor StreamParts) error {
 	if t.Kind() != KindStream {
 		return r.corrupt("a %s where a stream is wanted", t)
 	}
 	totals := StreamTotals{Old: t == TypeStreamListpacks}
-	if err := r.streamNodes(&totals, to); err != nil {
+	if err := r.streamNodes(&totals, visitor); err != nil {
 		return err
 	}
 	groups, err := r.Length()
 	for ; err == nil && groups > 0; groups-- {
-		err = r.streamGroup(t, to)
+		err = r.streamGroup(t, visitor)
 	}
 	if err != nil || t < TypeStreamListpacks4 {
 		return err
 	}
-	if later, ok := to.(LaterStreamParts); ok {
+	if later, ok := visitor.(LaterStreamParts); ok {
 		return r.streamProducers(later)
 	}
 	return r.skipProducers()
@@ -125,7 +125,7 @@ func (r *Reader) skipProducers() error {
 }
 
 // streamNodes reads the nodes and the totals.
-func (r *Reader) streamNodes(totals *StreamTotals, to StreamParts) error {
+func (r *Reader) streamNodes(totals *StreamTotals, visitor StreamParts) error {
 	var check streamCheck
 	nodes, err := r.Length()
 	if err != nil {
@@ -147,20 +147,20 @@ func (r *Reader) streamNodes(totals *StreamTotals, to StreamParts) error {
 		if err := check.node(id, pack); err != nil {
 			return r.badValue(err)
 		}
-		if err := to.Node(id, pack); err != nil {
+		if err := visitor.Node(id, pack); err != nil {
 			return r.badValue(err)
 		}
 	}
 	if err := r.streamTotals(totals); err != nil {
 		return err
 	}
-	if _, later := to.(LaterStreamParts); later && nodes > 0 {
+	if _, later := visitor.(LaterStreamParts); later && nodes > 0 {
 		totals.Length = min(totals.Length, check.live)
 	}
 	if totals.Length != check.live || check.live > 0 && totals.Last.Compare(check.last) < 0 {
 		return r.corrupt("a stream whose totals are not those of its entries")
 	}
-	if err := to.Totals(*totals); err != nil {
+	if err := visitor.Totals(*totals); err != nil {
 		return r.badValue(err)
 	}
 	return nil
@@ -176,9 +176,9 @@ func (r *Reader) streamTotals(t *StreamTotals) error {
 
 // numbers reads numbers that are written as lengths.
 func (r *Reader) numbers(into ...*uint64) (err error) {
-	const all = 1<<64 - 1
+	const noLimit = 1<<64 - 1
 	for _, n := range into {
-		*n, err = r.number(all)
+		*n, err = r.number(noLimit)
 		if err != nil {
 			return err
 		}
@@ -195,13 +195,13 @@ func (r *Reader) time() (int64, error) {
 	return int64(binary.LittleEndian.Uint64(b)), nil
 }
 
-func (r *Reader) streamGroup(t Type, to StreamParts) error {
+func (r *Reader) streamGroup(t Type, visitor StreamParts) error {
 	name, _, err := r.scratch(&r.value)
 	if err != nil {
 		return err
 	}
 	var last StreamID
-	read := ^uint64(0)
+	read := ^uint64(0) // -1 as an int64, which means unknown
 	parts := []*uint64{&last.MS, &last.Seq, &read}
 	if t == TypeStreamListpacks {
 		parts = parts[:2]
@@ -209,26 +209,26 @@ func (r *Reader) streamGroup(t Type, to StreamParts) error {
 	if err := r.numbers(parts...); err != nil {
 		return err
 	}
-	if err := to.Group(name, last, int64(read)); err != nil {
+	if err := visitor.Group(name, last, int64(read)); err != nil {
 		return r.badValue(err)
 	}
-	err = r.streamPending(to)
+	err = r.streamPending(visitor)
 	if err == nil {
-		err = r.repeat(func() error { return r.streamConsumer(t, to) })
+		err = r.repeat(func() error { return r.streamConsumer(t, visitor) })
 	}
 	if err == nil && t >= TypeStreamListpacks5 {
-		err = r.repeat(func() error { return r.streamReleased(to) })
+		err = r.repeat(func() error { return r.streamReleased(visitor) })
 	}
 	if err != nil {
 		return err
 	}
-	if err := to.EndGroup(); err != nil {
+	if err := visitor.EndGroup(); err != nil {
 		return r.badValue(err)
 	}
 	return nil
 }
 
-func (r *Reader) streamPending(to StreamParts) error {
+func (r *Reader) streamPending(visitor StreamParts) error {
 	return r.ids(func(id StreamID) error {
 		var count uint64
 		at, err := r.time()
@@ -238,24 +238,24 @@ func (r *Reader) streamPending(to StreamParts) error {
 		if err != nil {
 			return err
 		}
-		return to.Pending(id, at, count)
+		return visitor.Pending(id, at, count)
 	})
 }
 
 // streamReleased reads the id of a pending entry without a consumer. These ids are in the order in which they were released.
-func (r *Reader) streamReleased(to StreamParts) error {
+func (r *Reader) streamReleased(visitor StreamParts) error {
 	var b [streamIDLen]byte
 	if err := r.full(b[:]); err != nil {
 		return err
 	}
 	r.countElement()
-	if err := to.Released(streamIDOf(b[:])); err != nil {
+	if err := visitor.Released(streamIDOf(b[:])); err != nil {
 		return r.badValue(err)
 	}
 	return nil
 }
 
-func (r *Reader) streamConsumer(t Type, to StreamParts) error {
+func (r *Reader) streamConsumer(t Type, visitor StreamParts) error {
 	name, _, err := r.scratch(&r.value)
 	if err != nil {
 		return err
@@ -268,13 +268,13 @@ func (r *Reader) streamConsumer(t Type, to StreamParts) error {
 	if err != nil {
 		return err
 	}
-	if err := to.Consumer(name, seen); err != nil {
+	if err := visitor.Consumer(name, seen); err != nil {
 		return r.badValue(err)
 	}
-	if later, ok := to.(LaterStreamParts); ok {
+	if later, ok := visitor.(LaterStreamParts); ok {
 		later.Active(active)
 	}
-	return r.ids(to.Owned)
+	return r.ids(visitor.Owned)
 }
 
 // ids reads a count and that many ids, and calls visit for each id. They must be in ascending order.

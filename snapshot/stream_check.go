@@ -17,10 +17,10 @@ const (
 // The number of entries excludes deleted entries. The fields of the head are those of the first entry. ms and seq are deltas from the id of
 // the node. n is the number of the entry's elements before n.
 type streamCheck struct {
-	any  bool     // there was a node
-	key  StreamID // the id of the last node
-	last StreamID // the id of the last entry that is not deleted
-	live uint64   // the number of entries that are not deleted
+	hasNode bool     // at least one node has been checked
+	key     StreamID // the id of the last node
+	last    StreamID // the id of the last entry that is not deleted
+	live    uint64   // the number of entries that are not deleted
 }
 
 func (c *streamCheck) node(key StreamID, lp []byte) error {
@@ -28,10 +28,10 @@ func (c *streamCheck) node(key StreamID, lp []byte) error {
 		return err
 	}
 	overlapsEntries := c.live > 0 && key.Compare(c.last) <= 0
-	if c.any && (key.Compare(c.key) <= 0 || overlapsEntries) {
+	if c.hasNode && (key.Compare(c.key) <= 0 || overlapsEntries) {
 		return streamError("its nodes are out of order")
 	}
-	c.any = true
+	c.hasNode = true
 	c.key = key
 	p := listpackCursor{lp: lp, at: listpackHeader}
 	live := p.integer()
@@ -64,14 +64,16 @@ func (c *streamCheck) entry(p *listpackCursor, key StreamID, names int64) (gone 
 	at := p.at
 	flags := p.integer()
 	id := StreamID{key.MS + uint64(p.integer()), key.Seq + uint64(p.integer())}
-	size, fields := int64(3), names
+	size := int64(3) // the flags, ms and seq
+	fields := names
 	if flags&streamSame == 0 {
 		fields = p.integer()
 		p.skip(fields)
 		size += 1 + fields
 	}
 	p.skip(fields)
-	if p.integer() != size+fields || p.bad || flags&^(streamDeleted|streamSame) != 0 || p.lp[at] != byte(flags) {
+	declared := p.integer()
+	if declared != size+fields || p.bad || flags&^(streamDeleted|streamSame) != 0 || p.lp[at] != byte(flags) {
 		return false, streamError("an entry that is none")
 	}
 	if flags&streamDeleted != 0 {

@@ -23,31 +23,31 @@ type LaterStreamParts interface {
 	EndProducers(added, duplicates uint64)
 }
 
-// streamProducers reads what skipProducers skips.
-func (r *Reader) streamProducers(to LaterStreamParts) error {
+// streamProducers reads what a stream remembers about idempotent producers. skipProducers shows the layout.
+func (r *Reader) streamProducers(visitor LaterStreamParts) error {
 	var seconds, messages, added, duplicates uint64
 	err := r.numbers(&seconds, &messages)
 	if err == nil {
-		err = r.visited(to.Retention(seconds, messages))
+		err = r.visited(visitor.Retention(seconds, messages))
 	}
 	if err == nil {
-		err = r.repeat(func() error { return r.streamProducer(to) })
+		err = r.repeat(func() error { return r.streamProducer(visitor) })
 	}
 	if err == nil {
 		err = r.numbers(&added, &duplicates)
 	}
 	if err == nil {
-		to.EndProducers(added, duplicates)
+		visitor.EndProducers(added, duplicates)
 	}
 	return err
 }
 
-func (r *Reader) streamProducer(to LaterStreamParts) error {
+func (r *Reader) streamProducer(visitor LaterStreamParts) error {
 	name, _, err := r.scratch(&r.value)
 	if err != nil {
 		return err
 	}
-	to.Producer(name)
+	visitor.Producer(name)
 	return r.repeat(func() error {
 		var id StreamID
 		message, _, err := r.scratch(&r.value)
@@ -55,7 +55,7 @@ func (r *Reader) streamProducer(to LaterStreamParts) error {
 			err = r.numbers(&id.MS, &id.Seq)
 		}
 		if err == nil {
-			to.Message(message, id)
+			visitor.Message(message, id)
 		}
 		return err
 	})

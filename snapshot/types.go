@@ -32,8 +32,8 @@ const (
 const (
 	TypeSetListpack         Type = 20
 	TypeStreamListpacks3    Type = 21 // with the active times of consumers
-	TypeHashMetadataPreGA   Type = 22 // 24 as the release candidates of 7.4 wrote it
-	TypeHashListpackExPreGA Type = 23 // 25 as those release candidates wrote it
+	TypeHashMetadataPreGA   Type = 22 // type 24, as the release candidates of 7.4 wrote it
+	TypeHashListpackExPreGA Type = 23 // type 25, as those release candidates wrote it
 	TypeHashMetadata        Type = 24 // deadlines, fields and values
 	TypeHashListpackEx      Type = 25 // a listpack of fields, values and deadlines
 	TypeStreamListpacks4    Type = 26 // with idempotent producers

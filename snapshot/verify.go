@@ -71,7 +71,7 @@ func trailerLen(version int) int {
 }
 
 // sumAllBut reads r to its end. It returns the last keep bytes, the checksum of everything before them, and the size of the file.
-// buf must contain the header, which is held bytes long.
+// buf must begin with the header, whose length is passed as held.
 func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte, total int64, err error) {
 	sum = Checksum(0, buf[:held])
 	total = int64(held)

@@ -62,8 +62,8 @@ func NewWriterFor(w io.Writer, version int) *Writer {
 // Version returns the version that the Writer writes.
 func (w *Writer) Version() int { return w.version }
 
-// IsSnapshot reports whether the Writer writes one of Raft's snapshots. These have auxiliary fields for what their version has no
-// place for.
+// IsSnapshot reports whether the Writer writes one of Raft's snapshots. Such snapshots use auxiliary fields for data that their version
+// cannot represent.
 func (w *Writer) IsSnapshot() bool { return w.snapshot }
 
 // LeftOut returns what has been left out so far. The caller should warn if that is not the zero value.

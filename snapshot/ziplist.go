@@ -31,8 +31,8 @@ func walkZiplist(zl []byte, visit func(Element) error) error {
 	}
 	count, tail := 0, ziplistHeader
 	for at := ziplistHeader; at < last; count++ {
-		before, head := compactLength(zl[at:last])
-		if head == 0 || before != uint64(at-tail) {
+		previousSize, head := compactLength(zl[at:last])
+		if head == 0 || previousSize != uint64(at-tail) {
 			return compactError(form, at, "wrong size of the element before")
 		}
 		if at+head == last {
@@ -51,7 +51,7 @@ func walkZiplist(zl []byte, visit func(Element) error) error {
 	if uint64(binary.LittleEndian.Uint32(zl[4:])) != uint64(tail) {
 		return compactError(form, 4, "wrong offset of the last element")
 	}
-	if said := int(binary.LittleEndian.Uint16(zl[8:])); said != uncounted && said != count {
+	if declared := int(binary.LittleEndian.Uint16(zl[8:])); declared != uncounted && declared != count {
 		return compactError(form, 8, "wrong number of elements")
 	}
 	return nil
@@ -115,15 +115,15 @@ func newZiplist(buf []byte) ziplistBuilder {
 	return ziplistBuilder{b: append(buf[:0], header[:]...), tail: ziplistHeader}
 }
 
-// add appends an element. The error is always nil; it makes add a visitor for WalkListpack.
+// add appends an element. The error is always nil; it is there so that add can be passed to WalkListpack.
 func (z *ziplistBuilder) add(e Element) error {
-	before := len(z.b) - z.tail
+	previousSize := len(z.b) - z.tail
 	z.tail = len(z.b)
 	z.count++
-	if before < fourBytes {
-		z.b = append(z.b, byte(before))
+	if previousSize < fourBytes {
+		z.b = append(z.b, byte(previousSize))
 	} else {
-		z.b = binary.LittleEndian.AppendUint32(append(z.b, fourBytes), uint32(before))
+		z.b = binary.LittleEndian.AppendUint32(append(z.b, fourBytes), uint32(previousSize))
 	}
 	if e.IsInt {
 		z.b = appendZiplistNumber(z.b, e.Int)

@@ -28,7 +28,7 @@ func walkZipmap(zm []byte, visit func(field, value []byte) error) error {
 		}
 		at += n + m
 	}
-	if said := int(zm[0]); said != fourBytes && said != count {
+	if declared := int(zm[0]); declared != fourBytes && declared != count {
 		return compactError(form, 0, "wrong number of pairs")
 	}
 	return nil

@@ -46,7 +46,7 @@ func ParseManifest(r io.Reader) ([]string, error) {
 // manifest holds the contents of the lines read so far.
 type manifest struct {
 	base, increments []string
-	listed           map[string]bool // the names in both
+	listed           map[string]bool // the names in base and increments
 	sequence         int64           // sequence number of the last incremental file
 }
 
@@ -110,7 +110,7 @@ func pairs(line string) (map[string]string, error) {
 const spaces = " \t\r\n"
 
 // word splits a line, which ends with a line feed, into its first word and the rest, without the spaces in between. Servers write
-// a word with unusual bytes in double quotes, with escapes that Go has too.
+// a word with unusual bytes in double quotes, with escapes that are also valid in Go.
 func word(line string) (first, rest string, err error) {
 	end := strings.IndexAny(line, spaces)
 	first = line[:end]

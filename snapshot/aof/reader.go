@@ -106,7 +106,8 @@ func (r *Reader) Next() ([]Command, error) {
 // is reports whether the command has the given name. Its arguments do not matter: a caller that got MULTI would wait for an EXEC forever.
 func (c Command) is(name string) bool { return bytes.EqualFold(c.Args[0], []byte(name)) }
 
-// command reads a command. For an annotation it returns one without Args. The error is io.EOF wherever the file ends.
+// command reads a command. For an annotation it returns a Command without Args. The error is io.EOF even if the file ends in the middle of
+// a command.
 func (r *Reader) command() (Command, error) {
 	at := r.offset
 	if first, err := r.in.Peek(1); err == nil && first[0] == '#' {

@@ -52,7 +52,8 @@ func Clone[B ~[]byte](b B) B {
 	return appendPieces(Reserve(len(b)), []byte(b))
 }
 
-// Replace is slices.Replace(b, from, to, v...). A large result is a new slice, unless few bytes follow to. v must not overlap b.
+// Replace is slices.Replace(b, from, to, v...). A large result is a new slice, unless the change fits in b's capacity and moves only a few
+// bytes. v must not overlap b.
 func Replace(b []byte, from, to int, v []byte) []byte {
 	size := len(b) - (to - from) + len(v)
 	if size <= piece || size <= cap(b) && len(b)-from+len(v) <= piece {

@@ -46,8 +46,8 @@ func (m *Meter) Add(n int64) {
 // Set sets how many units are done. It must not run at the same time as Add or another Set.
 func (m *Meter) Set(done int64) { m.Add(done - m.done.Load()) }
 
-// Extrapolate estimates the total from a count in another unit, such as keys: part out of whole such units are done. It does nothing unless
-// 0 < part <= whole.
+// Extrapolate estimates the total from a count in another unit, such as keys: in that unit, the work done is part, and all of the work is
+// whole. It does nothing unless 0 < part <= whole.
 func (m *Meter) Extrapolate(part, whole uint64) {
 	if 0 < part && part <= whole {
 		m.total.Store(int64(min(float64(m.done.Load())*float64(whole)/float64(part), 1<<62)))
@@ -112,7 +112,7 @@ type Reading struct {
 	// Done and Total are numbers of Unit. Total is 0 if it is not known. It may be an estimate, so Done may exceed it.
 	Done, Total int64
 	Unit        string
-	// Memory is the field used-mem of the RDB file that is being loaded: the bytes of memory in the server that wrote it. It is 0 for
+	// Memory is the used-mem field of the RDB file that is being loaded: the bytes of memory in the server that wrote it. It is 0 for
 	// a file without that field, and for other work.
 	Memory int64
 	// Began is when the work began, and Elapsed how long ago that was. Idle is the time since Done last changed.
