@@ -66,7 +66,7 @@ func (e Endpoint) open(network Network, mode fs.FileMode) (net.Listener, error) 
 	return network.Listen(context.Background(), e.Network, e.Address)
 }
 
-// openUnix replaces a socket that another process left behind.
+// openUnix listens on a Unix socket. It replaces a socket file that another process left behind.
 func openUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
 		_ = os.Remove(path)

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// Listener pairs a listener with its endpoint. The endpoint has no network if the configuration does not manage the listener.
+// Listener pairs a listener with its endpoint. Endpoint.Network is empty if the configuration does not manage the listener.
 type Listener struct {
 	net.Listener
 	Endpoint

@@ -60,11 +60,11 @@ func New(c Config) *Evictor {
 	return &Evictor{c: c, wake: make(chan struct{}, 1), progress: make(chan struct{})}
 }
 
-// mostChosen returns how many bytes of victims may wait for their deletion before writers have to wait too. That is roughly the amount by
-// which memory may exceed its limit, and enough for several log entries.
-func (ev *Evictor) mostChosen() int64 { return max(256<<10, ev.c.Machine.MaxMemory()>>8) }
+// maxPendingBytes returns how many bytes of victims may wait for their deletion before writers have to wait too. That is roughly the amount
+// by which memory may exceed its limit, and enough for several log entries.
+func (ev *Evictor) maxPendingBytes() int64 { return max(256<<10, ev.c.Machine.MaxMemory()>>8) }
 
-// chooseForWrite calls choose with the time limit of a write. It also returns the fields bytes and progress as they are afterwards.
+// chooseForWrite calls choose with the time limit of a write. It also returns the resulting values of ev.bytes and ev.progress.
 func (ev *Evictor) chooseForWrite(started time.Time) (enough bool, bytes int64, progress <-chan struct{}) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
@@ -78,11 +78,11 @@ func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 	for started := time.Now(); ; {
 		enough, bytes, progress := ev.chooseForWrite(started)
 		switch {
-		case enough && bytes <= ev.mostChosen():
+		case enough && bytes <= ev.maxPendingBytes():
 			return true
 		case bytes == 0:
 			return false
-		case !ev.c.Leads(): // the deletions would keep failing. So will the write, which then goes to the leader
+		case !ev.c.Leads(): // the deletions would keep failing; the write will fail too, and is then sent to the leader
 			return true
 		}
 		select { // pending deletions may be enough
@@ -234,7 +234,7 @@ func (ev *Evictor) deletionDone(victims []fsm.Victim) {
 	ev.forget(victims)
 }
 
-// forget is deletionDone with ev.mu locked.
+// forget is like deletionDone, but the caller holds ev.mu.
 func (ev *Evictor) forget(victims []fsm.Victim) {
 	for _, v := range victims {
 		ev.bytes -= v.Bytes
@@ -264,11 +264,11 @@ func (ev *Evictor) Check(now time.Time) {
 }
 
 // Exceeded returns how long memory has been over its limit: in total, and without interruption until now.
-func (ev *Evictor) Exceeded(now time.Time) (total, present time.Duration) {
+func (ev *Evictor) Exceeded(now time.Time) (total, current time.Duration) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
 	if !ev.overSince.IsZero() {
-		present = now.Sub(ev.overSince)
+		current = now.Sub(ev.overSince)
 	}
-	return ev.overTotal + present, present
+	return ev.overTotal + current, current
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/eviction"
 )
 
-// Share divides the memory of a sharded cluster among its groups. Each node has room bytes for data, and bytes returns the size of a group.
+// Share divides the memory of a sharded cluster among its groups. room is how many bytes each node has for data, and the function bytes
+// returns the size of a group.
 //
-// share is how large the group g may be, so that all its members stay within room. On each member, groups that are smaller than an equal
+// share is how large the group g may grow without any of its members exceeding room. On each member, groups that are smaller than an equal
 // share keep what they have, and the others divide the rest equally. So g exceeds its share only if a member exceeds room. And if a member
-// exceeds room, its largest group exceeds its share. share is negative if room is.
+// exceeds room, its largest group exceeds its share. share is negative if room is negative.
 //
 // free is the room that the fullest member of g has left. It is negative if that member exceeds room.
 func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clustermap.Group) int64) (share, free int64) {
@@ -30,13 +31,13 @@ func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clust
 		share = min(share, shareOf(room, others))
 		free = min(free, room-used)
 	}
-	limitBy("") // a node that has only group 0. It is the fullest one only if there is no other
+	limitBy("") // stands for a node that hosts only group 0; it is the fullest node only if there are no others
 	for i := range m.Groups {
-		if with := &m.Groups[i]; g.Number == 0 || with.Number == g.Number { // every node has group 0
-			for _, node := range with.Members {
+		if group := &m.Groups[i]; g.Number == 0 || group.Number == g.Number { // every node has group 0
+			for _, node := range group.Members {
 				limitBy(node)
 			}
-			for _, node := range with.Leaving {
+			for _, node := range group.Leaving {
 				limitBy(node)
 			}
 		}
@@ -59,8 +60,9 @@ func shareOf(room int64, others []int64) int64 {
 // Admits reports whether a group that is within its share may accept writes that need memory. limit is maxmemory, and free the result of
 // Share.
 //
-// If a member is full, the leaders of its larger groups evict. So the group refuses writes only if the policy keeps them from evicting:
-// immediately under noeviction, and under a volatile policy when the excess shows that they find no keys.
+// If a member is full, the leaders of its larger groups evict. So this group refuses writes only if the policy keeps those leaders from
+// evicting: immediately under noeviction, and under a volatile policy when the excess (over an eighth of limit) shows that they find no
+// keys to evict.
 func Admits(policy eviction.Policy, limit, free int64) bool {
 	switch {
 	case policy == eviction.NoEviction:

@@ -17,7 +17,7 @@ import (
 const (
 	batchBytes        = 256 << 10              // a batch ends when it reaches this size; reads wait while it is applied
 	watchEvery        = 100 * time.Millisecond // how often an attempt checks whether it is superseded
-	keepAliveEvery    = time.Second            // the maximum interval at which the source hears from this node
+	keepAliveEvery    = time.Second            // how often this node tells the source that it is alive
 	proposeRetryPause = 50 * time.Millisecond  // the pause after a proposal has failed
 )
 
@@ -74,13 +74,13 @@ func (a *attempt) run(ctx context.Context) error {
 }
 
 // follow connects, loads a snapshot if the source sends one, and applies the stream.
-func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
+func (a *attempt) follow(ctx context.Context, current *fsm.Source) (err error) {
 	a.link, err = openLink(ctx, a.addr, a.settings)
 	if err != nil {
 		return err
 	}
 	a.link.received = &a.received
-	psync, err := a.link.handshake(a.settings, from.ID, from.Offset)
+	psync, err := a.link.handshake(a.settings, current.ID, current.Offset)
 	if err != nil {
 		return err
 	}
@@ -88,26 +88,27 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes",
 			a.addr)
 	}
-	if psync.unsure && psync.full {
+	if psync.clusterUnknown && psync.full {
 		a.c.Log.Warn("migration: the source refuses INFO, HELLO and CLUSTER; if it is a node of a Redis Cluster, only its own shard is copied, "+
 			"and redraft import copies all", "source", a.addr)
 	}
 	a.setLink(true, "")
-	to := fsm.Source{ID: psync.id, DB: from.DB, Skipped: from.Skipped}
+	next := fsm.Source{ID: psync.id, DB: current.DB, Skipped: current.Skipped}
 	if psync.full {
 		a.setKeepAlive(a.link.sendNewline)
-		to.DB, to.Skipped, err = a.load(ctx, psync.id == from.ID)
+		next.DB, next.Skipped, err = a.load(ctx, psync.id == current.ID)
 		if err != nil {
 			return err
 		}
 	}
-	to.SourcePosition = fsm.SourcePosition{Generation: newGeneration(), Offset: psync.offset}
-	if err := a.step(ctx, a.at.Stream(to), to.SourcePosition); err != nil {
+	next.SourcePosition = fsm.SourcePosition{Generation: newGeneration(), Offset: psync.offset}
+	if err := a.step(ctx, a.at.Stream(next), next.SourcePosition); err != nil {
 		return err
 	}
-	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", to.ID, "offset", to.Offset, "resumed", !psync.full)
+	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", next.ID, "offset", next.Offset,
+		"resumed", !psync.full)
 	a.setKeepAlive(a.acknowledge)
-	return a.stream(ctx, to.DB)
+	return a.stream(ctx, next.DB)
 }
 
 // newGeneration returns a number that no other attempt uses. REPLICAOF uses the index of its entry as the generation, so the number is
@@ -157,16 +158,16 @@ func (a *attempt) apply(ctx context.Context, end int64, db int, items [][]byte) 
 	return a.step(ctx, a.at.Apply(end, db, items), fsm.SourcePosition{Generation: a.at.Generation, Offset: end})
 }
 
-// step proposes an item, in parts if it is too large. to is the position that the item leads to. step returns an error unless the machine
-// has reached it.
-func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) error {
+// step proposes an item, in parts if it is too large. target is the position after the item. step returns an error unless the machine has
+// reached that position.
+func (a *attempt) step(ctx context.Context, item []byte, target fsm.SourcePosition) error {
 	a.mu.Lock()
-	a.next = to.Generation
+	a.next = target.Generation
 	a.mu.Unlock()
 	id := fmt.Sprintf("migration-%x", rand.Uint64())
 	err := a.c.Machine.ProposeInParts(id, item, a.c.MaxItem, func(part []byte) error { return a.propose(ctx, part) })
 	// A retry of the last item fails if the first try has consumed the parts. So check the position, not err.
-	if s := a.c.Machine.Source(); s.SourcePosition != to || !s.Following() || s.Stopped != "" {
+	if s := a.c.Machine.Source(); s.SourcePosition != target || !s.Following() || s.Stopped != "" {
 		if err == nil {
 			err = errSuperseded
 		}
@@ -174,7 +175,7 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.at = to
+	a.at = target
 	return nil
 }
 
@@ -186,8 +187,11 @@ func (a *attempt) propose(ctx context.Context, item []byte) error {
 		err := a.c.Propose(ctx, item, out)
 		switch {
 		case err != nil:
-			if time.Since(began) >= a.retryAfter && a.setLink(true, "the cluster does not take the writes of the source: "+err.Error()) {
-				a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
+			if time.Since(began) >= a.retryAfter {
+				isNew := a.setLink(true, "the cluster does not take the writes of the source: "+err.Error())
+				if isNew {
+					a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
+				}
 			}
 			pause(ctx, proposeRetryPause)
 		case out.Caught == "":

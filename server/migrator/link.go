@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply to ask
+	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply that link.ask accepts
 	idLength    = 40       // length of a replication ID, and of the mark at the end of a snapshot
 	offsetLimit = 1 << 62  // a source's offset must be smaller, so that adding to it does not overflow
 )
@@ -58,7 +58,7 @@ func (l *link) Read(p []byte) (int, error) {
 	if l.broken != nil {
 		return 0, l.broken
 	}
-	_ = l.conn.SetReadDeadline(time.Now().Add(l.timeout)) // if the connection is closed, Read says so
+	_ = l.conn.SetReadDeadline(time.Now().Add(l.timeout)) // if the connection is closed, the Read below reports it
 	n, err := l.conn.Read(p)
 	if l.received != nil {
 		l.received.Add(int64(n))
@@ -76,7 +76,7 @@ func (l *link) Read(p []byte) (int, error) {
 func (l *link) write(b []byte) error {
 	l.sending.Lock()
 	defer l.sending.Unlock()
-	_ = l.conn.SetWriteDeadline(time.Now().Add(l.timeout)) // as in Read
+	_ = l.conn.SetWriteDeadline(time.Now().Add(l.timeout)) // if the connection is closed, the Write below reports it
 	_, err := l.conn.Write(b)
 	return err
 }
@@ -106,7 +106,8 @@ func (l *link) nextLine() (string, error) {
 	}
 }
 
-// ask sends a command, and returns the first line of the reply, with its type. For a string it returns $ and the string.
+// ask sends a command, and returns the first line of the reply, including its type byte. For a bulk string it returns "$" followed by the
+// contents.
 func (l *link) ask(words ...string) (string, error) { return l.askUpTo(bufferBytes, words...) }
 
 // askUpTo is like ask, but accepts a string of up to limit bytes.
@@ -123,7 +124,7 @@ func (l *link) askUpTo(limit uint64, words ...string) (string, error) {
 
 // askWords is like ask, but for a reply that may contain arrays and integers. It returns all values that are not arrays, in order.
 func (l *link) askWords(words ...string) (values []string, err error) {
-	const most = 1000 // values
+	const maxValues = 1000
 	if err := l.send(words...); err != nil {
 		return nil, err
 	}
@@ -132,7 +133,8 @@ func (l *link) askWords(words ...string) (values []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if n, err := strconv.Atoi(line[1:]); line[0] == '*' && err == nil && n >= 0 && n <= most-total {
+		// An array header only adds to the number of values that remain to be read.
+		if n, err := strconv.Atoi(line[1:]); line[0] == '*' && err == nil && n >= 0 && n <= maxValues-total {
 			total += n
 			continue
 		}
@@ -147,7 +149,7 @@ func (l *link) askWords(words ...string) (values []string, err error) {
 	return values, nil
 }
 
-// readValue reads the rest of a status, an error or a string that begins with line, in the reply to the command name.
+// readValue reads the rest of a status, an error or a string whose first line is line. name is the command, for error messages.
 func (l *link) readValue(line string, limit uint64, name string) (string, error) {
 	if line[0] == '+' || line[0] == '-' {
 		return line, nil
@@ -210,13 +212,14 @@ func Identify(ctx context.Context, addr string, s Settings) (clusterID string, e
 
 // A psyncReply is the source's answer to PSYNC.
 type psyncReply struct {
-	full   bool   // a snapshot comes before the stream
-	id     string // ID of the stream
-	offset int64  // offset in the stream at which the data that follows starts
-	unsure bool   // the source did not say whether it is a node of a Redis Cluster
+	full           bool   // a snapshot comes before the stream
+	id             string // ID of the stream
+	offset         int64  // offset in the stream at which the data that follows starts
+	clusterUnknown bool   // the source did not say whether it is a node of a Redis Cluster
 }
 
-// handshake logs in as a replica, and asks for the stream id after offset. With an empty id it asks for a full sync.
+// handshake logs in as a replica, and asks for the stream with the given id, starting after offset. With an empty id it asks for a full
+// sync.
 func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error) {
 	cluster, err := l.logIn(s)
 	if err != nil {
@@ -252,25 +255,25 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		return psyncReply{}, err
 	}
 	psync, err := parsePsyncReply(answer, id, offset)
-	psync.unsure = !known
+	psync.clusterUnknown = !known
 	return psync, err
 }
 
-// parsePsyncReply parses the answer to a PSYNC for the stream id after an offset.
+// parsePsyncReply parses the answer to a PSYNC that was sent with the given stream id and offset.
 func parsePsyncReply(answer, id string, offset int64) (psyncReply, error) {
-	w := strings.Fields(answer)
+	words := strings.Fields(answer)
 	switch {
 	case strings.HasPrefix(answer, "-ERR unknown command"):
 		return psyncReply{}, permanent("the source has no PSYNC; use redraft import instead")
 	case answer[0] == '-':
 		return psyncReply{}, fmt.Errorf("the source refuses PSYNC: %.200s", answer[1:])
-	case w[0] == "+CONTINUE" && id != "" && len(w) == 1:
+	case words[0] == "+CONTINUE" && id != "" && len(words) == 1:
 		return psyncReply{id: id, offset: offset}, nil
-	case w[0] == "+CONTINUE" && id != "" && len(w[1]) == idLength: // the stream has a new id, after a failover at the source
-		return psyncReply{id: w[1], offset: offset}, nil
-	case w[0] == "+FULLRESYNC" && len(w) >= 3 && len(w[1]) == idLength:
-		if n, err := strconv.ParseInt(w[2], 10, 64); err == nil && n >= 0 && n < offsetLimit {
-			return psyncReply{full: true, id: w[1], offset: n}, nil
+	case words[0] == "+CONTINUE" && id != "" && len(words[1]) == idLength: // the stream has a new id, after a failover at the source
+		return psyncReply{id: words[1], offset: offset}, nil
+	case words[0] == "+FULLRESYNC" && len(words) >= 3 && len(words[1]) == idLength:
+		if n, err := strconv.ParseInt(words[2], 10, 64); err == nil && n >= 0 && n < offsetLimit {
+			return psyncReply{full: true, id: words[1], offset: n}, nil
 		}
 	}
 	return psyncReply{}, fmt.Errorf("the answer to PSYNC is not that of a Redis server: %.100q", answer)

@@ -17,7 +17,7 @@ import (
 const (
 	scratchBytes  = 4 << 20 // the scratch database is replaced when it has mapped more
 	skipsLogged   = 10      // how many skipped keys are named in the log
-	indexesLogged = 1000    // likewise for search indexes, each of which somebody has to replace
+	indexesLogged = 1000    // how many skipped search indexes are named; an operator has to recreate each one
 )
 
 // A loader proposes the contents of a snapshot. The cluster's data stays unchanged until the first batch is ready.
@@ -64,9 +64,9 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	if err := l.readAll(ctx); err != nil {
 		return 0, 0, err
 	}
-	if have := l.clusterKeys(); !sameHistory && 2*l.keys < have { // the source has lost its data; ours may be the only copy
+	if count := l.clusterKeys(); !sameHistory && 2*l.keys < count { // the source has lost its data; ours may be the only copy
 		return 0, 0, permanent("the source has only %d keys and may have lost its data, so the cluster keeps its %d keys; "+
-			"REPLICAOF NO ONE makes them writable, and FLUSHALL after that lets a migration begin anew", l.keys, have)
+			"REPLICAOF NO ONE makes them writable, and FLUSHALL after that lets a migration begin anew", l.keys, count)
 	}
 	if err := l.flush(ctx); err != nil {
 		return 0, 0, err
@@ -116,7 +116,7 @@ func (l *loader) readAll(ctx context.Context) error {
 		case err != nil:
 			return l.explain(err)
 		case e.Op == snapshot.OpEOF:
-			_, err = io.Copy(io.Discard, l.from) // the mark
+			_, err = io.Copy(io.Discard, l.from) // consume the end mark
 			return err
 		case l.pending.bytes >= batchBytes:
 			if err := l.flush(ctx); err != nil {
@@ -138,7 +138,8 @@ func (l *loader) explain(err error) error {
 	return permanent("the snapshot of the source: %w", err)
 }
 
-// addIndexes adds the search indexes that have been read up to the entry e. They precede the keys, which are indexed as they arrive.
+// addIndexes adds the search indexes that have been read up to the entry e. Indexes precede the keys in a snapshot, so the keys are indexed
+// as they arrive.
 func (l *loader) addIndexes(e snapshot.Entry) error {
 	if l.indexes == nil {
 		return nil
@@ -201,8 +202,8 @@ func (l *loader) readAux(name string, value []byte) error {
 }
 
 func (l *loader) checkDB(n int64) error {
-	if have := l.c.Machine.Databases(); n >= int64(have) {
-		return fmt.Errorf("it uses database %d, and there are only %d; create the cluster with a larger value of databases", n, have)
+	if count := l.c.Machine.Databases(); n >= int64(count) {
+		return fmt.Errorf("it uses database %d, and there are only %d; create the cluster with a larger value of databases", n, count)
 	}
 	return nil
 }

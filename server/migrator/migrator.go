@@ -40,7 +40,7 @@ type Dialer interface {
 
 // Settings are the parameters for a connection to a source.
 type Settings struct {
-	User, Password  string        // an empty password for none; an empty user for the default one
+	User, Password  string        // an empty Password means no AUTH; an empty User means the default user
 	Dialer          Dialer        // nil for the system's TCP stack
 	TLS             *tls.Config   // nil for plain TCP
 	Timeout         time.Duration // for connecting, and for each read and write
@@ -91,7 +91,7 @@ func New(c Config) *Migrator {
 	return &Migrator{c: c, wake: make(chan struct{}, 1), retryAfter: retryAfter}
 }
 
-// Check makes Run connect to the source if that is this node's task now. It must be called periodically, and is cheap.
+// Check makes Run connect to the source if this node should now be following it. It must be called periodically, and is cheap.
 func (m *Migrator) Check() {
 	if m.isDue() {
 		signal(m.wake)
@@ -148,7 +148,8 @@ func (m *Migrator) tryConnection(ctx context.Context) {
 		log.Info("migration: this node has closed its link to the source")
 		pause(ctx, watchEvery)
 	default:
-		if m.setLink(false, err.Error()) {
+		isNew := m.setLink(false, err.Error())
+		if isNew {
 			log.Warn("migration: the link to the source is down; trying again", "error", err)
 		}
 		pause(ctx, m.retryAfter)

@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// A queue collects the next batch of the stream. One goroutine puts, and another takes.
+// A queue collects the next batch of the stream. One goroutine calls put, and another calls take.
 type queue struct {
 	filled, emptied chan struct{} // signals with a capacity of 1
 
 	mu      sync.Mutex
-	pending batch // its end is 0 if there is none
+	pending batch // pending.end is 0 if nothing is pending
 	err     error // why no more batches will come
 }
 
@@ -18,7 +18,7 @@ func newQueue() *queue {
 	return &queue{filled: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}
 }
 
-// put adds to the next batch. Then it waits while that batch is full.
+// put appends b to the next batch. Then it waits while that batch is full.
 func (q *queue) put(ctx context.Context, b batch) error {
 	q.mu.Lock()
 	q.pending.add(b)

@@ -87,7 +87,8 @@ func shardSlots(answer string) int {
 	}
 	owned := map[int]bool{}
 	for _, word := range slotsOf[shard] {
-		leaving, _, isLeaving := strings.Cut(strings.TrimPrefix(word, "["), "->-") // these come last; some keys may be gone
+		// [slot->-node] is a slot that is migrating away, so some of its keys may be gone. Such words come last on the line.
+		leaving, _, isLeaving := strings.Cut(strings.TrimPrefix(word, "["), "->-")
 		if slot, ok := parseSlot(leaving); isLeaving && ok {
 			delete(owned, slot)
 			continue

@@ -42,7 +42,7 @@ func (a *attempt) stream(ctx context.Context, db int) error {
 	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
 	a.helpers.Go(panics.Guard(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
 	for {
-		_ = a.acknowledge() // as in watch
+		_ = a.acknowledge() // the reader notices a broken connection
 		if !q.isFull() {    // the reader has not had to wait for the cluster
 			a.resetLag()
 		}
@@ -85,14 +85,14 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 // A commandReader reads the commands of a stream, and counts its bytes.
 type commandReader struct {
 	in     *bufio.Reader
-	offset int64 // of the next byte
+	offset int64 // the offset of the next byte
 	start  int64 // the offset of the current command or transaction
-	limit  int64 // the offset at which it must end, at the latest
+	limit  int64 // the offset by which that command or transaction must end
 	args   [][]byte
 	buf    []byte // holds the arguments
 }
 
-// tooLong returns the error for a command or a transaction that announces too many further bytes.
+// tooLong returns the error for a command or a transaction that is too long. further is how many more bytes it has announced.
 func (r *commandReader) tooLong(further int64) error {
 	return permanentError{fmt.Errorf("a command or a transaction of the source is longer than max-upload-bytes; raise that. "+
 		"It has at least %d bytes, and the limit is %d", uint64(r.offset-r.start+further), r.limit-r.start)}
@@ -150,7 +150,7 @@ func (r *commandReader) argument() error {
 		return r.tooLong(n)
 	}
 	begin := len(r.buf)
-	for left := int(n) + 2; left > 0; {
+	for left := int(n) + 2; left > 0; { // 2 for the CRLF
 		have, step := len(r.buf), min(left, max(bufferBytes, len(r.buf)))
 		r.buf = bigcopy.Grow(r.buf, step)[:have+step]
 		if _, err := io.ReadFull(r.in, r.buf[have:]); err != nil {

@@ -15,17 +15,19 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// The sizes are bytes of memory in the source. For effects, a unit of work counts as a byte too.
+// The sizes are bytes of memory in the source. If the sender sends effects (changes to keys instead of whole values), a unit of work counts
+// as a byte too.
 const (
 	// pageBytes limits the keys of one item. Entries of the source wait while they are read.
 	pageBytes = 256 << 10
 	// fewBytes is how much may be pending for the slots to be frozen immediately.
 	fewBytes = 64 << 10
 	// maxRounds is how many times changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
-	// does not count if it leaves a tenth less pending than the earlier rounds did.
+	// does not count if it leaves at least a tenth less pending than the best earlier round.
 	maxRounds = 6
-	// mostFrozenBytes is how much may be pending at that point. With more, the attempt is too heavy, unless fitsIntoFreeze.
-	mostFrozenBytes = 4 << 20
+	// maxFrozenBytes is how much may be pending after maxRounds. With more, the attempt fails with a heavyError, unless fitsIntoFreeze
+	// returns true.
+	maxFrozenBytes = 4 << 20
 	// maxAnswerAge is how old the last answers from the target and from group 0 may be when the slots are frozen.
 	maxAnswerAge = 100 * time.Millisecond
 )
@@ -41,7 +43,7 @@ type heavyError struct {
 
 func (e *heavyError) Error() string { return e.reason }
 
-// An attempt is the state of the driver from Leave to Give.
+// An attempt moves one set of slots to one target. It holds the Mover's state from the step Leave to the step Give.
 type attempt struct {
 	*Mover
 	fsm.Attempt
@@ -78,7 +80,7 @@ func (m *Mover) begin(ctx context.Context) (worked bool, err error) {
 		p.Slots = a.Slots
 	})
 	err = a.run(ctx)
-	errFinish := m.finish(ctx) // first, because commands may wait
+	errFinish := m.finish(ctx) // before handleResult, because commands may be waiting for the slots
 	return true, cmp.Or(a.handleResult(ctx, err), errFinish)
 }
 
@@ -173,22 +175,22 @@ func (a *attempt) check() error {
 }
 
 // copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round obeys the rate limit, because the
-// others must be faster than the clients. Their bytes delay the next attempt.
+// others must be faster than the clients. Their bytes still count towards the limit, and so delay the next attempt.
 func (a *attempt) copyKeys(ctx context.Context) error {
-	least := int64(0) // the least that was pending after any round
+	minPending := int64(0) // the fewest bytes that were pending after any round
 	for first, round := true, 0; ; first = false {
 		if err := a.copyRound(ctx, first); err != nil {
 			return err
 		}
 		keys, bytes, largest := a.sender.Pending()
-		gains := a.sender.SendsEffects() && bytes < least-least/10
-		if first || gains {
-			least = bytes
+		shrinking := a.sender.SendsEffects() && bytes < minPending-minPending/10
+		if first || shrinking {
+			minPending = bytes
 		}
 		switch {
 		case bytes <= fewBytes:
 			return nil
-		case gains:
+		case shrinking:
 			continue
 		case round < maxRounds:
 			round++
@@ -196,7 +198,7 @@ func (a *attempt) copyKeys(ctx context.Context) error {
 		}
 		a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(
 			"keys change faster than they can be sent: %s were left; the largest of %d keys is %.100q", meter.Size(bytes), keys, largest)}
-		if bytes > mostFrozenBytes && !a.fitsIntoFreeze(bytes) {
+		if bytes > maxFrozenBytes && !a.fitsIntoFreeze(bytes) {
 			return a.heavyKeys
 		}
 		return nil
@@ -204,7 +206,8 @@ func (a *attempt) copyKeys(ctx context.Context) error {
 }
 
 // fitsIntoFreeze reports whether the attempt has only one slot, and can send the given number of bytes within MaxFreeze at its speed so
-// far. That is the only way to move a large key that is constantly overwritten. It needs pieces, or the rest of the group would wait too.
+// far. That is the only way to move a large key that is constantly overwritten. The sender must be able to send the key in pieces
+// (SendsEffects), or the rest of the group would wait too.
 func (a *attempt) fitsIntoFreeze(bytes int64) bool {
 	seconds := a.sendTime.Seconds() * float64(bytes) / float64(a.sentBytes)
 	return a.Slots.Len() == 1 && a.sender.SendsEffects() && seconds < a.c.MaxFreeze.Seconds()
@@ -218,7 +221,8 @@ func (a *attempt) copyRound(ctx context.Context, first bool) error {
 		step, items = Arrive, [][]byte{fsm.Arrive(a.Attempt)}
 		check = func() error { return a.awaitRate(ctx, a.check) }
 	}
-	for done := a.sender.Rounds(); a.sender.Rounds() == done; step, items = Copy, nil {
+	// Only the first iteration can be an Arrive. The loop ends when the sender has completed one more round.
+	for roundsBefore := a.sender.Rounds(); a.sender.Rounds() == roundsBefore; step, items = Copy, nil {
 		if err := check(); err != nil {
 			return err
 		}
@@ -255,8 +259,9 @@ func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 	a.answered = time.Now()
 	a.sentBytes += int64(size(items))
 	a.sendTime += time.Since(began)
-	if text := replyError(""); errors.As(err, &text) && !repeatable(text) && size(items) > a.c.MaxItem() {
-		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), text)}
+	var replyErr replyError
+	if errors.As(err, &replyErr) && !isRetryable(replyErr) && size(items) > a.c.MaxItem() {
+		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), replyErr)}
 	}
 	return err
 }
@@ -296,8 +301,8 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 	return last, a.advance(ctx, Give, fsm.Give(a.Attempt, a.sender.Receipt()), ownership.Given)
 }
 
-// sendLast sends the keys that are pending after Freeze. It returns the last item instead if that item is small. Sent with Take, the item
-// saves a commit. If it never arrives, the target refuses the slots.
+// sendLast sends the keys that are pending after Freeze. If they fit into one small item, it returns that item unsent, because sending it
+// along with Take saves a commit. If the item never arrives, the target refuses the slots.
 func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
 	if seeded.Bug == seeded.LastKeys {
 		return nil, nil

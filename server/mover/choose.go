@@ -16,7 +16,7 @@ const (
 	attemptKeys  = 100_000
 )
 
-// A chooser cuts moves into attempts. It learns from attempts that were too heavy.
+// A chooser divides moves into attempts. It learns from attempts that were too heavy.
 type chooser struct {
 	lastTarget int       // targets take turns, so that one that fails does not stop the others
 	maxSlots   int       // maximum per attempt; 0 for no limit
@@ -93,11 +93,11 @@ type rateLimiter struct {
 
 // add counts bytes as sent.
 func (l *rateLimiter) add(bytes int, rate int64) {
-	l.left(rate)
+	l.left(rate) // brings owed up to date
 	l.owed += float64(bytes)
 }
 
-// left returns how long to wait before more is sent.
+// left reduces owed for the time that has passed, and returns how long to wait before more is sent.
 func (l *rateLimiter) left(rate int64) time.Duration {
 	now := time.Now()
 	l.owed = max(0, l.owed-now.Sub(l.since).Seconds()*float64(rate))

@@ -53,7 +53,7 @@ func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err
 	return answer == ownership.OK, err
 }
 
-// abort lets the source keep the slots.
+// abort ends an attempt before Give, so that the source keeps the slots.
 func (m *Mover) abort(ctx context.Context, a fsm.Attempt) error {
 	done, err := m.end(ctx, Abort, fsm.Abort(a))
 	if done {
@@ -82,7 +82,7 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	return m.take(ctx, o)
 }
 
-// take asks the target to take the slots after Give, after the last items with keys, and acts on its answer.
+// take follows Give. It sends the target the unsent items in last, asks it to take the slots, and acts on its answer.
 func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) error {
 	a := o.Outgoing
 	replies, err := m.propose(ctx, Take, a.To, append(last, fsm.Take(a, o.Receipt))...)
@@ -168,11 +168,12 @@ func (m *Mover) clearArrivals(ctx context.Context) (worked bool, err error) {
 }
 
 // leftBehind returns a pending arrival that the map does not plan. If there is none but keys are left to delete, it returns an arrival that
-// is decided. CancelArrival does not affect such an arrival, but each entry deletes some of the keys.
+// already has an outcome. CancelArrival does not affect such an arrival, but each entry deletes some of the keys.
 func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	o, cm := m.c.Machine.Ownership(), m.c.Map()
 	for i := range o.Arrivals {
-		switch arrival := &o.Arrivals[i]; {
+		arrival := &o.Arrivals[i]
+		switch {
 		case arrival.Outcome == ownership.Pending && !expects(cm, &arrival.Attempt):
 			return arrival.Attempt, true
 		case arrival.Outcome != ownership.Pending && !o.Leftover.IsEmpty():

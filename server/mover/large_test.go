@@ -24,7 +24,7 @@ func TestLargeBusyKeyMovesInOneAttempt(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.raiseLevel(1)
-	length, more := 2*mostFrozenBytes, strings.Repeat("x", pageBytes/16)
+	length, more := 2*maxFrozenBytes, strings.Repeat("x", pageBytes/16)
 	w.fill("busy", 1, length)
 	w.plan(slotsOf("busy0"), 1)
 	d := w.start(0, func(c *Config) {
@@ -59,14 +59,14 @@ func TestKeyThatIsAlwaysReplacedMovesWhileFrozen(t *testing.T) {
 		c.MaxFreeze = time.Hour
 		c.BeforeStep = func(step Step) {
 			if step == Leave || step == Arrive || step == Copy {
-				w.fill("busy", 1, mostFrozenBytes+1000)
+				w.fill("busy", 1, maxFrozenBytes+1000)
 			}
 		}
 	})
 	w.start(1, nil)
 	w.awaitRest()
 	w.wantOwner("busy0", 1)
-	w.want(fmt.Sprint(":", mostFrozenBytes+1000), "STRLEN", "busy0")
+	w.want(fmt.Sprint(":", maxFrozenBytes+1000), "STRLEN", "busy0")
 }
 
 func TestKeyThatIsAlwaysReplacedCancelsTheMoveOfItsSlot(t *testing.T) {
@@ -75,7 +75,7 @@ func TestKeyThatIsAlwaysReplacedCancelsTheMoveOfItsSlot(t *testing.T) {
 	w.raiseLevel(1)
 	w.plan(slotsOf("busy0"), 1)
 	w.start(0, func(c *Config) {
-		c.MaxFreeze, c.BeforeStep = time.Microsecond, func(Step) { w.fill("busy", 1, mostFrozenBytes+1000) }
+		c.MaxFreeze, c.BeforeStep = time.Microsecond, func(Step) { w.fill("busy", 1, maxFrozenBytes+1000) }
 	})
 	w.start(1, nil)
 	w.awaitRest()

@@ -23,7 +23,7 @@ import (
 // DefaultMaxFreeze is the default of Config.MaxFreeze.
 const DefaultMaxFreeze = time.Second
 
-// The waits after a failure. They double from the shortest up to one of the other two.
+// The waits after a failure. They start at shortestWait, and double up to urgentWait or longestWait.
 const (
 	shortestWait = 2 * time.Millisecond
 	urgentWait   = 50 * time.Millisecond // within a step, and while commands wait for slots
@@ -54,7 +54,8 @@ type Config struct {
 	// Rate returns how many bytes may be sent per second; 0 for no limit.
 	Rate func() int64
 
-	// MaxFreeze is how long the last keys of an attempt may take. After that, the slots are thawed. 0 stands for DefaultMaxFreeze.
+	// MaxFreeze is how long sending the last keys of an attempt may take. After that, the slots are unfrozen. 0 stands for
+	// DefaultMaxFreeze.
 	MaxFreeze time.Duration
 	// BeforeStep is called before each step. It is for tests, and may block.
 	BeforeStep func(Step)
@@ -131,7 +132,11 @@ func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
 func (m *Mover) idle(ctx context.Context) {
 	m.chooser = chooser{}
 	m.frozenAt = time.Time{}
-	m.progress.update(func(p *Progress) { p.Step, p.Problem, p.Attempt = "", "", 0 })
+	m.progress.update(func(p *Progress) {
+		p.Step = ""
+		p.Problem = ""
+		p.Attempt = 0
+	})
 	for quiet := m.report.idle(); ; {
 		select {
 		case <-quiet:

@@ -267,7 +267,7 @@ func TestSlowLastKeysThawTheSlots(t *testing.T) {
 func TestLargeBusyKeyCancelsTheMoveOfItsSlot(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.fill("busy", 1, mostFrozenBytes+1000)
+	w.fill("busy", 1, maxFrozenBytes+1000)
 	w.fill("other", 20, 10)
 	w.plan(slots.All(), 1)
 	d := w.start(0, func(c *Config) {

@@ -43,14 +43,15 @@ func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]by
 	m.holdAt(ctx, step)
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout+time.Duration(size(items)/slowestBytesPerSecond)*time.Second)
 	defer cancel()
-	replies, err = m.repeat(ctx, group, items)
+	replies, err = m.retry(ctx, group, items)
 	if err != nil {
 		return nil, fmt.Errorf("step %s in group %d: %w", step, group, err)
 	}
 	return replies, nil
 }
 
-func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string, error) {
+// retry proposes items until they succeed, the error is permanent, or ctx ends.
+func (m *Mover) retry(ctx context.Context, group int, items [][]byte) ([]string, error) {
 	for failures := 0; ; failures++ {
 		if !m.c.Leads() {
 			return nil, errNotLeader
@@ -62,7 +63,10 @@ func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string
 		if err == nil && slices.ContainsFunc(replies, isBusy) {
 			err = errBusy
 		}
-		if err == nil || !repeatable(err) || sleep(ctx, waitAfter(failures, urgentWait)) != nil {
+		if err == nil || !isRetryable(err) {
+			return replies, err
+		}
+		if ctxErr := sleep(ctx, waitAfter(failures, urgentWait)); ctxErr != nil {
 			return replies, err
 		}
 	}
@@ -70,15 +74,16 @@ func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string
 
 func isBusy(reply string) bool { return answerOf(reply) == ownership.Busy }
 
-func repeatable(err error) bool {
-	if text := replyError(""); errors.As(err, &text) {
+func isRetryable(err error) bool {
+	var text replyError
+	if errors.As(err, &text) {
 		return strings.HasPrefix(string(text), "TRYAGAIN") // a part is missing
 	}
 	return !errors.Is(err, errOutOfSpace) && !errors.Is(err, clustermap.ErrNoGroup)
 }
 
-// proposeFitting proposes the items together if they fit into an entry, and otherwise one after the other. Each call has uploads of its
-// own, whose last items are proposed only once.
+// proposeFitting proposes the items together if they fit into an entry, and otherwise one after the other. An item that is too large is
+// uploaded in parts. Each call uses new upload IDs, so the item that completes an upload is proposed only once.
 func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (replies []string, err error) {
 	if size(items) <= m.c.MaxItem() {
 		return m.tryPropose(ctx, group, items...)
@@ -100,10 +105,11 @@ func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (
 // tryPropose calls Config.Propose. Each item of a move answers with one line. An error reply becomes a replyError.
 func (m *Mover) tryPropose(ctx context.Context, group int, items ...[]byte) ([]string, error) {
 	answer, _, err := m.c.Propose(ctx, group, items...)
-	var short interface{ OutOfSpace() bool }
-	if errors.As(err, &short) && short.OutOfSpace() {
+	var spaceErr interface{ OutOfSpace() bool }
+	if errors.As(err, &spaceErr) && spaceErr.OutOfSpace() {
 		return nil, errOutOfSpace
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	replies := strings.FieldsFunc(string(answer), func(r rune) bool { return r == '\r' || r == '\n' })
@@ -122,7 +128,7 @@ func (m *Mover) tryPropose(ctx context.Context, group int, items ...[]byte) ([]s
 	return replies, nil
 }
 
-// expectOK is propose for items that must all answer OK.
+// expectOK is like propose, but returns an error unless every item answers OK.
 func (m *Mover) expectOK(ctx context.Context, step Step, group int, items ...[]byte) error {
 	replies, err := m.propose(ctx, step, group, items...)
 	for _, reply := range replies {

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// quietTime is how long the Mover must be idle before it logs what it has moved. Tools plan one slot after the other.
+	// quietTime is how long the Mover must be idle before it logs what it has moved. The delay helps because tools plan moves one slot at a
+	// time.
 	quietTime = time.Second
 	// warnAfter is how long steps must keep failing before a warning is logged.
 	warnAfter = 3 * time.Second
@@ -90,7 +91,7 @@ func (r *report) cancelled(to int, set slots.Set, reason string) {
 	r.log.Warn("a move of slots is cancelled", "to", to, "slots", set.Len(), "first", first, "reason", reason)
 }
 
-// idle is called when there is no work. It returns a channel that tells when to call end, or nil if that is not needed.
+// idle is called when there is no work. It returns a channel that fires when end should be called, or nil if there is nothing to log.
 func (r *report) idle() <-chan time.Time {
 	r.failingSince, r.warned = time.Time{}, false
 	if r.meter == nil {

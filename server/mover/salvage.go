@@ -20,10 +20,10 @@ import (
 //  2. The slots that the map still assigns to the abandoned group arrive in group 0, as in any attempt.
 //  3. When it has no slots left, the group is dropped from the map, and the slots are balanced.
 //
-// Salvage may be interrupted, repeated, and called on several nodes at once. The fence of group 0 answers with the number of the last
+// Salvage may be interrupted, repeated, and called on several nodes at once. Fencing group 0 returns the number of the last
 // attempt. Salvage then reads the map, and uses the next number. So if another call moves the slots first, this attempt is outdated.
 //
-// Attempts with the abandoned group as their target need no step: the map refuses their Moved, and their sources retake the slots.
+// Attempts with the abandoned group as their target need no step: the map refuses their Moved step, and their sources retake the slots.
 
 // ErrNotAbandoned is returned by Salvage if the map does not list the group as abandoned.
 var ErrNotAbandoned = errors.New("the cluster map has no abandoned group with this number")
@@ -35,8 +35,8 @@ type Salvaged struct {
 	Left  slots.Set // slots that the abandoned group still has
 }
 
-// Salvage moves the slots of an abandoned group that are in available to group 0. Their keys come from Config.Machine, which must not
-// belong to a running group. The Mover must not be used for anything else.
+// Salvage moves an abandoned group's slots to group 0, but only those in the set available. Their keys come from Config.Machine, which must
+// not belong to a running group. The Mover must not be used for anything else.
 func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvaged, err error) {
 	number, err := m.fenceAll(ctx)
 	if err != nil {
@@ -65,13 +65,13 @@ func (m *Mover) dropSalvaged(ctx context.Context) error {
 	balance := m.c.Map().Mode == clustermap.Spread
 	change := clustermap.Do(clustermap.Step{DropUnsealed: &m.c.Group}, clustermap.Step{SetBalancing: &balance})
 	_, err := m.propose(ctx, Moved, 0, fsm.ChangeMap(change))
-	if _, gone := m.abandoned(ctx); errors.Is(gone, ErrNotAbandoned) { // the change fails if it is applied twice
+	if _, lookupErr := m.abandoned(ctx); errors.Is(lookupErr, ErrNotAbandoned) { // the change fails if it is applied twice
 		return nil
 	}
 	return err
 }
 
-// abandoned returns the group in the newest map.
+// abandoned returns the Mover's group as the newest map describes it, or ErrNotAbandoned.
 func (m *Mover) abandoned(ctx context.Context) (*clustermap.Group, error) {
 	if err := m.catchUp(ctx, 0); err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 	}
 	cm := m.c.Map()
 	for _, g := range slices.Backward(cm.Groups) { // group 0 comes last, so its number is the result
-		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // a group with a founder has never been a target
+		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // a group that is still being created has never been a target
 			continue
 		}
 		number, err = m.fence(ctx, g.Number)
@@ -133,7 +133,8 @@ func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, e
 	}
 	defer sender.Close()
 	for step, item := Arrive, fsm.Arrive(a); item != nil; step = Copy {
-		if err = m.expectOK(ctx, step, a.To, item); err == nil {
+		err = m.expectOK(ctx, step, a.To, item)
+		if err == nil {
 			item, err = sender.Next(m.pageSize())
 		}
 		if err != nil {

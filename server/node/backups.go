@@ -29,7 +29,7 @@ type nodeBackups struct {
 
 var _ server.Backups = nodeBackups{}
 
-// newNodeBackups returns the backups of a node. srv is called only after Start.
+// newNodeBackups returns the backups of a node. It does not call srv until the backups have been started.
 func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.Server, fatal func(error), log *slog.Logger) nodeBackups {
 	c := o.Config
 	for _, warning := range scheduleWarnings(c) {
@@ -105,7 +105,7 @@ func (b nodeBackups) Status() server.BackupStatus {
 // NoteSpread implements server.Backups.
 func (b nodeBackups) NoteSpread() { b.dump.Withdraw() }
 
-// close archives the last entries.
+// close archives the last entries, and stops the backup work.
 func (b nodeBackups) close(log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
 	defer cancel()

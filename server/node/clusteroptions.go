@@ -68,14 +68,17 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 		NodeItem:         fsm.SetNode,
 		ForgetItem:       fsm.ForgetNode,
 		ClientAddrOf:     machine.ClientAddr,
-		SavedKeys:        func() (done, total int64) { s := machine.Stats(); return s.KeysSaved, s.KeysToSave },
-		OnLoad:           srv.ShowLoad,
-		OnReceive:        srv.ShowReceive,
-		MaxFeatureLevel:  o.FeatureLevel,
-		LevelItem:        fsm.SetLevel,
-		InitialItems:     func() [][]byte { return firstdata.Items(c, srv, o.FeatureLevel) },
-		IsSpread:         func() bool { return machine.ClusterMap().IsSpread() },
-		Contents:         func() string { return contents(machine) },
+		SavedKeys: func() (done, total int64) {
+			s := machine.Stats()
+			return s.KeysSaved, s.KeysToSave
+		},
+		OnLoad:          srv.ShowLoad,
+		OnReceive:       srv.ShowReceive,
+		MaxFeatureLevel: o.FeatureLevel,
+		LevelItem:       fsm.SetLevel,
+		InitialItems:    func() [][]byte { return firstdata.Items(c, srv, o.FeatureLevel) },
+		IsSpread:        func() bool { return machine.ClusterMap().IsSpread() },
+		Contents:        func() string { return contents(machine) },
 		UndoLimits: func() cluster.UndoLimits {
 			return cluster.UndoLimits{Age: time.Duration(c.Int("undo-keep")) * time.Hour, Percent: c.Int("undo-disk-percent")}
 		},
@@ -111,7 +114,8 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	return c
 }
 
-// reportFailures returns a function that calls find, and passes its errors to onWaiting. Both may be nil.
+// reportFailures returns a function that calls find, and passes its errors to onWaiting. Either argument may be nil, in which case it
+// returns find.
 func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func {
 	if find == nil || onWaiting == nil {
 		return find
@@ -128,8 +132,9 @@ func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func 
 // firstWaitMargin is the margin in firstWait that allows for the network and for a busy machine.
 const firstWaitMargin = 300 * time.Millisecond
 
-// firstWait returns cluster.Options.FirstWait. A leader contacts a missing member about once per heartbeat timeout. If that member was the
-// leader, the others contact it when they stand for election, after at most 4/3 of the timeout.
+// firstWait returns how long a node listens for an earlier cluster of its own before it creates one. A leader contacts a missing member
+// about once per heartbeat timeout. If that member was the leader, the others contact it when they stand for election, after at most 4/3 of
+// the timeout.
 func firstWait(heartbeatTimeout time.Duration) time.Duration {
 	return heartbeatTimeout*3/2 + firstWaitMargin
 }

@@ -26,7 +26,7 @@ import (
 type startGates struct {
 	options      *setup.Options
 	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and may wait
-	passwordFits atomic.Bool // requirepass will not stop this node
+	passwordFits atomic.Bool // requirepass has been checked, and will not make this node exit
 }
 
 // newStartGates returns the gates, and adds them to c.
@@ -38,7 +38,7 @@ func newStartGates(o *setup.Options, c *cluster.Options) *startGates {
 	return g
 }
 
-// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster waits instead.
+// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster does the waiting instead.
 func hasMaster(o *setup.Options) bool {
 	return o.Config.Get("join") != "" && o.Config.Int("bootstrap-expect") == 0
 }
@@ -61,13 +61,13 @@ func isSameAddress(ctx context.Context, a, b string) bool {
 	if portA != portB {
 		return false
 	}
-	ipsA, _ := net.DefaultResolver.LookupHost(ctx, hostA) // after an error the other node asks again
+	ipsA, _ := net.DefaultResolver.LookupHost(ctx, hostA) // if a lookup fails, the join is rejected and the other node retries
 	ipsB, _ := net.DefaultResolver.LookupHost(ctx, hostB)
 	return slices.ContainsFunc(ipsA, func(ip string) bool { return slices.Contains(ipsB, ip) })
 }
 
-// checkPassword lets this node, which has caught up, ask to become a voter, unless its requirepass is about to make it exit. If it exited
-// as a voter, the cluster could lose its majority.
+// checkPassword is called once this node has caught up. It lets the node ask to become a voter, unless a wrong requirepass is about to make
+// it exit. If it exited as a voter, the cluster could lose its majority.
 func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
 	if !mayAdoptPassword(g.options, machine, wasAlone) {
 		if err := comparePassword(g.options.Config, machine); err != nil {
@@ -83,8 +83,8 @@ const (
 	masterLogPause = 10 * time.Second       // interval between log messages with the same error
 )
 
-// awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get -LOADING
-// meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could no longer join.
+// awaitMaster waits while this node is the only member of an empty cluster, and the node named in replicaof does not answer. Clients get
+// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could no longer join.
 //
 // If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start discards the empty cluster, and joins
 // the other one. With bootstrap-expect, awaitMaster returns immediately, because package cluster waits instead.
@@ -94,7 +94,7 @@ func (in *instance) awaitMaster(ctx context.Context) {
 		return
 	}
 	defer in.wait.Set("", nil)
-	last, logged := "", time.Time{}
+	lastError, loggedAt := "", time.Time{}
 	for isAlone(in.node) {
 		if held := contents(in.machine); held != "" {
 			log.Warn("this node is the only member of a cluster that holds "+held+", so it goes on alone. To give these data up and join, "+
@@ -108,9 +108,9 @@ func (in *instance) awaitMaster(ctx context.Context) {
 			return
 		case err == nil || errors.Is(err, joining.ErrOwnAddress):
 			return
-		case ctx.Err() == nil && (withoutDigits(err) != last || time.Since(logged) >= masterLogPause):
-			last = withoutDigits(err)
-			logged = time.Now()
+		case ctx.Err() == nil && (withoutDigits(err) != lastError || time.Since(loggedAt) >= masterLogPause):
+			lastError = withoutDigits(err)
+			loggedAt = time.Now()
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
 				"error", resp.OneLine(err.Error()))
 		}
@@ -133,8 +133,8 @@ type masterRestart struct{}
 
 func (masterRestart) Error() string { return "the node in replicaof or --join answers now" }
 
-// StartAgain returns true; see Node.next.
+// StartAgain reports that the node should restart after this error; see Node.next.
 func (masterRestart) StartAgain() bool { return true }
 
-// AtOnce returns true; see Node.next.
+// AtOnce reports that the restart need not wait for restartAfter, because the error cannot recur.
 func (masterRestart) AtOnce() bool { return true }

@@ -189,7 +189,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	if err := catchUp(ctx, in.node, in.log); err != nil {
 		return err
 	}
-	if err := (renaming{in.options.Config, in.machine, wasAlone}).check(); err != nil { // before the node asks for its vote
+	if err := (renaming{in.options.Config, in.machine, wasAlone}).check(); err != nil { // before the node asks to become a voter
 		return err
 	}
 	if err := gates.checkPassword(in.machine, wasAlone); err != nil {

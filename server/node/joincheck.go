@@ -19,7 +19,7 @@ func passwordDigest(password string) []byte {
 	return digest[:]
 }
 
-// joinSettings returns cluster.Options.JoinSettings: the digest of requirepass, or nil if the configuration does not set it.
+// joinSettings returns what a joining node sends to the leader: the digest of requirepass, or nil if the configuration does not set it.
 func joinSettings(c *config.Config) []byte {
 	if !c.Given(fsm.ParamRequirePass) {
 		return nil
@@ -30,20 +30,20 @@ func joinSettings(c *config.Config) []byte {
 // checkJoinSettings implements cluster.Options.CheckJoinSettings, with the rules of startGates.checkPassword. A leader that is not ready
 // rejects no one, because it may be about to give the cluster its own password.
 func (in *instance) checkJoinSettings(digest []byte) error {
-	present, _ := in.machine.Setting(fsm.ParamRequirePass)
-	if len(digest) == 0 || !in.ready.Load() || bytes.Equal(digest, passwordDigest(present)) {
+	current, _ := in.machine.Setting(fsm.ParamRequirePass)
+	if len(digest) == 0 || !in.ready.Load() || bytes.Equal(digest, passwordDigest(current)) {
 		return nil
 	}
-	if present == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster will adopt that node's password
+	if current == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster will adopt that node's password
 		return nil
 	}
-	return passwordError(present)
+	return passwordError(current)
 }
 
 // withdrawAfter undoes the join of a node whose startup failed with err, unless err is nil or the node is going to restart. It returns err.
 func (in *instance) withdrawAfter(err error) error {
-	var again interface{ AtOnce() bool }
-	if err != nil && !errors.As(err, &again) {
+	var restart interface{ AtOnce() bool }
+	if err != nil && !errors.As(err, &restart) {
 		in.node.Withdraw(context.Background())
 	}
 	return err

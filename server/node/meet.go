@@ -42,7 +42,7 @@ func (m *meeting) Error() string {
 	return "after CLUSTER MEET this node joins the cluster of " + m.addr
 }
 
-// AtOnce returns true; see logEnd.
+// AtOnce marks the restart as planned, so that logEnd does not log it as an error.
 func (*meeting) AtOnce() bool { return true }
 
 // take returns the handover to the first caller, and nil to the others.
@@ -81,8 +81,9 @@ func (in *instance) findMember(find joining.Func) joining.Func {
 
 // handOver keeps the clients of the closed server if the node is stopping in order to join another cluster. cause says why it is stopping.
 func (in *instance) handOver(cause error) {
-	if wanted := new(shutdownRequest); errors.As(cause, &wanted) && wanted.meeting != nil {
-		wanted.meeting.handover = in.server.Handover()
+	var request *shutdownRequest
+	if errors.As(cause, &request) && request.meeting != nil {
+		request.meeting.handover = in.server.Handover()
 	}
 }
 
@@ -101,7 +102,8 @@ func (in *instance) resume() {
 
 var errNeitherEmpty = errors.New("both nodes have data or other members, and two clusters cannot be merged")
 
-// meet implements server.Options.Meet.
+// meet carries out CLUSTER MEET with the node at addr. If this node is to join the other cluster, meet returns a function, leave, that
+// stops this instance. Otherwise it invites the other node to join this cluster. It implements server.Options.Meet.
 func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave func(), err error) {
 	peer, err := in.dialPeer(ctx, addr, clusterAddr)
 	if err != nil {
@@ -112,12 +114,12 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 	if err != nil {
 		return nil, err
 	}
-	other, _ := client.Field(status, "cluster_id").(string)
-	if other == in.node.ClusterID() {
+	otherID, _ := client.Field(status, "cluster_id").(string)
+	if otherID == in.node.ClusterID() {
 		return nil, nil
 	}
 	if !isAlone(in.node) || in.machine.Source().Following() {
-		return nil, in.invite(peer, other)
+		return nil, in.invite(peer, otherID)
 	}
 	m := &meeting{addr: addr, clusterAddr: clusterAddr, users: in.sharedUsers(peer)}
 	if err := in.dropCopiedFunctions(ctx, peer, m); err != nil {
@@ -125,9 +127,10 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 	}
 	lost := in.lostBy(m)
 	if len(lost) == 0 {
-		return func() { in.end(&shutdownRequest{why: "a client sent CLUSTER MEET", now: true, meeting: m}) }, in.checkOwnPassword(peer)
+		leave = func() { in.end(&shutdownRequest{why: "a client sent CLUSTER MEET", now: true, meeting: m}) }
+		return leave, in.checkOwnPassword(peer)
 	}
-	err = in.invite(peer, other)
+	err = in.invite(peer, otherID)
 	if errors.Is(err, errNeitherEmpty) && len(contentsOf(in.machine, false)) == 0 {
 		return nil, fmt.Errorf("the nodes have different users, so %w", err)
 	}
@@ -138,7 +141,8 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 // client that sent MEET, because a node with an aclfile may not know any password.
 func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status any, err error) {
 	own, _ := in.machine.Setting(fsm.ParamRequirePass)
-	if err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own)); err == nil {
+	err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own))
+	if err == nil {
 		status, err = peer.Do("RAFT", "STATUS")
 	}
 	login := credentials.FromContext(ctx)
@@ -162,9 +166,11 @@ func (in *instance) sharedUsers(peer *client.Conn) []string {
 	return own
 }
 
-// lostBy returns what the node would lose by discarding its cluster, as contentsOf does. m is nil unless that happens for CLUSTER MEET.
+// lostBy returns what the node would lose by discarding its cluster, as contentsOf does. m is nil except during CLUSTER MEET. Users that
+// the other cluster also has do not count as lost.
 func (in *instance) lostBy(m *meeting) []string {
-	return contentsOf(in.machine, m == nil || !slices.Equal(m.users, server.ListUsers(in.server)))
+	losesUsers := m == nil || !slices.Equal(m.users, server.ListUsers(in.server))
+	return contentsOf(in.machine, losesUsers)
 }
 
 // dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, because it will be sent
@@ -230,9 +236,9 @@ func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn, 
 	return err
 }
 
-// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has joined. If peer has data too, it
+// invite asks peer, a node of the cluster otherID, to join this node's cluster, and waits until it has joined. If peer has data too, it
 // invites this node in turn. instance.invited detects that, and both commands fail.
-func (in *instance) invite(peer *client.Conn, other string) error {
+func (in *instance) invite(peer *client.Conn, otherID string) error {
 	answer, err := peer.Do("RAFT", "MEMBERS")
 	if err != nil {
 		return err
@@ -240,13 +246,14 @@ func (in *instance) invite(peer *client.Conn, other string) error {
 	if members, _ := answer.([]any); len(members) != 1 {
 		return errNeitherEmpty
 	}
-	if _, busy := in.invited.LoadOrStore(other, true); busy {
+	if _, busy := in.invited.LoadOrStore(otherID, true); busy {
 		return errNeitherEmpty
 	}
-	defer in.invited.Delete(other)
+	defer in.invited.Delete(otherID)
 	host, port, _ := net.SplitHostPort(in.options.Addresses.Client)
 	_, clusterPort, _ := net.SplitHostPort(in.node.Addr())
-	if _, err = peer.Do("CLUSTER", "MEET", host, port, clusterPort); err != nil && strings.HasSuffix(err.Error(), errNeitherEmpty.Error()) {
+	_, err = peer.Do("CLUSTER", "MEET", host, port, clusterPort)
+	if err != nil && strings.HasSuffix(err.Error(), errNeitherEmpty.Error()) {
 		return errNeitherEmpty
 	}
 	return err

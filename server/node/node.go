@@ -36,7 +36,7 @@ type Node struct {
 	grace   context.Context // ends when a shutdown must no longer wait for a snapshot or another leader
 	hurry   context.CancelFunc
 
-	done     chan struct{} // closed when the node has stopped for good. Until then, only run uses the two errors
+	done     chan struct{} // closed when the node has stopped for good. Until then, only run uses err and closeErr
 	err      error         // for Wait
 	closeErr error         // for Close
 
@@ -122,7 +122,8 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 }
 
 // Wait waits until the node has stopped. It returns nil after Close, Kill, the command SHUTDOWN, or the end of Start's context. Otherwise
-// it returns the reason, such as a failed disk or a broken invariant. The latter may be a *panics.Error, which has the stack.
+// it returns the reason, such as a failed disk or a broken invariant. The error for a broken invariant may be a *panics.Error, which has
+// the stack.
 func (n *Node) Wait() error {
 	<-n.done
 	return n.err
@@ -166,7 +167,7 @@ func (n *Node) await(ctx context.Context, condition func(*instance) bool) (*inst
 	}
 }
 
-// publish sets in as the current instance, and makes await check it again.
+// publish makes an instance the current one, and wakes the callers of await.
 func (n *Node) publish(in *instance) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

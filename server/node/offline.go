@@ -98,7 +98,7 @@ func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logg
 	return f.openAndClose(ctx)
 }
 
-// openAndClose lets package cluster open the directory as a cluster of its own.
+// openAndClose opens the directory as a standalone cluster, without joining any other, and closes it again.
 func (f *Offline) openAndClose(ctx context.Context) (clusterID string, err error) {
 	f.cluster.Join = nil
 	opened, err := cluster.Open(ctx, f.cluster)

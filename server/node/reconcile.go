@@ -39,8 +39,8 @@ const adoptTimeout = time.Minute
 // also be empty, or this node must have been its only member at startup. Otherwise one node with a wrong file could lock out the clients of
 // all the others.
 func mayAdoptPassword(o *setup.Options, machine *fsm.Machine, wasAlone bool) bool {
-	present, _ := machine.Setting(fsm.ParamRequirePass)
-	onlyNodeHasPassword := o.Config.Get(fsm.ParamRequirePass) != "" && present == "" && lacksPassword(machine)
+	current, _ := machine.Setting(fsm.ParamRequirePass)
+	onlyNodeHasPassword := o.Config.Get(fsm.ParamRequirePass) != "" && current == "" && lacksPassword(machine)
 	return onlyNodeHasPassword && (wasAlone || contents(machine) == "")
 }
 
@@ -56,8 +56,12 @@ func adoptPassword(ctx context.Context, o *setup.Options, srv *server.Server, ma
 	}
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
-	for proposed := false; ctx.Err() == nil && !isSet(); time.Sleep(catchUpPause) {
-		proposed = proposed || srv.SetReplicated(fsm.Setting{Name: fsm.ParamRequirePass, Value: password})
+	proposed := false
+	for ctx.Err() == nil && !isSet() {
+		if !proposed {
+			proposed = srv.SetReplicated(fsm.Setting{Name: fsm.ParamRequirePass, Value: password})
+		}
+		time.Sleep(catchUpPause)
 	}
 	if isSet() {
 		log.Info("the cluster had no password, and now has the one in requirepass")
@@ -89,17 +93,17 @@ func compareUsers(srv *server.Server, log *slog.Logger) {
 // a warning, because somebody may rely on that password.
 func comparePassword(c *config.Config, m *fsm.Machine) error {
 	const name = fsm.ParamRequirePass
-	present, _ := m.Setting(name)
-	if !c.Given(name) || c.Get(name) == present {
+	current, _ := m.Setting(name)
+	if !c.Given(name) || c.Get(name) == current {
 		return nil
 	}
-	return passwordError(present)
+	return passwordError(current)
 }
 
-// passwordError returns the error for a node whose requirepass differs from the cluster's password, which is given in present.
-func passwordError(present string) error {
+// passwordError returns the error for a node whose requirepass differs from the cluster's password, which is passed as current.
+func passwordError(current string) error {
 	const name = fsm.ParamRequirePass
-	if present == "" {
+	if current == "" {
 		return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
 			"that runs without this setting, and start this node again", name, name)
 	}

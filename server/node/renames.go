@@ -29,8 +29,8 @@ func (r renaming) differences() (onlyHere, onlyCluster string) {
 	return strings.Join(here.Beyond(cluster), " "), strings.Join(cluster.Beyond(here), " ")
 }
 
-// replaces reports whether the node's lines differ from the cluster's, and should replace them. A single node may add restrictions without
-// being told to.
+// replaces reports whether the node's lines differ from the cluster's, and should replace them. A node that is the only member may add
+// restrictions without rename-command-override.
 func (r renaming) replaces() bool {
 	onlyHere, onlyCluster := r.differences()
 	allowed := r.config.Bool("rename-command-override") || r.wasAlone && onlyCluster == ""
@@ -53,7 +53,7 @@ func (r renaming) check() error {
 		fsm.ParamRenames, onlyHere)
 }
 
-// reconcile replaces the cluster's lines if replaces says so, and reports the differences that remain.
+// reconcile replaces the cluster's lines if r.replaces returns true, and reports the differences that remain.
 func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.Logger) error {
 	onlyHere, onlyCluster := r.differences()
 	if !r.replaces() {
@@ -65,11 +65,15 @@ func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.L
 	}
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
-	for proposed := false; r.replaces(); time.Sleep(catchUpPause) {
+	proposed := false
+	for r.replaces() {
 		if ctx.Err() != nil {
 			return fmt.Errorf("the cluster has not taken this node's lines of %s: %w", fsm.ParamRenames, ctx.Err())
 		}
-		proposed = proposed || srv.SetReplicated(fsm.Setting{Name: fsm.ParamRenames, Value: r.config.Get(fsm.ParamRenames)})
+		if !proposed {
+			proposed = srv.SetReplicated(fsm.Setting{Name: fsm.ParamRenames, Value: r.config.Get(fsm.ParamRenames)})
+		}
+		time.Sleep(catchUpPause)
 	}
 	log.Warn("this node's lines of rename-command have replaced those of the cluster", "added", onlyHere, "removed", onlyCluster)
 	return nil

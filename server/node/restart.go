@@ -40,7 +40,8 @@ func (n *Node) run() error {
 			return err
 		}
 		began := time.Now()
-		if err = in.run(); err == nil {
+		err = in.run()
+		if err == nil {
 			return nil
 		}
 		plan, err = n.next(plan, outcome{err, time.Since(began), in.ready.Load()})
@@ -96,13 +97,13 @@ func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
 	case !errors.As(last.err, new(interface{ StartAgain() bool })):
 		return plan, last.err
 	}
-	manual := fmt.Errorf("%w: start this node again", last.err)
+	askOperator := fmt.Errorf("%w: start this node again", last.err)
 	if last.ran < restartAfter && !isPlanned(last.err) {
-		return plan, manual
+		return plan, askOperator
 	}
 	join, _ := errors.AsType[joinRestart](last.err)
 	if exec := n.options.Process.Exec; exec != nil && n.running.Err() == nil {
-		return plan, errors.Join(manual, exec(last.err, string(join)))
+		return plan, errors.Join(askOperator, exec(last.err, string(join)))
 	}
 	n.options.Log.Warn(resp.OneLine(last.err.Error()) + "; this node restarts by itself")
 	plan.meeting.disconnect()
@@ -131,8 +132,8 @@ type joinRestart string
 
 func (j joinRestart) Error() string { return "after REPLICAOF this node needs --join " + string(j) }
 
-// StartAgain returns true; see Node.next.
+// StartAgain reports that the node should restart after this error; see Node.next.
 func (joinRestart) StartAgain() bool { return true }
 
-// AtOnce returns true; see Node.next.
+// AtOnce reports that the restart need not wait for restartAfter, because the error cannot recur.
 func (joinRestart) AtOnce() bool { return true }

@@ -36,14 +36,14 @@ func (r *shutdownRequest) Error() string { return r.why }
 // stopError returns the error that ended ctx, or nil after a shutdownRequest that asks for no restart.
 func stopError(ctx context.Context) error {
 	cause := context.Cause(ctx)
-	var wanted *shutdownRequest
+	var request *shutdownRequest
 	switch {
-	case !errors.As(cause, &wanted):
+	case !errors.As(cause, &request):
 		return cause
-	case wanted.meeting != nil:
-		return wanted.meeting
-	case wanted.join != "":
-		return joinRestart(wanted.join)
+	case request.meeting != nil:
+		return request.meeting
+	case request.join != "":
+		return joinRestart(request.join)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func stopError(ctx context.Context) error {
 func (in *instance) close() error {
 	in.end(&shutdownRequest{}) // a start that failed without a fatal error ends like an ordinary shutdown
 	cause := context.Cause(in.ctx)
-	if wanted, ok := errors.AsType[*shutdownRequest](cause); ok && wanted.kill {
+	if request, ok := errors.AsType[*shutdownRequest](cause); ok && request.kill {
 		return in.kill(cause)
 	}
 	serverErr := closeServer(in.log, in.server)
@@ -63,7 +63,7 @@ func (in *instance) close() error {
 	return errors.Join(serverErr, backupsErr, clusterErr)
 }
 
-// kill replaces close for Node.Kill. Running commands get no time to finish.
+// kill is the variant of close for Node.Kill. Running commands get no time to finish.
 func (in *instance) kill(cause error) error {
 	in.http.Close()
 	_ = in.server.Close(in.ctx) // the context has ended, so this aborts; closeServer reports whether anything is left
@@ -87,15 +87,15 @@ func (in *instance) closeCluster(cause error) error {
 	if in.node == nil {
 		return nil
 	}
-	wanted, ok := errors.AsType[*shutdownRequest](cause)
-	if !ok || wanted.kill {
+	request, ok := errors.AsType[*shutdownRequest](cause)
+	if !ok || request.kill {
 		return in.closeWithin(storesTimeout, func() error { in.node.Abort(); return nil })
 	}
-	if wanted.save {
+	if request.save {
 		in.takeSnapshots()
 	}
 	timeout := time.Duration(in.options.Config.Int("shutdown-timeout")) * time.Second
-	if wanted.now {
+	if request.now {
 		timeout = 0
 	}
 	ctx, cancel := context.WithTimeout(in.owner.grace, timeout)
@@ -132,12 +132,14 @@ func (in *instance) closeWithin(timeout time.Duration, closeStores func() error)
 
 // logShutdown logs why the node is shutting down, if somebody asked it to. Errors are logged separately.
 func logShutdown(log *slog.Logger, cause error) {
-	if wanted := new(shutdownRequest); errors.As(cause, &wanted) {
-		log.Info("this node is shutting down", "reason", wanted.why)
+	var request *shutdownRequest
+	if errors.As(cause, &request) {
+		log.Info("this node is shutting down", "reason", request.why)
 	}
 }
 
-// logEnd logs that the node has stopped. It logs an error only to a log file, because the program gets it from Wait, and prints it.
+// logEnd logs that the node has stopped. It logs the error only if logfile is set. Otherwise the error would appear twice, because the
+// program gets it from Wait and prints it.
 func logEnd(log *slog.Logger, c *config.Config, err error) {
 	switch {
 	case err == nil:

@@ -8,7 +8,7 @@ import (
 )
 
 // Automatic balancing knows the size of each group, but not the size of each slot. Any slot that it moves may hold nearly all the data. If
-// it then moved slots back, that slot could travel back and forth forever. Two rules prevent this, whatever the groups report:
+// it then moved slots back, that slot could travel back and forth forever. Two rules prevent this, whatever sizes the groups report:
 //
 //  1. A move made because of size makes the slot counts less even: the sum of their squares grows. So no such move undoes another.
 //  2. Such a move leaves each slot count within wideTolerance of the mean, and only a count outside that range causes the slots to be
@@ -47,7 +47,9 @@ func (p *planner) autoBalance(targets []int) {
 		p.balanceBytes(groups)
 	}
 	// The whole plan waits, not only the slots that have failed. The map records only the last failure, so two such slots would take turns.
-	if f := &before.Failure; before.Epoch < f.Epoch+retryEpochs && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
+	f := &before.Failure
+	failedRecently := before.Epoch < f.Epoch+retryEpochs
+	if failedRecently && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
 		p.m = before
 		p.steps = nil
 	}
@@ -88,9 +90,9 @@ func (p *planner) balanceBytes(groups []*clustermap.Group) {
 				continue
 			}
 			// Half of the gap would make the two equal. A third leaves room for late reports.
-			has, other := from.Slots.Len(), to.Slots.Len()
-			n := min(int(int64(has)*gap/3/from.Status.Bytes), has-low, high-other)
-			if n >= minByteMove && n > has-other {
+			fromSlots, toSlots := from.Slots.Len(), to.Slots.Len()
+			n := min(int(int64(fromSlots)*gap/3/from.Status.Bytes), fromSlots-low, high-toSlots)
+			if n >= minByteMove && n > fromSlots-toSlots { // the second condition is rule 1 above
 				source = from
 				target = to
 				amount = n

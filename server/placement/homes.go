@@ -14,10 +14,10 @@ func (p *planner) cleanUp() {
 	anyHome := slices.ContainsFunc(p.nodes, func(n Node) bool { return keepsHome(p.m, n) })
 	for _, g := range p.groups() {
 		switch {
-		case p.unneeded(g) && p.drop(g):
+		case p.unneeded(g) && p.drop(g): // drop takes a step, and returns true once the group is gone
 		case g.Home == "":
 		case p.gone(g.Home) || p.byID[g.Home].ReadOnlyReplica, !anyHome && !p.usable(g.Home):
-			// In the last case the slots of a draining node have no group to move to, so a replica has to adopt them.
+			// If no node keeps a home group, the slots of a draining node have no group to move to, so a replica has to adopt them.
 			p.setMembers(g, "", g.Members)
 		}
 	}
@@ -99,8 +99,11 @@ func (p *planner) adopt() {
 			}
 			members = with(members, id)
 		}
-		if own := p.m.HomeGroup(id); own != nil && !p.drop(own) {
-			continue
+		if own := p.m.HomeGroup(id); own != nil {
+			dropped := p.drop(own)
+			if !dropped {
+				continue
+			}
 		}
 		if p.m.Role(id).ReplicaOf != 0 {
 			p.do(clustermap.Step{SetRole: &clustermap.Role{Node: id}})
@@ -112,7 +115,7 @@ func (p *planner) adopt() {
 	}
 }
 
-// adopter returns the node that should become the home of a group, or "". A node that was added as a replacement comes before a replica.
+// adopter returns the node that should become the home of a group, or "". A node that was added as a replacement is preferred to a replica.
 func (p *planner) adopter(g *clustermap.Group) string {
 	if g.Home != "" || !p.majorityUp(g.Status.Voters) {
 		return ""

@@ -17,7 +17,7 @@ func (p *planner) setMembers(g *clustermap.Group, home string, members []string)
 	p.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: home, Members: members}})
 }
 
-// changing reports whether the last change to a group's members is still under way. Nobody waits for a node that is down or gone.
+// changing reports whether the last change to a group's members is still under way. Nodes that are down or gone are not waited for.
 func (p *planner) changing(g *clustermap.Group) bool {
 	return slices.ContainsFunc(g.Leaving, func(id string) bool { return p.up(id) && !p.kept(g, id) }) ||
 		slices.ContainsFunc(g.Members, func(id string) bool { return p.up(id) && p.usable(id) && !isVoter(g, id) })
@@ -72,7 +72,7 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 		dispensable := !p.usable(id) || newcomer != "" || len(g.Members) > p.size
 		if p.gone(id) || !isVoter(g, id) && dispensable {
 			if newcomer != "" && len(g.Members) <= p.size && slices.ContainsFunc(g.Leaving, p.up) {
-				return with(without(g.Members, id), newcomer) // in one change, so that the leaving voter stays until the newcomer votes
+				return with(without(g.Members, id), newcomer) // in one change, so that the leaving voter stays until the newcomer is a voter
 			}
 			return without(g.Members, id)
 		}
@@ -129,15 +129,16 @@ func (p *planner) evenOutMembers() {
 	}
 	var best *clustermap.Group
 	var newcomer string
-	loads, lowest := p.loads(), []int{0, -1}
+	loads := p.loads()
+	lowest := []int{0, -1} // to beat this cost, an exchange must use more hosts, or move a member to a node with at least two groups fewer
 	for _, g := range filter(groups, p.healthy) {
 		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && id != g.Status.Leader })
 		shared := p.sharedHosts(g.Members)
-		for _, in := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
-			for _, out := range movable {
-				cost := []int{p.sharedHosts(with(without(g.Members, out), in)) - shared, loads[in] - loads[out]}
+		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
+			for _, leaving := range movable {
+				cost := []int{p.sharedHosts(with(without(g.Members, leaving), joining)) - shared, loads[joining] - loads[leaving]}
 				if slices.Compare(cost, lowest) < 0 {
-					best, newcomer, lowest = g, in, cost
+					best, newcomer, lowest = g, joining, cost
 				}
 			}
 		}

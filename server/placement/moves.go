@@ -19,7 +19,8 @@ func (p *planner) planMoves() {
 		return
 	}
 	if p.m.Balancing {
-		// The request lasts until it is fulfilled, so moves that fail are planned again. But the next call would not know the claims.
+		// The request lasts until it is fulfilled, so moves that fail are planned again. It ends early if there were claims, because the
+		// next call would not know about them.
 		p.balance(targets, claimed)
 		fulfilled := p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome)
 		if !claimed.IsEmpty() || fulfilled {
@@ -50,7 +51,7 @@ func ledByOther(g *clustermap.Group) bool {
 	return !g.Slots.IsEmpty() && g.Home != "" && g.Status.Leader != "" && g.Status.Leader != g.Home
 }
 
-// canTake is CanTake with what is known about the nodes.
+// canTake is like CanTake, but also requires enough members, none of them gone and a majority of them up.
 func (p *planner) canTake(g *clustermap.Group) bool {
 	return CanTake(p.m, g.Number) && len(g.Members) >= p.size && !slices.ContainsFunc(g.Members, p.gone) && p.majorityUp(g.Members)
 }
@@ -144,9 +145,10 @@ func (p *planner) distribute(targets []int, movable slots.Set) {
 	}
 	// Each slot goes to the group with the fewest slots. In a tie, a group that already has the slot wins, which saves a move.
 	for range movable.Len() {
-		slices.MinFunc(shares, func(a, b *share) int {
+		smallest := slices.MinFunc(shares, func(a, b *share) int {
 			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(prefer(a.quota < a.has), prefer(b.quota < b.has)))
-		}).quota++
+		})
+		smallest.quota++
 	}
 	free := movable
 	for _, s := range shares {

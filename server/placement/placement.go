@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// GroupSize is the number of members of a data group, if there are that many usable nodes. While a member is exchanged, there is one more.
+	// GroupSize is the number of members of a data group, if there are that many usable nodes. While a member is exchanged, there is one
+	// more.
 	GroupSize = 3
 	// MaxVoters is the largest number of voters that group 0 keeps in a sharded cluster.
 	MaxVoters = 5
@@ -64,17 +65,17 @@ func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 
 // Options holds the decisions that the caller of Plan makes, because only the caller has a clock.
 type Options struct {
-	// AutoBalance is the argument of the function Plan.
+	// AutoBalance allows moves that nobody has asked for. It corresponds to the autoBalance argument of the function Plan.
 	AutoBalance bool
 	// PauseMoves stops a rebalance, a drain or a gather from planning moves. These operations retry failed moves, so the caller should set
 	// it for a while after a failure.
 	PauseMoves bool
 }
 
-// Plan is the function Plan with all options.
+// Plan is like the function Plan, but uses all the options in o.
 func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
-	staysWhole := !m.IsSpread() && !o.AutoBalance
-	if len(nodes) == 0 || staysWhole || len(m.Unsalvaged()) > 0 {
+	staysUnsharded := !m.IsSpread() && !o.AutoBalance
+	if len(nodes) == 0 || staysUnsharded || len(m.Unsalvaged()) > 0 {
 		return Decision{}
 	}
 	p := newPlanner(m, nodes)
@@ -109,8 +110,8 @@ func WantsHome(m *clustermap.Map, node Node) bool {
 }
 
 // CanTake reports whether slots may move into the group with the given number. Group 0 can always take slots. A data group can if it is
-// neither new, sealed nor abandoned, all its members are voters, and it has enough of them. Enough is GroupSize. In a smaller cluster it is
-// the number of usable nodes that have a home group or Role.ReplicaOf.
+// neither new, sealed nor abandoned, all its members are voters, and it has enough of them. It needs GroupSize members or, in a smaller
+// cluster, as many as the number of usable nodes that have a home group or Role.ReplicaOf.
 func CanTake(m *clustermap.Map, group int) bool {
 	g := m.Group(group)
 	if g == nil || group == 0 {
@@ -241,7 +242,7 @@ func cheapest(nodes []string, cost func(id string) []int) (best string) {
 	return best
 }
 
-// prefer returns an element of a cost that is lower if the condition holds.
+// prefer turns a condition into an element of a cost: 0 if it holds, and 1 otherwise.
 func prefer(condition bool) int {
 	if condition {
 		return 0

@@ -6,12 +6,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// forgotten is the reason of a failure without slots, which means that there is no failure. It is needed because no step removes a failure.
+// forgotten is the reason given for a failure without slots, which stands for "no failure". No step removes a failure from the map, so
+// Request overwrites it with this one.
 const forgotten = "none since the last request"
 
 // Request returns the steps of an operator's request, followed by the steps that end whatever the request supersedes:
 //
-//   - A request that makes slots move clears the last failure. So a failure in the map is not older than the request.
+//   - A request that makes slots move clears the last failure. So any failure in the map happened after the request.
 //   - A move that is planned or cancelled by hand ends a running rebalance, which would otherwise undo it. The moves that are already
 //     planned continue.
 func Request(m *clustermap.Map, steps ...clustermap.Step) []clustermap.Step {

@@ -7,18 +7,19 @@ func (p *planner) possibleVoters() []Node {
 	return filter(p.nodes, func(n Node) bool { return n.Up && !n.Voter && !n.ReadOnlyReplica })
 }
 
-// planVoters promotes or demotes one node of group 0. A voter is replaced by a better one in two calls: the first demotes it.
+// planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls: the first demotes it, and the
+// second promotes its replacement.
 func (p *planner) planVoters() (promote, demote []string) {
 	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
 	others := ids(p.possibleVoters())
-	filled := func(voters []string) []string {
+	withBestCandidate := func(voters []string) []string {
 		if id := cheapest(others, func(id string) []int { return p.votersCost(with(voters, id)) }); id != "" {
 			return with(voters, id)
 		}
 		return nil
 	}
 	if len(voters) < MaxVoters {
-		if more := filled(voters); more != nil {
+		if more := withBestCandidate(voters); more != nil {
 			promote = more[len(voters):]
 		}
 		return promote, nil
@@ -28,7 +29,7 @@ func (p *planner) planVoters() (promote, demote []string) {
 	if worst == "" {
 		return nil, nil
 	}
-	next := filled(without(voters, worst))
+	next := withBestCandidate(without(voters, worst))
 	nextIsBetter := next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0
 	if len(voters) > MaxVoters || nextIsBetter {
 		demote = []string{worst}

@@ -18,7 +18,7 @@ type Wait struct {
 }
 
 // Waits returns what the unfinished work in a map is waiting for, with at most one Wait per group. Moves that can proceed are left out.
-// nodes is as for Plan. name returns the name by which operators know a node.
+// nodes are all members of group 0. name returns the name by which operators know a node.
 func Waits(m *clustermap.Map, nodes []Node, name func(id string) string) (waits []Wait) {
 	if !m.IsSpread() {
 		return nil
@@ -96,7 +96,7 @@ func (w waiting) ofMembers(g *clustermap.Group) string {
 	return ""
 }
 
-// ofSlots returns what the slots of a group whose members are in order wait for, or "".
+// ofSlots returns what a group's slots are waiting for, or "". It assumes that the members wait for nothing.
 func (w waiting) ofSlots(g *clustermap.Group) string {
 	_, ready := w.targets()
 	switch {

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Observer returns a function that turns keyspace events into messages, or nil if f selects no events. It passes them to publish while
-// wanted returns true.
+// Observer returns a function that turns keyspace events into messages, or nil if f selects no events. The function passes the messages to
+// publish while wanted returns true.
 func Observer(f fsm.EventFilter, wanted func() bool, publish func(fsm.Publication)) fsm.Observer {
 	if f.Classes == "" || !f.ByKey && !f.ByEvent {
 		return nil

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	patternCost    = 5           // units of push.Budget for each pattern, in addition to the bytes that are compared
-	unsubscribeMax = 256         // subscriptions to end per acquisition of the Hub's lock
-	listedMax      = 4096        // names to list per acquisition of the Hub's lock
-	maxCompared    = 400_000_000 // bytes that Matching compares: one or two seconds
+	patternCost         = 5           // units of push.Budget for each pattern, in addition to the bytes that are compared
+	unsubscribesPerLock = 256         // subscriptions to end per acquisition of the Hub's lock
+	namesPerLock        = 4096        // names to list per acquisition of the Hub's lock
+	maxCompared         = 400_000_000 // bytes that Matching compares: one or two seconds
 )
 
 // Hub holds the subscriptions of a node and delivers messages.
@@ -53,7 +53,8 @@ type entry struct {
 // NewHub returns a Hub without subscriptions.
 func NewHub(log *slog.Logger) *Hub { return &Hub{log: log} }
 
-// Subscribe adds a subscription unless it already exists. It calls confirm before the client can get a message because of it.
+// Subscribe adds a subscription unless it already exists. It calls confirm before the client can get a message through the new
+// subscription.
 func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +76,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 			t.element = h.patterns.PushBack(t)
 		}
 	}
-	sub := &subscription{of: s, to: t, index: len(t.members), order: s.next}
+	sub := &subscription{subscriber: s, topic: t, index: len(t.members), order: s.next}
 	t.members = append(t.members, sub)
 	if s.topics[kind] == nil {
 		s.topics[kind] = map[string]*subscription{}
@@ -88,7 +89,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	h.changed(kind, name, 1)
 }
 
-// changed counts subscriptions to a topic that have begun, or ended if change is negative.
+// changed adds change to the number of subscriptions, and calls OnChange. change is negative if subscriptions have ended.
 func (h *Hub) changed(kind Kind, name string, change int64) {
 	h.len.Add(change)
 	if h.OnChange != nil {
@@ -96,7 +97,7 @@ func (h *Hub) changed(kind Kind, name string, change int64) {
 	}
 }
 
-// Unsubscribe removes a subscription if there is one. It calls confirm when the client gets no more messages because of it.
+// Unsubscribe removes a subscription if there is one. It calls confirm once the client can get no more messages through that subscription.
 func (h *Hub) Unsubscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,7 +112,7 @@ func (h *Hub) Unsubscribe(s *Subscriber, kind Kind, name string, confirm func())
 
 // remove removes a subscription from its topic. The caller holds the Hub's lock.
 func (h *Hub) remove(sub *subscription, kind Kind) {
-	t, s := sub.to, sub.of
+	t, s := sub.topic, sub.subscriber
 	last := len(t.members) - 1
 	t.members[sub.index] = t.members[last]
 	t.members[sub.index].index = sub.index
@@ -152,7 +153,7 @@ func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 	removed := 0
 	for _, sub := range subs {
 		removed++
-		if removed%unsubscribeMax == 0 {
+		if removed%unsubscribesPerLock == 0 {
 			h.mu.Unlock()
 			runtime.Gosched()
 			h.mu.Lock()
@@ -167,22 +168,22 @@ func (h *Hub) Publish(p fsm.Publication, budget *push.Budget) (receivers int) {
 	return h.PublishTo(Everyone, p, budget)
 }
 
-// PublishTo is like Publish, but for some of the subscribers.
-func (h *Hub) PublishTo(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
+// PublishTo is like Publish, but delivers only to the subscribers in audience.
+func (h *Hub) PublishTo(audience Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.len.Load() == 0 {
 		return 0
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if p.Shard {
-		return h.send(to, budget, ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
+		return h.send(audience, budget, ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
 	}
-	receivers = h.send(to, budget, Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
-	return receivers + h.publishToPatterns(to, p, budget)
+	receivers = h.send(audience, budget, Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
+	return receivers + h.publishToPatterns(audience, p, budget)
 }
 
 // publishToPatterns delivers a message to the subscribers of patterns. The caller holds the Hub's lock.
-func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
+func (h *Hub) publishToPatterns(audience Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.patterns.Len() == 0 || h.isCutOff(budget, Pattern) {
 		return 0
 	}
@@ -197,7 +198,7 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 		}
 		if matches {
 			budget.Spend(compared)
-			receivers += h.send(to, budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
+			receivers += h.send(audience, budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
 			left = budget.Left(push.PatternShare)
 			compared = 0
 			if h.isCutOff(budget, Pattern) {
@@ -209,9 +210,9 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 	return receivers
 }
 
-// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two elements are the channel
-// and the text. The caller holds the Hub's lock.
-func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word string, elements ...[]byte) (receivers int) {
+// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. word is the message type, such as
+// "pmessage". The last two elements are the channel and the payload. The caller holds the Hub's lock.
+func (h *Hub) send(audience Audience, budget *push.Budget, kind Kind, t *topic, word string, elements ...[]byte) (receivers int) {
 	if t == nil || h.isCutOff(budget, kind) {
 		return 0
 	}
@@ -239,8 +240,8 @@ func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word s
 		return 0
 	}
 	for _, sub := range t.members {
-		if sub.of.isIn(to) {
-			sub.of.client.Push(m)
+		if sub.subscriber.isIn(audience) {
+			sub.subscriber.client.Push(m)
 			receivers++
 		}
 	}
@@ -273,7 +274,7 @@ func (h *Hub) DisconnectAll() {
 func (h *Hub) disconnect(kind Kind) {
 	for _, t := range h.topics[kind] {
 		for _, sub := range t.members {
-			sub.of.client.Disconnect()
+			sub.subscriber.client.Disconnect()
 		}
 	}
 }
@@ -285,7 +286,7 @@ func (h *Hub) Names(kind Kind) []string {
 	defer h.mu.Unlock()
 	names := make([]string, 0, len(h.topics[kind]))
 	for name := range h.topics[kind] {
-		if len(names)%listedMax == listedMax-1 {
+		if len(names)%namesPerLock == namesPerLock-1 {
 			h.mu.Unlock()
 			runtime.Gosched()
 			h.mu.Lock()

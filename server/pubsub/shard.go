@@ -36,7 +36,7 @@ func (h *Hub) subscribersOf(kind Kind, name string) (list []*Subscriber) {
 	defer h.mu.Unlock()
 	if t := h.topics[kind][name]; t != nil {
 		for _, sub := range t.members {
-			list = append(list, sub.of)
+			list = append(list, sub.subscriber)
 		}
 	}
 	return list

@@ -45,8 +45,8 @@ type Client interface {
 	Disconnect()
 }
 
-// Subscriber holds the subscriptions of one client. There can be millions of them, and while the Hub is locked, entries wait. So functions
-// that look at all subscriptions of a client lock the Subscriber, and the Hub only briefly.
+// Subscriber holds the subscriptions of one client. A client can have millions of subscriptions, and log entries wait while the Hub is
+// locked. So functions that look at all of a client's subscriptions lock the Subscriber, and lock the Hub only briefly.
 type Subscriber struct {
 	// Clustered is set if the client is in cluster mode. It must not change after the first subscription.
 	Clustered bool
@@ -64,10 +64,10 @@ type Subscriber struct {
 
 // subscription is one subscriber's subscription to one topic.
 type subscription struct {
-	of    *Subscriber
-	to    *topic
-	index int    // in topic.members
-	order uint64 // among the subscriptions of the client, in the order in which they were made
+	subscriber *Subscriber
+	topic      *topic
+	index      int    // in topic.members
+	order      uint64 // among the subscriptions of the client, in the order in which they were made
 }
 
 // subscriptionBytes is the approximate memory of a subscription and its topic, without the name.
@@ -108,7 +108,7 @@ func (s *Subscriber) Names(kind Kind) []string {
 	slices.SortFunc(subs, func(a, b *subscription) int { return cmp.Compare(a.order, b.order) })
 	names := make([]string, len(subs))
 	for i, sub := range subs {
-		names[i] = sub.to.name
+		names[i] = sub.topic.name
 	}
 	return names
 }

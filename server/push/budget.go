@@ -17,7 +17,7 @@ type Budget struct {
 	Limit int
 
 	applying func() uint64
-	entry    atomic.Uint64 // the entry that spent belongs to; 0 for none
+	entry    atomic.Uint64 // the entry whose costs are counted in spent; 0 for none
 	spent    atomic.Int64
 }
 
@@ -65,7 +65,7 @@ func (b *Budget) Left(share Share) int {
 	return b.Limit*int(share)/100 - int(b.spent.Load())
 }
 
-// Spend uses up units that Left returned.
+// Spend subtracts units from the budget. The caller must have called Left first.
 func (b *Budget) Spend(units int) { b.spent.Add(int64(units)) }
 
 // Allow spends units and returns true if the share has enough left.

@@ -13,7 +13,7 @@ func (patientClient) Closed() bool       { return false }
 func (patientClient) Overflows(int) bool { return false }
 
 func TestLargeMessagesKeepTheirPlaces(t *testing.T) {
-	text := strings.Repeat("x", largeFrom)
+	text := strings.Repeat("x", minLargeSize)
 	o, m := NewOutbox(patientClient{}), NewSizedMessage(len(text), func(w *resp.Writer) { w.WriteRaw([]byte(text)) })
 	o.Enable()
 	o.PushBytes([]byte("a"))

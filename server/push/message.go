@@ -13,8 +13,8 @@ type Message struct {
 // NewMessage returns a message that encode writes. encode is called at most once per protocol version, by Bytes.
 func NewMessage(encode func(w *resp.Writer)) *Message { return &Message{encode: encode} }
 
-// largeFrom is the size at which a message counts as large.
-const largeFrom = 256 << 10
+// minLargeSize is the size at which a message counts as large.
+const minLargeSize = 256 << 10
 
 // NewSizedMessage is like NewMessage, for a message whose strings total size bytes.
 func NewSizedMessage(size int, encode func(w *resp.Writer)) *Message {
@@ -22,7 +22,7 @@ func NewSizedMessage(size int, encode func(w *resp.Writer)) *Message {
 }
 
 // IsLarge reports whether the outboxes share the message instead of copying it. It is then encoded only if a client has room for it.
-func (m *Message) IsLarge() bool { return m.size >= largeFrom }
+func (m *Message) IsLarge() bool { return m.size >= minLargeSize }
 
 // Bytes returns the encoded message. The caller must not change it.
 func (m *Message) Bytes(resp3 bool) []byte {

@@ -46,7 +46,7 @@ type Outbox struct {
 	size    atomic.Int64   // total size of earlier and pending
 
 	mu      sync.Mutex
-	earlier [][]byte // precede pending: large messages, which are shared with other clients, and the runs of messages between them
+	earlier [][]byte // what is sent before pending: large messages, shared with other clients, and the messages between them
 	pending []byte
 	resp3   bool // the protocol of new messages
 	fenced  bool // Fence was called
@@ -77,7 +77,7 @@ func (o *Outbox) Size() int64 { return o.size.Load() }
 func (o *Outbox) Push(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.deaf() && (!m.IsLarge() || o.admits(m.size)) {
+	if !o.isClosed() && (!m.IsLarge() || o.admits(m.size)) {
 		o.push(m.Bytes(o.resp3), m.IsLarge())
 	}
 }
@@ -86,7 +86,7 @@ func (o *Outbox) Push(m *Message) {
 func (o *Outbox) PushRESP3(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.resp3 && !o.deaf() {
+	if o.resp3 && !o.isClosed() {
 		o.push(m.Bytes(true), m.IsLarge())
 	}
 }
@@ -98,8 +98,8 @@ func (o *Outbox) PushBytes(b []byte) {
 	o.push(b, false)
 }
 
-// deaf reports whether messages must be discarded. The caller holds the mutex.
-func (o *Outbox) deaf() bool { return o.closed || o.client.Closed() }
+// isClosed reports whether messages must be discarded. The caller holds the mutex.
+func (o *Outbox) isClosed() bool { return o.closed || o.client.Closed() }
 
 // admits reports whether n more bytes may wait. Otherwise it cuts the client off. The caller holds the mutex.
 func (o *Outbox) admits(n int) bool {
@@ -116,7 +116,7 @@ func (o *Outbox) admits(n int) bool {
 // push adds an encoded message, and copies it unless it is shared. The caller holds the mutex.
 func (o *Outbox) push(b []byte, shared bool) {
 	switch {
-	case o.deaf() || !o.admits(len(b)):
+	case o.isClosed() || !o.admits(len(b)):
 		return
 	case !shared:
 		o.pending = bigcopy.Append(o.pending, b)
@@ -176,7 +176,7 @@ func (o *Outbox) Take() []byte {
 	return o.take()
 }
 
-// take is Take with the mutex locked.
+// take is like Take, but the caller holds the mutex.
 func (o *Outbox) take() []byte {
 	if len(o.earlier) > 0 {
 		o.join()
@@ -241,7 +241,7 @@ func (o *Outbox) Release() {
 
 // startSending starts the goroutine that sends messages, if it is needed. The caller holds the mutex.
 func (o *Outbox) startSending() {
-	if o.size.Load() > 0 && !o.held && !o.sending && !o.deaf() {
+	if o.size.Load() > 0 && !o.held && !o.sending && !o.isClosed() {
 		o.sending = true
 		go o.send()
 	}

@@ -1,9 +1,9 @@
 // Package rediscluster writes a topology.Map in the formats of Redis Cluster 7.0.15: the replies to CLUSTER SLOTS, SHARDS, NODES, REPLICAS,
 // INFO and LINKS, and the MOVED error.
 //
-// A group is a shard. Its leader is the master, and its other members are replicas. Its term is the configuration epoch, and the index that a
-// node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which a
-// slot has no master.
+// A group is a shard. Its leader is the master, and its other members are replicas. Its term is the configuration epoch, and the index that
+// a node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which
+// a slot has no master.
 //
 // In a sharded cluster, the groups of the Map are not Raft groups. topology.Shards builds them, so that each node is in only one.
 package rediscluster
@@ -43,7 +43,7 @@ func replicas(g topology.Group) []topology.Node {
 
 const online = "online"
 
-// health returns the field of that name in CLUSTER SHARDS. A node is loading if it has answered, and has applied nothing yet.
+// health returns a node's "health" field for CLUSTER SHARDS. A node is loading if it has answered, and has applied nothing yet.
 func health(n topology.Node) string {
 	switch {
 	case n.Down:
@@ -81,7 +81,8 @@ func WriteSlots(out reply.Sink, m topology.Map) {
 		if !ok {
 			continue
 		}
-		nodes := slices.Insert(slices.DeleteFunc(replicas(g), func(n topology.Node) bool { return health(n) != online }), 0, master)
+		nodes := slices.DeleteFunc(replicas(g), func(n topology.Node) bool { return health(n) != online })
+		nodes = slices.Insert(nodes, 0, master)
 		for _, r := range g.Slots {
 			ranges = append(ranges, served{r, nodes})
 		}
@@ -105,7 +106,10 @@ func WriteSlots(out reply.Sink, m topology.Map) {
 // WriteShards writes the reply to CLUSTER SHARDS: each group with its slots and all its nodes, the master first. It leaves out groups whose
 // leader was never known.
 func WriteShards(out reply.Sink, m topology.Map) {
-	groups := slices.DeleteFunc(slices.Clone(m.Groups), func(g topology.Group) bool { _, ok := g.Node(g.Leader); return !ok })
+	groups := slices.DeleteFunc(slices.Clone(m.Groups), func(g topology.Group) bool {
+		_, hasLeader := g.Node(g.Leader)
+		return !hasLeader
+	})
 	out.Array(len(groups))
 	for _, g := range groups {
 		out.Map(2)
@@ -243,7 +247,7 @@ func Info(m topology.Map, ok bool) string {
 	for _, g := range m.Groups {
 		slots := countSlots(g)
 		assigned += slots
-		size += min(slots, 1)
+		size += min(slots, 1) // counts the groups that have slots
 		failed += g.Lost
 		if master, _ := g.Node(g.Leader); master.Down {
 			suspected += slots - g.Lost

@@ -44,7 +44,8 @@ func (p *Pool) NewClient() *Client { return &Client{pool: p} }
 
 // Acquire returns a stream for one request, which ends with Release. It returns an error if no member can be reached.
 //
-// A client that watches keys gets the same stream for their group, so that it reads nothing older than what it watches.
+// A client that watches keys gets the same stream for their group, so that its reads are never older than the state in which it watched the
+// keys.
 //
 // A client that tracks keys always gets the same stream for a group, until the stream breaks or the group has a new leader. In that case
 // the old member may be cut off from the group, and may not learn of further changes.
@@ -94,7 +95,8 @@ func (c *Client) keep(r Route, s *Stream) {
 // them. If the answer has not been read to its end, the stream is closed.
 func (c *Client) Release(group int, s *Stream) {
 	s.release()
-	if p, ended := s.Next(); ended && errors.Is(p.Err, ErrNotRun) { // after release, only a stream that has ended still has a Part
+	p, ended := s.Next() // after release, only a stream that has ended still has a Part
+	if ended && errors.Is(p.Err, ErrNotRun) {
 		c.pool.decline(s.peer.id, group)
 	} else if !ended && s != c.watched {
 		c.giveUp(s)
@@ -104,11 +106,11 @@ func (c *Client) Release(group int, s *Stream) {
 // giveUp returns a stream to the Pool if no client has ever tracked on it. If the client has stopped tracking, giveUp closes the stream, so
 // that no late invalidation reaches another client. If the client still tracks, it keeps the stream.
 func (c *Client) giveUp(s *Stream) {
-	now, ever := s.tracking()
+	tracksNow, everTracked := s.tracking()
 	switch {
-	case !ever:
+	case !everTracked:
 		c.pool.put(s)
-	case !now:
+	case !tracksNow:
 		s.Close()
 	}
 }
@@ -116,7 +118,7 @@ func (c *Client) giveUp(s *Stream) {
 // Watch keeps an acquired stream for the client until Unwatch, because keys of a group are watched on it.
 func (c *Client) Watch(group int, s *Stream) { c.watched, c.watchedIn = s, group }
 
-// Watched returns the stream of Watch, or nil. It may have broken.
+// Watched returns the stream that was passed to Watch, or nil. It may have broken.
 func (c *Client) Watched() *Stream { return c.watched }
 
 // Unwatch releases the stream passed to Watch, on which no request may be open. The member forgets the keys with the next request.
@@ -131,9 +133,9 @@ func (c *Client) Unwatch() {
 // Track turns tracking on for the client, unless it is already on. From then on, invalidate receives the keys that members report, or nil
 // if any key may have changed. It is called on any goroutine, and must neither block nor call this package.
 //
-// A client with broadcast also needs a request with its prefixes for each group. Track calls first to send them. After that, all keys
+// A client in broadcast mode must also send its prefixes to each group. Track calls sendPrefixes to do that. After that, all keys
 // are invalidated whenever a group gets another stream.
-func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, first func()) {
+func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, sendPrefixes func()) {
 	c.mu.Lock()
 	if c.invalidate == nil {
 		c.invalidate = invalidate
@@ -141,7 +143,7 @@ func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, first fun
 	}
 	c.mu.Unlock()
 	if broadcast {
-		first()
+		sendPrefixes()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

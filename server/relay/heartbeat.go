@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	heartbeatInterval = 250 * time.Millisecond // the minimum
+	heartbeatInterval = 250 * time.Millisecond // the shortest interval; see intervalFor
 	memberSilence     = 4                      // intervals for which the origin waits for an answer
 	originSilence     = 6                      // intervals for which the member waits for the next heartbeat
 )

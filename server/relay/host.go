@@ -53,8 +53,8 @@ type origin struct {
 	token uint64
 }
 
-// Serve serves a connection from the node with the ID from until it ends, and closes it. For a stream it calls start, and runs the
-// session. If start returns nil, the stream is declined.
+// Serve serves a connection until it ends, and closes it. from is the ID of the node that opened it. For a stream it calls start, and runs
+// the session. If start returns nil, the stream is declined.
 func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	defer func() { _ = conn.Close() }()
 	h.streams.Add(1)
@@ -62,7 +62,10 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	defer uncount()
 	var b [openingSize]byte
 	_ = conn.SetReadDeadline(time.Now().Add(openingTimeout)) // if it fails, so does the read
-	if _, err := io.ReadFull(conn, b[:]); err != nil || b[0] != version || conn.SetReadDeadline(time.Time{}) != nil {
+	if _, err := io.ReadFull(conn, b[:]); err != nil || b[0] != version {
+		return
+	}
+	if err := conn.SetReadDeadline(time.Time{}); err != nil {
 		return
 	}
 	o := origin{from, binary.BigEndian.Uint64(b[2:])}
@@ -81,8 +84,8 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	}
 }
 
-// Drain waits until the origins have closed their streams, for a second at most. A member that stops calls it after it has ended its
-// sessions, and before it closes the connections: an origin that loses them before the closing notice cannot retry its request.
+// Drain waits until the origins have closed their streams, for a second at most. A member that is stopping calls Drain after ending its
+// sessions, and before closing the connections. An origin that loses its connection before the closing notice cannot retry its request.
 func (h *Host) Drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closingTimeout)
 	defer cancel()
@@ -106,6 +109,7 @@ func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 		interval = intervalFor(h.Patience)
 	}
 	for awaitHeartbeat(conn, interval, originSilence) && sendHeartbeat(conn) {
+		// The condition does all the work.
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -118,7 +122,8 @@ func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
 	c := &Conn{Conn: conn, requests: make(chan Request, 1), proceed: make(chan struct{}, 1), closing: make(chan struct{})}
 	var session Session
-	if h.add(o, c) {
+	added := h.add(o, c)
+	if added {
 		defer h.remove(o, c)
 		session = start(c)
 	}
@@ -235,9 +240,17 @@ func (c *Conn) SetWriteDeadline(time.Time) error { return nil }
 
 // read reads frames until the stream ends. session is nil if the stream is declined.
 func (c *Conn) read(session Session) {
-	for r := bufio.NewReader(c.Conn); ; {
+	r := bufio.NewReader(c.Conn)
+	for {
 		kind, body, err := readFrame(r)
-		if err != nil || session != nil && !c.dispatch(session, kind, body) {
+		if err != nil {
+			break
+		}
+		if session == nil {
+			continue
+		}
+		valid := c.dispatch(session, kind, body)
+		if !valid {
 			break
 		}
 	}

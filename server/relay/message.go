@@ -96,7 +96,7 @@ type Request struct {
 	Commands []byte
 }
 
-// appendRequest appends the frame of a request, up to its commands, which have size bytes.
+// appendRequest appends the frame of a request, without its commands. size is their length in bytes.
 func appendRequest(dst []byte, h *Header, size int) []byte {
 	start := len(dst)
 	dst = append(dst, frameRequest, 0, 0, 0, 0)

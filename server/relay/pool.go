@@ -17,7 +17,7 @@ const (
 	idleTimeout = 30 * time.Second // idle time after which a stream is closed, and then a heartbeat connection without streams
 	dialTimeout = 2 * time.Second
 	redialPause = 250 * time.Millisecond // between attempts to reach a member that has failed
-	declineTime = time.Second            // how long a member that has declined a request is tried last
+	declineTime = time.Second            // after a member declines a request, other members are preferred for this long
 )
 
 var errUnreachable = errors.New("no member of the group can be reached")
@@ -59,8 +59,8 @@ type peer struct {
 	usedAt  time.Time
 }
 
-// NewPool returns a Pool that opens connections with dial. They must reach Host.Serve of the node with that ID. patience is as in Host. The
-// caller must call Close.
+// NewPool returns a Pool that opens connections with dial. Each connection must reach Host.Serve on the node with the given ID. patience is
+// the members' Host.Patience. The caller must call Close.
 func NewPool(patience time.Duration, dial func(ctx context.Context, id string) (net.Conn, error)) *Pool {
 	p := &Pool{dial: dial, interval: intervalFor(patience), idleTime: idleTimeout,
 		peers: map[string]*peer{}, failedAt: map[string]time.Time{}, declined: map[memberGroup]time.Time{}}
@@ -100,7 +100,7 @@ func (p *Pool) isDoubtful(id string, group int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, failed := p.failedAt[id]; failed {
-		p.peer(id)
+		p.peer(id) // starts a new heartbeat connection, if one is due
 		return true
 	}
 	at, declined := p.declined[memberGroup{id, group}]

@@ -28,7 +28,8 @@ func (s *scanner) scan(b []byte) (n int, ended bool) {
 			}
 			continue
 		}
-		switch c := b[n]; {
+		c := b[n]
+		switch {
 		case s.kind == 0:
 			s.kind = c
 			s.number = 0

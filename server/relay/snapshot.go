@@ -36,7 +36,13 @@ func serveSnapshot(conn net.Conn, group int, open OpenFunc) {
 	if err == nil {
 		defer func() { _ = file.Close() }() // the file was only read
 	}
-	for data, buf := binary.BigEndian.AppendUint64(nil, uint64(size)), []byte(nil); sendAnswer(conn, data, err); {
+	data := binary.BigEndian.AppendUint64(nil, uint64(size))
+	var buf []byte
+	for {
+		usable := sendAnswer(conn, data, err)
+		if !usable {
+			return
+		}
 		var request [4]byte
 		if _, err := io.ReadFull(conn, request[:]); err != nil {
 			return
@@ -61,7 +67,8 @@ func sendAnswer(conn net.Conn, data []byte, problem error) bool {
 		kind, data = answerError, fmt.Appendf(nil, "%.1000s", problem)
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(pieceTimeout)) // if it fails, so does the write
-	_, err := (&net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(data))), data}).WriteTo(conn)
+	answer := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(data))), data}
+	_, err := answer.WriteTo(conn)
 	return err == nil && problem == nil
 }
 

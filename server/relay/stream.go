@@ -50,7 +50,7 @@ type Stream struct {
 	idleSince time.Time // protected by the mutex of the Pool
 
 	mu      sync.Mutex
-	hasRoom sync.Cond // queued has dropped, or err is set
+	hasRoom sync.Cond // signaled when queued has dropped, or err is set
 	parts   []Part
 	taken   int   // number of parts that Next has returned
 	queued  int   // bytes of the parts that it has not returned
@@ -198,7 +198,7 @@ func (s *Stream) track(invalidate func(keys [][]byte)) {
 }
 
 // tracking reports whether a client is tracking keys on the stream, and whether any client ever has.
-func (s *Stream) tracking() (now, ever bool) {
+func (s *Stream) tracking() (tracksNow, everTracked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.invalidate != nil, s.hasTracked
@@ -257,12 +257,14 @@ func (s *Stream) release() {
 // read reads replies and notices until the stream ends.
 func (s *Stream) read() {
 	var in incoming
-	for buf := []byte(nil); s.awaitRoom(); {
+	var buf []byte
+	for s.awaitRoom() {
 		if len(buf) < minRead {
 			buf = make([]byte, readSize) // existing Parts refer to the old buffer
 		}
 		n, err := s.conn.Read(buf)
-		if failure := s.receive(&in, buf[:n]); failure != nil {
+		failure := s.receive(&in, buf[:n])
+		if failure != nil {
 			s.fail(failure)
 		} else if err != nil {
 			s.fail(ErrLost)
@@ -310,17 +312,17 @@ func (s *Stream) receive(in *incoming, b []byte) error {
 		}
 		b = b[n:]
 		if in.isNotice && ended {
-			if err := s.noticed(in.notice); err != nil {
+			if err := s.handleNotice(in.notice); err != nil {
 				return err
 			}
-			in.notice = nil // keys refer to it
+			in.notice = nil // not reused, because invalidated keys still refer to it
 		}
 	}
 	return nil
 }
 
-// noticed handles a notice. Notices from later versions are ignored. The caller holds the mutex.
-func (s *Stream) noticed(notice []byte) error {
+// handleNotice handles a notice. Notices from later versions are ignored. The caller holds the mutex.
+func (s *Stream) handleNotice(notice []byte) error {
 	if value, ok := bytes.CutPrefix(notice, []byte(noticeResult)); ok {
 		result, err := parseResult(value)
 		if err != nil || !s.open {

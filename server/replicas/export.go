@@ -33,8 +33,8 @@ const OwnShard = Nothing + 1
 
 // Node is what a Hub needs from its node: the data, and the ids that replicas see.
 type Node interface {
-	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases the data. It
-	// returns the error of use, or the error that kept it from calling use.
+	// Export waits until the data can be frozen, or ctx ends. Then it calls the function before, freezes the data, calls the function use,
+	// and releases the data. It returns the error of use, or the error that kept it from calling use.
 	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
 	// IDMapper returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
 	// that function with its mutex locked.
@@ -103,7 +103,7 @@ func (r *Replica) needsExport() bool { return r.state == Waiting && r.export == 
 
 // nextExport returns what the next export contains, and how long it is until then. found is false if no replica needs one.
 //
-// Only replicas that sent PSYNC wait for others. A client that sends SYNC is a tool, and usually comes alone.
+// Only replicas that sent PSYNC wait for more replicas to share their export. A client that sends SYNC is a tool, and usually comes alone.
 func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, found bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

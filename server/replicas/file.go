@@ -62,7 +62,7 @@ func (w *fileWriter) Write(b []byte) (int, error) {
 	if err := w.ctx.Err(); err != nil {
 		return 0, err
 	}
-	if e.users.Load() == 1 {
+	if e.users.Load() == 1 { // only Run is left
 		return 0, errAbandoned
 	}
 	if size := e.size + int64(len(b)); size-w.checked >= spaceCheckBytes {
@@ -84,7 +84,9 @@ func (w *fileWriter) checkSpace(n int64) error {
 	if unix.Fstatfs(int(w.export.file.Fd()), &st) != nil || st.Blocks == 0 {
 		return nil // the file system does not report its free space; a write fails if it is full
 	}
-	if reserved := w.node.ReservedBytes(); int64(st.Bavail)*int64(st.Bsize)-n-spaceCheckBytes < reserved {
+	reserved := w.node.ReservedBytes()
+	free := int64(st.Bavail) * int64(st.Bsize)
+	if free-n-spaceCheckBytes < reserved {
 		return fmt.Errorf("the disk is too full after %d bytes, since %d are reserved for the log and its snapshot; "+
 			"free some space, or use another node", w.export.size, reserved)
 	}

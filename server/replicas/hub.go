@@ -71,7 +71,8 @@ func (h *Hub) Configure(s Settings) {
 	signal(h.wake)
 }
 
-// Append copies the bytes that the entry at index added to the stream; they begin at from. It does not wait for replicas.
+// Append copies the bytes that the entry at index added to the stream. from is the position at which they begin. It does not wait for
+// replicas.
 //
 // If from is not the end of the backlog, the backlog restarts at that position, and the replicas that were reading it are disconnected. So
 // a call without data announces a new position. An empty from.ID switches the backlog off.

@@ -56,7 +56,7 @@ type Replica struct {
 	state        State
 	export       *export   // set from when the replica gets an export until it has been sent
 	cursor       cursor    // the next byte of the stream for it; valid from the start of its export on
-	acknowledged int64     // offset
+	acknowledged int64     // the highest offset that the replica has acknowledged
 	heard        time.Time // when it last accepted a chunk of its export, or acknowledged an offset
 	overSoft     time.Time // when the replica reached the soft limit; zero if it is below the limit
 	why          error     // why the replica was removed; nil if nothing went wrong
@@ -88,7 +88,7 @@ func (r *Replica) wantsStream() bool { return !r.request.OnlySnapshot }
 
 func (r *Replica) addr() string { return net.JoinHostPort(r.request.Host, r.request.Port) }
 
-// pending is Pending with the mutex locked.
+// pending is like Pending, but the caller holds the mutex.
 func (r *Replica) pending() int64 {
 	if !r.cursor.valid() {
 		return 0
@@ -293,7 +293,7 @@ func (r *Replica) releaseExport() {
 func (r *Replica) end(err error) {
 	r.Close()
 	r.releaseExport()
-	switch { // why does not change after Close
+	switch { // r.why does not change after Close
 	case r.why != nil:
 		r.hub.log.Warn("a replica was disconnected", "replica", r.addr(), "reason", r.why)
 	case err != nil:

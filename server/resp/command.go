@@ -14,7 +14,9 @@ import (
 //
 // It may panic on bytes that a Conn has not checked. Use DecodeCommand for those.
 func ParseCommand(batch []byte, buf [][]byte) (args [][]byte, rest []byte, ok bool) {
-	if len(batch) > maxBuffer && batch[2] != '\r' { // a list of millions of arguments must not grow by append
+	// Preallocate for a command with millions of arguments, so that the list does not grow by append. If batch[2] is a CR, the count has
+	// only one digit.
+	if len(batch) > maxBuffer && batch[2] != '\r' {
 		if count, _ := cutHeader(batch, '*'); count > cap(buf) {
 			buf = make([][]byte, 0, count)
 		}

@@ -62,9 +62,9 @@ type framer struct {
 	name, nameEnd int  // the first argument of the current command; valid once its header is complete
 	first         bool // the next header belongs to the first argument
 
-	hidden bool   // the current line has a NUL
+	hidden bool   // the current line has a NUL, which hides its end
 	err    string // text of the error, after needAuth and foundError
-	excess string // the size and the limit, if that is what the error is about
+	excess string // the size and the limit, if the error is about an exceeded limit
 	failed bool   // set after foundError
 }
 
@@ -216,15 +216,15 @@ func (f *framer) findLine(b []byte) event {
 }
 
 // fail makes this and all later events foundError.
-func (f *framer) fail(text string) event {
-	f.err = text
+func (f *framer) fail(problem string) event {
+	f.err = problem
 	f.failed = true
 	return foundError
 }
 
 // failNoAuth returns needAuth. The framer does not advance, so the next call of next checks the same header again.
-func (f *framer) failNoAuth(text string) event {
-	f.err = text
+func (f *framer) failNoAuth(problem string) event {
+	f.err = problem
 	return needAuth
 }
 
@@ -233,14 +233,14 @@ func (f *framer) unread() { f.start, f.line, f.pos = f.from, f.from, f.from }
 
 // shift adjusts the offsets after the bytes from f.start on have moved to the start of the buffer.
 func (f *framer) shift() {
-	by := f.start
+	moved := f.start
 	f.from, f.start = 0, 0
-	f.line -= by
-	f.pos -= by
-	f.name -= by
-	f.nameEnd -= by
+	f.line -= moved
+	f.pos -= moved
+	f.name -= moved
+	f.nameEnd -= moved
 	if f.end > 0 {
-		f.end -= by
+		f.end -= moved
 	}
 }
 

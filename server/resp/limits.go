@@ -27,8 +27,8 @@ func (c *Conn) ReadPipeline() (full bool) {
 }
 
 // DropPipeline gives up on a client that is waiting for room in a full query buffer. The commands that Commands has not returned are
-// dropped, as is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like
-// ReadAhead.
+// dropped, as is all further input. The client gets the replies to the earlier commands, and then an error. Like ReadAhead, it may be
+// called while commands are in use.
 func (c *Conn) DropPipeline() {
 	c.overflow("commands that were sent without reading replies")
 	c.Discard()
@@ -65,7 +65,8 @@ func (c *Conn) namesLimit() bool {
 	return c.framer.excess != "" && c.options.NameLimits && c.authenticated.Load()
 }
 
-// Discard reads and drops what has arrived, up to 64 MiB. It reports whether the client has disconnected. It may be called like ReadAhead.
+// Discard reads and drops what has arrived, up to 64 MiB. It reports whether the client has disconnected. Like ReadAhead, it may be called
+// while commands are in use.
 func (c *Conn) Discard() (gone bool) {
 	scratch := make([]byte, 32<<10)
 	for total := 0; total < maxReadAhead; {

@@ -30,7 +30,7 @@ func (c *Conn) ReadAhead() (gone bool) {
 // unread returns the number of bytes in the query buffer that Commands has not returned.
 func (c *Conn) unread() int { return len(c.buf) - c.framer.start }
 
-// readUpTo is ReadAhead with a limit in bytes.
+// readUpTo is like ReadAhead, but stops at limit bytes.
 func (c *Conn) readUpTo(limit int64) (gone bool) {
 	if c.overflowed {
 		return c.Discard()
@@ -38,7 +38,8 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 	c.lent = true
 	defer func() { c.lent = false }()
 	for int64(c.unread()) < limit {
-		if n, _, err := c.receive(); n == 0 || err != nil {
+		n, _, err := c.receive()
+		if n == 0 || err != nil {
 			return err != nil
 		}
 	}
@@ -46,10 +47,12 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 }
 
 // ReceiveRest is called when Receive or ReceiveAhead has reported that more may have arrived, and no commands are in use. It keeps reading,
-// up to 256 KiB, so that a pipeline is not cut where the query buffer happens to end. It treats an error as ReceiveAhead does.
+// up to 256 KiB, so that a pipeline is not cut where the query buffer happens to end. After an error it reports that there is more, and the
+// next call of Receive returns the error.
 func (c *Conn) ReceiveRest() (more bool) {
 	for c.authenticated.Load() && c.unread() < maxBuffer {
-		if more, err := c.Receive(); !more || err != nil {
+		more, err := c.Receive()
+		if !more || err != nil {
 			return err != nil
 		}
 	}
@@ -133,7 +136,8 @@ func (c *Conn) Tidy() {
 	}
 }
 
-// fitSize adapts the buffer size to a read of n bytes into space bytes: it doubles immediately, and halves after 16 small reads.
+// fitSize adapts the buffer size after a read of n bytes into space free bytes. The size doubles after a read that fills the buffer, and
+// halves after 16 small reads.
 func (c *Conn) fitSize(n, space int) {
 	switch {
 	case n == space:
@@ -165,11 +169,11 @@ func (c *Conn) makeRoom(size int) {
 	if live >= size {
 		size = c.grownSize()
 	}
-	most := 2 * size
+	maxCap := 2 * size
 	if live == 0 {
-		most = size
+		maxCap = size
 	}
-	if c.lent || cap(c.buf) < size || cap(c.buf) > most || live > bigbuf.Small {
+	if c.lent || cap(c.buf) < size || cap(c.buf) > maxCap || live > bigbuf.Small {
 		if !c.lent {
 			bigbuf.Free(c.buf[:c.framer.start])
 		}

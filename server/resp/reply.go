@@ -5,22 +5,23 @@ import "bytes"
 // ReplyLen returns the length of the first reply in b, which must hold complete replies as a Writer writes them.
 func ReplyLen(b []byte) int {
 	at := 0
-	for open := 1; open > 0; open-- {
-		line := bytes.IndexByte(b[at:], '\n')
-		if line < 0 {
+	// pending counts the values that remain to be skipped. An aggregate adds its elements.
+	for pending := 1; pending > 0; pending-- {
+		lineLen := bytes.IndexByte(b[at:], '\n')
+		if lineLen < 0 {
 			return len(b)
 		}
-		kind, n := b[at], headerLen(b[at+1:at+line])
-		at += line + 1
+		kind, n := b[at], headerLen(b[at+1:at+lineLen])
+		at += lineLen + 1
 		switch kind {
 		case '$', '=', '!':
 			if n >= 0 {
 				at += n + 2
 			}
 		case '*', '~', '>':
-			open += max(n, 0)
+			pending += max(n, 0)
 		case '%', '|':
-			open += 2 * max(n, 0)
+			pending += 2 * max(n, 0)
 		}
 	}
 	return min(at, len(b))

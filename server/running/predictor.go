@@ -15,9 +15,9 @@ type Predictor struct {
 }
 
 const (
-	mostKnown = 1024 // number of scripts that are remembered
-	certain   = 4    // value of Predictor.known at which a script is expected to write
-	tryAgain  = 64   // how many times a script is proposed directly before it is tried as a read again
+	maxKnown         = 1024 // number of scripts that are remembered
+	writeThreshold   = 4    // value of Predictor.known at which a script is expected to write
+	retryAsReadAfter = 64   // how many times a script is proposed directly before it is tried as a read again
 )
 
 // Writes reports whether the script with this name in EVAL, EVALSHA or FCALL is expected to write.
@@ -26,12 +26,12 @@ func (p *Predictor) Writes(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := p.known[name]
-	if n < certain {
+	if n < writeThreshold {
 		return false
 	}
 	p.known[name] = n + 1
-	if n == certain+tryAgain {
-		p.known[name] = certain - 1
+	if n == writeThreshold+retryAsReadAfter {
+		p.known[name] = writeThreshold - 1
 	}
 	return true
 }
@@ -49,14 +49,14 @@ func (p *Predictor) Record(name string, wrote bool) {
 	name = stats.Truncate(name) // clients can send any name, of any length
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.known == nil || len(p.known) >= mostKnown {
+	if p.known == nil || len(p.known) >= maxKnown {
 		p.known = map[string]int{}
 		p.wrote = map[string]bool{}
 	}
 	if wrote {
 		p.wrote[name] = true
-		p.known[name] = min(p.known[name]+1, certain)
+		p.known[name] = min(p.known[name]+1, writeThreshold)
 	} else {
-		p.known[name] = max(p.known[name]-1, -certain)
+		p.known[name] = max(p.known[name]-1, -writeThreshold)
 	}
 }

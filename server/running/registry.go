@@ -87,16 +87,17 @@ func (r *Registry) Overdue(limit time.Duration) *Script {
 	return oldest
 }
 
-// Kill tells the scripts, or the functions, that exceed the limit to stop. It spares those that are part of a log entry.
+// Kill stops the scripts that have run for longer than limit, or the functions if functions is true. It spares those that are part of a log
+// entry.
 func (r *Registry) Kill(functions bool, limit time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.kill(functions, limit)
 }
 
-// TryKill calls Kill if that would end what makes the node busy, and reports whether it did. Otherwise obstacle is an overdue script that
-// is part of a log entry, or the oldest overdue script if that is of the other kind, or nil if no script is overdue. A limit of 0 means no
-// limit.
+// TryKill calls Kill if that would end what makes the node busy, and reports whether it did. Otherwise it returns the obstacle: an overdue
+// script that is part of a log entry, or else the oldest overdue script, which is then of the other kind. obstacle is nil if no script is
+// overdue. A limit of 0 means no limit.
 //
 // TryKill and End are mutually exclusive. So after End, the result of Script.Killed is final.
 func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, obstacle *Script) {

@@ -55,7 +55,7 @@ func TestPredictor(t *testing.T) {
 	t.Parallel()
 	var p Predictor
 	name := strings.Repeat("x", 2*stats.MaxText)
-	for range certain {
+	for range writeThreshold {
 		if p.Writes(name) {
 			t.Error("Writes returned true after too few runs that wrote")
 		}
@@ -65,8 +65,8 @@ func TestPredictor(t *testing.T) {
 	for p.Writes(name) {
 		proposed++
 	}
-	if proposed != tryAgain+1 {
-		t.Errorf("Writes returned true %d times before the script was tried as a read again, want %d", proposed, tryAgain+1)
+	if proposed != retryAsReadAfter+1 {
+		t.Errorf("Writes returned true %d times before the script was tried as a read again, want %d", proposed, retryAsReadAfter+1)
 	}
 	p.Record(name, true) // the script was tried as a read again, and has written
 	if !p.Writes(name) {
@@ -75,7 +75,7 @@ func TestPredictor(t *testing.T) {
 	p.Record(name, false)
 	for p.Writes(name) {
 	}
-	for range 2 * certain {
+	for range 2 * writeThreshold {
 		p.Record(name, false)
 	}
 	if p.Writes(name) {

@@ -62,7 +62,8 @@ func (c *client) run() {
 		case err != nil:
 			return
 		case len(batch) > 0:
-			if !c.executeBatch(batch) {
+			staysOpen := c.executeBatch(batch)
+			if !staysOpen {
 				return
 			}
 		default:
@@ -129,7 +130,7 @@ func (c *client) execute(args [][]byte) {
 		c.out.Error(errArity(spec.FullName()))
 	case !spec.Is(command.NoAuth) && c.needsPassword():
 		c.out.Error(errNoAuth)
-	case !spec.Is(command.NoAuth) && !c.authorize(spec, args):
+	case !spec.Is(command.NoAuth) && !c.authorize(spec, args): // authorize has written the error, or ended the connection
 	case !spec.Is(command.AllowSubscriber) && c.inSubscriberMode():
 		c.out.Error(errSubscriber(spec.FullName()))
 	default:
@@ -147,11 +148,11 @@ func (c *client) authorize(spec *command.Spec, args [][]byte) bool {
 		c.quit = true
 		return false
 	}
-	text := c.user.Refusal(spec, args)
-	if text != "" {
-		c.out.Error(text)
+	problem := c.user.Refusal(spec, args)
+	if problem != "" {
+		c.out.Error(problem)
 	}
-	return text == ""
+	return problem == ""
 }
 
 // needsPassword reports whether the client has to authenticate first.

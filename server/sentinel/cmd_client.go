@@ -68,10 +68,10 @@ func setName(field *string, name []byte) string {
 	return ""
 }
 
-// replyErrorOrOK replies with an error text, or with OK if the text is empty.
-func (c *client) replyErrorOrOK(text string) {
-	if text != "" {
-		c.out.Error(text)
+// replyErrorOrOK replies with the error problem, or with OK if problem is empty.
+func (c *client) replyErrorOrOK(problem string) {
+	if problem != "" {
+		c.out.Error(problem)
 		return
 	}
 	c.out.Status("OK")

@@ -15,7 +15,7 @@ import (
 const defaultUser = "default"
 
 func connectionCommands() []*command.Spec {
-	const always = command.Fast | command.NoAuth | command.AllowSubscriber
+	const quitFlags = command.Fast | command.NoAuth | command.AllowSubscriber
 	return inGroup("connection", "1.0.0", []*command.Spec{
 		{Name: "ping", Usage: "[message]", Summary: "Ping the server", Flags: command.Fast | command.AllowSubscriber,
 			Handler: handler(pingCommand)},
@@ -23,8 +23,8 @@ func connectionCommands() []*command.Spec {
 			Handler: handler(authCommand)},
 		{Name: "hello", Usage: "arguments=[protover [AUTH username password] [SETNAME clientname]]", Summary: "Choose the protocol",
 			Since: "6.0.0", Flags: command.Fast | command.NoAuth, Handler: handler(helloCommand)},
-		{Name: "quit", Usage: "[arg [arg ...]]", Summary: "Close the connection", Flags: always, Handler: handler(quitCommand)},
-		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Flags: always, Handler: handler(resetCommand)},
+		{Name: "quit", Usage: "[arg [arg ...]]", Summary: "Close the connection", Flags: quitFlags, Handler: handler(quitCommand)},
+		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Flags: quitFlags, Handler: handler(resetCommand)},
 		{Name: "acl", Summary: "A container for commands about users", Since: "6.0.0", Sub: []*command.Spec{
 			{Name: "whoami", Summary: "Return the user of this connection",
 				Handler: handler(func(c *client, _ [][]byte) { c.out.Text(c.userName()) })},
@@ -77,7 +77,7 @@ func (c *client) login(user string, password []byte) bool {
 	return true
 }
 
-// loginNamed is login for the users of Options.Login.
+// loginNamed is like login, but for a user other than the default one. Options.Login checks the password.
 func (c *client) loginNamed(name string, password []byte) bool {
 	if c.srv.options.Login == nil {
 		return false
@@ -113,8 +113,8 @@ func helloCommand(c *client, args [][]byte) {
 		c.out.Error(errNoProto)
 		return
 	}
-	if text := c.applyHelloOptions(args[min(2, len(args)):]); text != "" {
-		c.out.Error(text)
+	if problem := c.applyHelloOptions(args[min(2, len(args)):]); problem != "" {
+		c.out.Error(problem)
 		return
 	}
 	c.out.SetProtocol(protocol)

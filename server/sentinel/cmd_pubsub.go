@@ -34,7 +34,7 @@ type subscriptions struct {
 
 func (s *subscriptions) count() int { return len(s.channels) + len(s.patterns) }
 
-// inSubscriberMode reports whether the client has subscriptions and uses RESP2, in which it cannot tell most replies from messages.
+// inSubscriberMode reports whether the client has subscriptions and uses RESP2, in which a client cannot tell most replies from messages.
 func (c *client) inSubscriberMode() bool { return c.subscriptions.count() > 0 && !c.out.RESP3() }
 
 // subscribe adds names to the channels or the patterns. word names the command in the replies.

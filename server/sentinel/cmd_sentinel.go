@@ -78,11 +78,14 @@ func withMaster(f func(c *client, st *state)) handler {
 	return func(c *client, args [][]byte) {
 		if string(args[2]) != c.srv.options.MasterName {
 			c.out.Error(errNoSuchMaster)
-		} else if st := c.srv.freshState(); st.leader == leaderUnknown {
-			c.out.Error(errNoLeader)
-		} else {
-			f(c, st)
+			return
 		}
+		st := c.srv.freshState()
+		if st.leader == leaderUnknown {
+			c.out.Error(errNoLeader)
+			return
+		}
+		f(c, st)
 	}
 }
 
@@ -90,7 +93,8 @@ func withMaster(f func(c *client, st *state)) handler {
 // Sentinel.
 func masterAddr(c *client, args [][]byte) {
 	if string(args[2]) == c.srv.options.MasterName {
-		if st := c.srv.stateAfterElection(); st.leader == leaderKnown && !c.steerToFollower(st) {
+		st := c.srv.stateAfterElection()
+		if st.leader == leaderKnown && !c.steerToFollower(st) {
 			c.out.Array(2)
 			c.out.Text(st.master.Host)
 			c.out.Text(strconv.Itoa(st.master.Port))

@@ -24,7 +24,9 @@ func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 }
 
 // refuseWith returns a handler that replies with an error.
-func refuseWith(text string) handler { return func(c *client, _ [][]byte) { c.out.Error(text) } }
+func refuseWith(problem string) handler {
+	return func(c *client, _ [][]byte) { c.out.Error(problem) }
+}
 
 // helpCommand is the HELP subcommand of any container.
 func helpCommand(c *client, args [][]byte) {
@@ -47,7 +49,8 @@ func commandCommands() []*command.Spec {
 		}}})
 }
 
-// namedCommands returns the commands that follow the subcommand, with nil for an unknown one. Without names it returns all commands.
+// namedCommands returns the commands whose names follow the subcommand in args, with nil for an unknown name. Without names it returns all
+// commands.
 func (c *client) namedCommands(args [][]byte) (specs []*command.Spec) {
 	if len(args) <= 2 {
 		return slices.Clone(c.srv.commands.Public())

@@ -35,13 +35,13 @@ type publisher struct {
 // openFeed returns a feed with all events from now on.
 func (p *publisher) openFeed(overflow func()) *feed {
 	f := &feed{events: make(chan []event, maxPendingEvents), overflow: overflow}
-	now := p.srv.state()
+	current := p.srv.state()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.feeds) == 0 {
 		var ctx context.Context
 		ctx, p.stop = context.WithCancel(p.srv.ctx)
-		p.srv.running.Go(panics.Guard(p.srv.options.Fatal, func() { p.watch(ctx, now) }))
+		p.srv.running.Go(panics.Guard(p.srv.options.Fatal, func() { p.watch(ctx, current) }))
 	}
 	p.feeds[f] = true
 	return f
@@ -72,7 +72,8 @@ func (p *publisher) watch(ctx context.Context, st *state) {
 			return
 		}
 		st = p.srv.state()
-		if events := published.update(st); len(events) > 0 {
+		events := published.update(st)
+		if len(events) > 0 {
 			p.publish(ctx, events)
 		}
 	}
@@ -114,14 +115,14 @@ func (p *publishedState) update(st *state) (events []event) {
 	}
 	events = append(events, masterEvents(p.master, master)...)
 	others := append(replicaInstances(st), sentinelInstances(st)...)
-	for _, now := range others {
-		text := fmt.Sprintf("%s @ %s %s %d", now, master.name, master.node.Host, master.port)
-		at := slices.IndexFunc(p.others, func(old instance) bool { return old.String() == now.String() })
+	for _, current := range others {
+		text := fmt.Sprintf("%s @ %s %s %d", current, master.name, master.node.Host, master.port)
+		at := slices.IndexFunc(p.others, func(old instance) bool { return old.String() == current.String() })
 		if at < 0 {
-			events = append(events, event{"+" + now.kind, text})
+			events = append(events, event{"+" + current.kind, text})
 		}
-		if wasDown := at >= 0 && p.others[at].down; now.down != wasDown {
-			events = append(events, event{sign(now.down) + "sdown", text})
+		if wasDown := at >= 0 && p.others[at].down; current.down != wasDown {
+			events = append(events, event{sign(current.down) + "sdown", text})
 		}
 	}
 	p.master = &master
@@ -130,17 +131,18 @@ func (p *publishedState) update(st *state) (events []event) {
 }
 
 // masterEvents returns the events for a change of the master. If old is nil, the node does not know which master its subscribers use.
-// They then get +switch-master, with the new address in place of the old one too.
-func masterEvents(old *instance, now instance) []event {
-	from := now
+// They then get +switch-master, with the new address as both the old and the new one.
+func masterEvents(old *instance, current instance) []event {
+	from := current
 	if old != nil {
 		from = *old
 	}
 	switch {
-	case old == nil || from.node.Addr() != now.node.Addr():
-		return []event{{"+switch-master", fmt.Sprintf("%s %s %d %s %d", now.name, from.node.Host, from.port, now.node.Host, now.port)}}
-	case from.down != now.down:
-		return []event{{sign(now.down) + "sdown", now.String()}, {sign(now.down) + "odown", now.String()}}
+	case old == nil || from.node.Addr() != current.node.Addr():
+		text := fmt.Sprintf("%s %s %d %s %d", current.name, from.node.Host, from.port, current.node.Host, current.port)
+		return []event{{"+switch-master", text}}
+	case from.down != current.down:
+		return []event{{sign(current.down) + "sdown", current.String()}, {sign(current.down) + "odown", current.String()}}
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 
 // This file keeps go-redis clients away from the Sentinel port of the leader.
 //
-// Such a client uses one Sentinel: the first that answers. With its default settings, it tries a dead one for 3.4 s before it asks
+// Such a client uses one Sentinel: the first that answers. With its default settings, it retries a dead Sentinel for 3.4 s before it asks
 // another. If the leader dies, its Sentinel port dies too. So a client of that port notices the failover 3.4 s late. Two steps avoid this:
 //
 //  1. The leader delays its first answer on a connection, so that the client chooses a follower.
@@ -32,8 +32,8 @@ const (
 	wasLeader
 )
 
-// steerToFollower implements both steps, so it may sleep for leaderDelay. It reports whether the client gets null in place of the
-// address of the master.
+// steerToFollower implements both of the steps above, so it may sleep for leaderDelay. It reports whether the client gets null in place of
+// the address of the master.
 func (c *client) steerToFollower(st *state) (replyNull bool) {
 	if !strings.HasPrefix(c.library.name, "go-redis") {
 		return false

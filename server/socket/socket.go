@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-// A Conn is a connection that reads and writes its socket in this way.
+// A Conn is a connection that reads and writes its socket without notifying the scheduler.
 type Conn struct {
 	net.Conn
 	raw     syscall.RawConn
@@ -23,22 +23,22 @@ type Conn struct {
 
 // A transfer is a read or a write in progress.
 type transfer struct {
-	mu   sync.Mutex
-	work func(fd uintptr) (done bool)
-	p    []byte // the bytes that remain
-	now  bool   // do not wait
-	err  error
+	mu     sync.Mutex
+	work   func(fd uintptr) (done bool)
+	p      []byte // the bytes that remain
+	noWait bool   // return instead of waiting for the socket
+	err    error
 
 	beforeWait func() // see OnWriteWait; nil for none
 }
 
 // Of returns a Conn for a connection, or the connection itself if it has no socket of its own.
 func Of(conn net.Conn) net.Conn {
-	has, ok := conn.(syscall.Conn)
+	withSocket, ok := conn.(syscall.Conn)
 	if !ok {
 		return conn
 	}
-	raw, err := has.SyscallConn()
+	raw, err := withSocket.SyscallConn()
 	if err != nil {
 		return conn
 	}
@@ -80,12 +80,13 @@ func (c *Conn) WriteNow(p []byte) int {
 	return n
 }
 
-// run lets do call the transfer's work function until it is done, and returns how many bytes of p were transferred.
-func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, now bool) (int, error) {
+// run passes the transfer's work function to do, which is RawConn.Read or RawConn.Write and calls it until it is done. run returns how many
+// bytes of p were transferred.
+func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, noWait bool) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.p = p
-	t.now = now
+	t.noWait = noWait
 	t.err = nil
 	err := do(t.work)
 	n := len(p) - len(t.p)
@@ -100,11 +101,11 @@ func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, now bool)
 // takes everything that has arrived.
 func (t *transfer) read(fd uintptr) (done bool) {
 	n, err := t.call(readSocket, fd)
-	for t.now && n == callMost && len(t.p) > 0 {
+	for t.noWait && n == maxCallBytes && len(t.p) > 0 {
 		n, err = t.call(readSocket, fd)
 	}
 	switch {
-	case err == syscall.EAGAIN && !t.now:
+	case err == syscall.EAGAIN && !t.noWait:
 		return false
 	case err == syscall.EAGAIN:
 		t.err = err
@@ -122,10 +123,10 @@ func (t *transfer) write(fd uintptr) (done bool) {
 		_, err := t.call(writeSocket, fd)
 		switch {
 		case err == syscall.EAGAIN:
-			if !t.now && t.beforeWait != nil {
+			if !t.noWait && t.beforeWait != nil {
 				t.beforeWait()
 			}
-			return t.now
+			return t.noWait
 		case err != nil:
 			t.err = os.NewSyscallError("write", err)
 			return true
@@ -134,13 +135,13 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	return true
 }
 
-// callMost limits the bytes per system call, so that the call does not hold a processor for longer than the scheduler can spare it.
-const callMost = 64 << 10
+// maxCallBytes limits the bytes per system call, so that the call does not hold a processor for longer than the scheduler can spare it.
+const maxCallBytes = 64 << 10
 
 // call makes a system call on the remaining bytes, retrying if a signal interrupts it, and advances past the bytes that were transferred.
 func (t *transfer) call(system func(fd uintptr, p []byte) (int, error), fd uintptr) (int, error) {
 	for {
-		n, err := system(fd, t.p[:min(len(t.p), callMost)])
+		n, err := system(fd, t.p[:min(len(t.p), maxCallBytes)])
 		switch err {
 		case nil:
 			t.p = t.p[n:]

@@ -31,9 +31,9 @@ func (l *Latencies) report(b *strings.Builder, events []string, slow *Slowlog) {
 		if series == nil {
 			continue
 		}
-		u := series.Summary(now)
+		summary := series.Summary(now)
 		fmt.Fprintf(b, "%d. %s: %d latency spikes (average %dms, mean deviation %dms, period %.2f sec). Worst all time event %dms.\n",
-			i+1, event, u.Samples, u.Mean, u.Deviation, float64(u.Period)/float64(u.Samples), series.Max)
+			i+1, event, summary.Samples, summary.Mean, summary.Deviation, float64(summary.Period)/float64(summary.Samples), series.Max)
 		advice = append(advice, l.advise(event, slow)...)
 	}
 	b.WriteString("\nWhat could help:\n\n")
@@ -73,11 +73,11 @@ func (l *Latencies) advise(event string, slow *Slowlog) []string {
 // adviseSlowlog says how to find the slow commands in the slow log.
 func (l *Latencies) adviseSlowlog(slow *Slowlog) string {
 	threshold := l.Threshold() * 1000 // µs, as in the slow log
-	slower := slow.Threshold()
+	slowlogThreshold := slow.Threshold()
 	switch {
-	case slower < 0:
+	case slowlogThreshold < 0:
 		return fmt.Sprintf("The slow log is off. CONFIG SET slowlog-log-slower-than %d has it name the commands.", threshold)
-	case threshold > 0 && slower > threshold:
+	case threshold > 0 && slowlogThreshold > threshold:
 		return fmt.Sprintf("The slow log names slower commands than these only. CONFIG SET slowlog-log-slower-than %d would name them.", threshold)
 	}
 	return "SLOWLOG GET names the commands."

@@ -15,13 +15,13 @@ const (
 
 // Graph draws the samples for LATENCY GRAPH: a column for each, oldest first, with its age below it.
 func (s *Series) Graph(now time.Time) string {
-	u := s.Summary(now)
+	summary := s.Summary(now)
 	var b strings.Builder
 	for from := 0; from < len(s.Samples); from += GraphWidth {
 		line := s.Samples[from:min(len(s.Samples), from+GraphWidth)]
 		for row := graphHeight - 1; row >= 0; row-- {
 			for _, x := range line {
-				b.WriteByte(graphMark(graphLevel(x.Millis, u.Min, u.Max), row))
+				b.WriteByte(graphMark(graphLevel(x.Millis, summary.Min, summary.Max), row))
 			}
 			b.WriteByte('\n')
 		}

@@ -11,7 +11,7 @@ const (
 	subBucketBits  = 7   // log2(subBuckets)
 	maxDuration    = 1_000_000_000
 	maxPower       = 30 // 2^30 ns is the first power of two above maxDuration
-	firstPower     = 10 // Buckets starts with durations of up to 2^10 ns
+	firstPower     = 10 // Cumulative starts with durations of up to 2^10 ns
 	histogramSize  = (maxPower-subBucketBits)*subBuckets + subBuckets
 	exactDurations = 2 * subBuckets // shorter durations have a bucket for each ns
 )
@@ -61,7 +61,8 @@ func (h *Histogram) Snapshot() *Distribution {
 // about twice the one before. Those without additional counts are left out.
 func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	return func(yield func(micros int64, count uint64) bool) {
-		sum, shown, next := uint64(0), uint64(0), 0
+		var sum, shown uint64
+		next := 0 // the first bucket that is not in sum yet
 		for power := firstPower; shown < d.Total; power++ {
 			for end := (power-subBucketBits)*subBuckets + subBuckets; next <= end && next < histogramSize; next++ {
 				sum += d.counts[next]
@@ -91,7 +92,7 @@ func (d *Distribution) Percentile(p float64) int64 {
 	for bucket, n := range d.counts {
 		sum += n
 		if sum >= rank {
-			if p == 0 && bucket > 0 {
+			if p == 0 && bucket > 0 { // the minimum is the bucket's lower bound
 				return bucketMax(bucket-1) + 1
 			}
 			return bucketMax(bucket)

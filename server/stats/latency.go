@@ -130,22 +130,22 @@ type Summary struct {
 }
 
 // Summary returns the summary of the samples.
-func (s *Series) Summary(now time.Time) (u Summary) {
-	u.Samples = len(s.Samples)
-	if u.Samples == 0 {
-		return u
+func (s *Series) Summary(now time.Time) (summary Summary) {
+	summary.Samples = len(s.Samples)
+	if summary.Samples == 0 {
+		return summary
 	}
-	u.Min, u.Max = s.Samples[0].Millis, s.Samples[0].Millis
+	summary.Min, summary.Max = s.Samples[0].Millis, s.Samples[0].Millis
 	for _, x := range s.Samples {
-		u.Min = min(u.Min, x.Millis)
-		u.Max = max(u.Max, x.Millis)
-		u.Mean += x.Millis
+		summary.Min = min(summary.Min, x.Millis)
+		summary.Max = max(summary.Max, x.Millis)
+		summary.Mean += x.Millis
 	}
-	u.Mean /= int64(u.Samples)
+	summary.Mean /= int64(summary.Samples)
 	for _, x := range s.Samples {
-		u.Deviation += max(u.Mean-x.Millis, x.Millis-u.Mean)
+		summary.Deviation += max(summary.Mean-x.Millis, x.Millis-summary.Mean)
 	}
-	u.Deviation /= int64(u.Samples)
-	u.Period = max(1, now.Unix()-s.Samples[0].Unix)
-	return u
+	summary.Deviation /= int64(summary.Samples)
+	summary.Period = max(1, now.Unix()-s.Samples[0].Unix)
+	return summary
 }

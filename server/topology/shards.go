@@ -42,7 +42,8 @@ func Shards(m *clustermap.Map, root Group, leaderOf func(*clustermap.Group) (id 
 	for _, n := range root.Nodes {
 		if len(shards) > 0 && !b.isMaster(n.ID) {
 			master, voter := b.masterOf(n.ID)
-			shard := &shards[max(0, slices.IndexFunc(shards, func(g Group) bool { return g.Leader == master }))]
+			i := slices.IndexFunc(shards, func(g Group) bool { return g.Leader == master })
+			shard := &shards[max(0, i)] // the first shard if that master was not found
 			n.Voter = voter
 			shard.Nodes = append(shard.Nodes, n)
 		}
@@ -66,7 +67,10 @@ func (b *builder) addGroup(g *clustermap.Group, leader string, electing bool) {
 	for _, n := range b.root.Nodes {
 		candidates = append(candidates, n.ID)
 	}
-	i := slices.IndexFunc(candidates, func(id string) bool { _, ok := b.root.Node(id); return ok })
+	i := slices.IndexFunc(candidates, func(id string) bool {
+		_, isMember := b.root.Node(id)
+		return isMember
+	})
 	if i < 0 {
 		return
 	}

@@ -19,8 +19,8 @@ type Map struct {
 	Groups []Group
 }
 
-// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a sharded cluster it is what
-// Shards makes of the Raft groups.
+// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a sharded cluster it is a
+// shard that the function Shards derives from the Raft groups.
 type Group struct {
 	Slots []Range // in ascending order
 	Term  uint64

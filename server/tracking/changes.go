@@ -19,29 +19,31 @@ const (
 
 // Changed implements fsm.Tracker: an item has changed a key.
 func (t *Tracker) Changed(author *logitem.Origin, key []byte) {
-	by := t.cfg.Local(author)
+	authorID := t.cfg.Local(author)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.anyKey {
 		return
 	}
 	if len(t.prefixes.all) > 0 {
-		t.recordChange(key, by)
+		t.recordChange(key, authorID)
 	}
-	if ids, found := t.keys[string(key)]; found && t.spend(push.SendCost(len(ids), len(key))) {
-		t.invalidate(key, ids, by, func(c *Client, m *push.Message) { t.sendChange(by, c, m) })
+	ids, found := t.keys[string(key)]
+	if found && t.spend(push.SendCost(len(ids), len(key))) {
+		t.invalidate(key, ids, authorID, func(c *Client, m *push.Message) { t.sendChange(authorID, c, m) })
 	}
 }
 
 // recordChange records a changed key for the clients that listen to its prefixes. They are told after the entry.
-func (t *Tracker) recordChange(key []byte, by uint64) {
-	if !t.spend(bits.Len(uint(len(t.prefixes.all))) * (1 + len(key)/push.BytesCompared)) {
+func (t *Tracker) recordChange(key []byte, authorID uint64) {
+	searchCost := bits.Len(uint(len(t.prefixes.all))) * (1 + len(key)/push.BytesCompared) // a binary search over the prefixes
+	if !t.spend(searchCost) {
 		return
 	}
 	compared := t.prefixes.match(key, func(p *prefix) {
 		if _, found := p.changed[string(key)]; found {
 			if t.spend(keyCost) {
-				p.changed[string(key)] = by
+				p.changed[string(key)] = authorID
 			}
 			return
 		}
@@ -58,7 +60,7 @@ func (t *Tracker) recordChange(key []byte, by uint64) {
 		if p.changed == nil {
 			p.changed = map[string]uint64{}
 		}
-		p.changed[string(key)] = by
+		p.changed[string(key)] = authorID
 	})
 	t.spend(compared)
 }
@@ -75,9 +77,9 @@ func (t *Tracker) spend(units int) bool {
 	return false
 }
 
-// sendChange sends a client an invalidation caused by the client with the ID by. A client's own changes are sent after the entry.
-func (t *Tracker) sendChange(by uint64, c *Client, m *push.Message) {
-	if c.id == by {
+// sendChange sends a client an invalidation for a change that the client authorID made. A client's own changes are sent after the entry.
+func (t *Tracker) sendChange(authorID uint64, c *Client, m *push.Message) {
+	if c.id == authorID {
 		t.own = append(t.own, ownChange{c, m})
 		return
 	}
@@ -86,7 +88,7 @@ func (t *Tracker) sendChange(by uint64, c *Client, m *push.Message) {
 
 // Flushed implements fsm.Tracker: an item has changed all keys, by FLUSHALL, FLUSHDB or SWAPDB.
 func (t *Tracker) Flushed(author *logitem.Origin) {
-	by := t.cfg.Local(author)
+	authorID := t.cfg.Local(author)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.flushes++
@@ -95,7 +97,7 @@ func (t *Tracker) Flushed(author *logitem.Origin) {
 		return
 	}
 	m := invalidation()
-	t.sendAll(func(c *Client) { t.sendChange(by, c, m) })
+	t.sendAll(func(c *Client) { t.sendChange(authorID, c, m) })
 	t.forget()
 }
 
@@ -151,8 +153,8 @@ func (t *Tracker) broadcast(p *prefix) {
 	for _, c := range p.clients {
 		if c.NoLoop && authors == nil {
 			authors = map[uint64]bool{}
-			for _, by := range p.changed {
-				authors[by] = true
+			for _, authorID := range p.changed {
+				authors[authorID] = true
 			}
 		}
 		filter, _ := c.session.(Filter)
@@ -163,15 +165,15 @@ func (t *Tracker) broadcast(p *prefix) {
 		if !t.spend(len(all) * keyCost) {
 			return
 		}
-		var others [][]byte
+		var wanted [][]byte
 		for _, key := range all {
 			ownChange := c.NoLoop && p.changed[string(key)] == c.id
 			if !ownChange && (filter == nil || filter.Wants(key)) {
-				others = append(others, key)
+				wanted = append(wanted, key)
 			}
 		}
-		if len(others) > 0 {
-			t.send(c, invalidation(others...))
+		if len(wanted) > 0 {
+			t.send(c, invalidation(wanted...))
 		}
 	}
 }

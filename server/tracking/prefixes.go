@@ -16,8 +16,8 @@ type prefix struct {
 // prefixSet finds the prefixes of a key with one binary search. It is immutable: changes make a new set.
 //
 // The prefixes are sorted, and parents[i] is the index of the longest other prefix that all[i] begins with, or -1. The search finds the
-// last prefix that does not sort after the key. Each prefix of the key is that one, or one of its parents. The prefixes of one client do
-// not overlap, except with the empty one, so a key has at most two per client.
+// last prefix that does not sort after the key. Every prefix of the key is either that prefix or one of its ancestors. The prefixes of one
+// client do not overlap, except with the empty one, so a key has at most two per client.
 type prefixSet struct {
 	all     []*prefix
 	parents []int32
@@ -109,9 +109,9 @@ func commonLength(a string, b []byte) int {
 	return same
 }
 
-// Overlap returns the first of the prefixes in added that overlaps with another one, and returns the latter as other. Two prefixes overlap
-// if one begins with the other: a key could match both. existing says whether other is in old, the client's current prefixes, or also in
-// added.
+// Overlap finds the first prefix p in added that overlaps with another prefix, other. Two prefixes overlap
+// if one begins with the other: a key could match both. existing is true if other is in old, the client's current prefixes, and false if it
+// is in added.
 //
 // old is sorted, and its prefixes do not overlap, except with the empty prefix.
 func Overlap(old, added []string) (p, other string, existing, found bool) {
@@ -119,7 +119,7 @@ func Overlap(old, added []string) (p, other string, existing, found bool) {
 	shared := overlapping(added)
 	for i, p := range added {
 		at, _ := slices.BinarySearch(old, p)
-		for _, near := range []int{0, at - 1, at} {
+		for _, near := range []int{0, at - 1, at} { // only the empty prefix and p's neighbors can overlap with it
 			if near >= 0 && near < len(old) && overlap(p, old[near]) {
 				return p, old[near], true, true
 			}

@@ -44,7 +44,7 @@ type Table struct {
 	items    int                 // total number of IDs in keys
 	maxKeys  int                 // 0 for no limit
 	overdue  int                 // successive calls of trim that found too many keys
-	prefixes prefixSet           // changed only while switching is locked too; the same holds for its clients
+	prefixes prefixSet           // changed only while switching is locked too; so are the prefixes' client lists
 
 	changed []*prefix // prefixes with keys that have changed since any machine last finished an entry
 }
@@ -152,7 +152,8 @@ func (t *Table) client(s Session) *Client {
 func (t *Table) Disable(c *Client) {
 	t.switching.Lock()
 	defer t.switching.Unlock()
-	if t.remove(c) == 0 {
+	remaining := t.remove(c)
+	if remaining == 0 {
 		for _, tracker := range t.trackers {
 			tracker.machine.Track(nil)
 		}
@@ -183,7 +184,10 @@ func (t *Table) remove(c *Client) int {
 }
 
 // forget removes all keys.
-func (t *Table) forget() { t.keys, t.items = map[string][]uint64{}, 0 }
+func (t *Table) forget() {
+	t.keys = map[string][]uint64{}
+	t.items = 0
+}
 
 func (t *Table) count() int {
 	t.mu.Lock()
@@ -243,22 +247,22 @@ func (t *Table) trim() {
 		return
 	}
 	t.overdue++
-	most := keysPerTrim * t.overdue
+	quota := keysPerTrim * t.overdue
 	for key, ids := range t.keys { // in random order
-		if len(t.keys) <= t.maxKeys || most == 0 {
+		if len(t.keys) <= t.maxKeys || quota == 0 {
 			break
 		}
 		t.invalidate([]byte(key), ids, 0, t.send)
-		most--
+		quota--
 	}
 }
 
-// invalidate tells the clients that have read a key, and forgets it. by is the client that has changed the key, or 0. The caller holds the
-// mutex.
-func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Client, *push.Message)) {
+// invalidate tells the clients that have read a key, and forgets it. authorID is the client that has changed the key, or 0. The caller
+// holds the mutex.
+func (t *Table) invalidate(key []byte, ids []uint64, authorID uint64, send func(*Client, *push.Message)) {
 	m := invalidation(bigcopy.Clone(key))
 	for _, id := range ids {
-		if c := t.clients[id]; c != nil && !c.Bcast && !(c.NoLoop && id == by) {
+		if c := t.clients[id]; c != nil && !c.Bcast && !(c.NoLoop && id == authorID) {
 			send(c, m)
 		}
 	}
@@ -266,8 +270,8 @@ func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Clien
 	delete(t.keys, string(key))
 }
 
-// InvalidateKeys tells a client that keys that it has just read are not remembered, so that it does not keep them. Without keys, the client
-// is told that any key may have changed.
+// InvalidateKeys invalidates keys that a client has just read but that the Table does not remember, so that the client does not cache them.
+// Without keys, the client is told that any key may have changed.
 func (t *Table) InvalidateKeys(c *Client, keys [][]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -25,8 +25,8 @@ type authentication struct {
 	authenticated bool
 	provisional   bool // authenticated was determined before Ready, and must be checked again against password, if one was given
 	password      []byte
-	// forMeet is the last login, if at that time the node was in cluster mode and had no peers. Only such a node can join another cluster
-	// through CLUSTER MEET.
+	// forMeet holds the credentials of the last login, but only if the node was then in cluster mode and had no peers. Only such a node can
+	// join another cluster through CLUSTER MEET.
 	forMeet credentials.Login
 	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
 	changesUsers atomic.Bool
@@ -35,10 +35,10 @@ type authentication struct {
 // forgetUser switches the session back to the default user, as before AUTH. The session then counts as authenticated as long as that user
 // needs no password.
 func (a *authentication) forgetUser() {
-	early := !a.node.Ready.Load() // read first, as in login
+	starting := !a.node.Ready.Load() // must be read before the users; see login
 	u := a.node.Access().Users.Named(acl.Default)
 	a.setUser(u, u.NeedsNoAuth())
-	a.provisional = early
+	a.provisional = starting
 }
 
 // setUser sets the user of the session.
@@ -62,7 +62,7 @@ func (a *authentication) setUser(u *acl.User, authenticated bool) {
 // again for every command, up to the first one after Ready. Whether the node has caught up must be determined before the password is
 // checked.
 func (a *authentication) login(user, password []byte) bool {
-	early := !a.node.Ready.Load()
+	starting := !a.node.Ready.Load()
 	u := a.node.Access().Users.Named(string(user))
 	if u == nil {
 		u = acl.NewUser(string(user), 0, false) // so that refusing an unknown user takes as long as refusing a wrong password
@@ -74,7 +74,7 @@ func (a *authentication) login(user, password []byte) bool {
 	if c := a.node.Cluster(); a.node.ClusterMode != nil && (c == nil || len(c.Members(core.RootGroup)) <= 1) {
 		a.forMeet = credentials.Login{User: u.Name(), Password: string(password)}
 	}
-	if early {
+	if starting {
 		a.provisional = true
 		a.password = slices.Clone(password)
 		a.status.show(func(p *profile) {
@@ -108,9 +108,10 @@ func (a *authentication) isAuthenticated() bool {
 // adoptClusterUser replaces a user from the configuration with the cluster's user of the same name, once the node knows the cluster's
 // users. The caller checks the password again.
 func (a *authentication) adoptClusterUser() {
-	now := a.node.Access()
-	if u := now.Users.Named(a.client.Rights.User); u != nil && now != a.node.Start.ConfiguredAccess &&
-		a.status.shown.Load().configuredUser {
+	access := a.node.Access()
+	u := access.Users.Named(a.client.Rights.User)
+	knowsClusterUsers := access != a.node.Start.ConfiguredAccess
+	if u != nil && knowsClusterUsers && a.status.shown.Load().configuredUser {
 		a.client.Rights.Generation = u.Generation()
 		a.status.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
 	}
@@ -119,9 +120,9 @@ func (a *authentication) adoptClusterUser() {
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. If the users have changed, it first executes
 // the pending request, which was authorized under the old rules.
 func (a *authentication) currentUser() *acl.User {
-	if now := a.node.Access(); now != a.client.Rights.Access {
+	if access := a.node.Access(); access != a.client.Rights.Access {
 		a.flushPending()
-		a.client.Rights.Update(now)
+		a.client.Rights.Update(access)
 	}
 	return a.client.Rights.Rules
 }
@@ -136,11 +137,11 @@ func (a *authentication) awaitNewerAccess() bool {
 // awaitUsers waits briefly until the node knows whether a new connection needs a password. If no password is needed, it authenticates the
 // connection.
 func (a *authentication) awaitUsers(startWait time.Duration) {
-	left := startWait - time.Since(a.node.Stats.Started)
-	if left > 0 && !a.node.Ready.Load() {
+	remaining := startWait - time.Since(a.node.Stats.Started)
+	if remaining > 0 && !a.node.Ready.Load() {
 		select {
 		case <-a.node.Start.CaughtUp:
-		case <-a.client.Deadline.Begin(left).Done():
+		case <-a.client.Deadline.Begin(remaining).Done():
 		}
 		a.client.Deadline.End()
 		a.client.Delays.Add(a.status.created)
@@ -179,8 +180,8 @@ func (a *authentication) awaitCluster() string {
 	if a.node.Cluster() == nil {
 		return errs.NotJoined
 	}
-	if text := a.waiter.awaitStart(); text != "" || !a.provisional {
-		return text
+	if problem := a.waiter.awaitStart(); problem != "" || !a.provisional {
+		return problem
 	}
 	before := a.client.Rights.Rules
 	switch {

@@ -14,7 +14,7 @@ type caching struct {
 	client *router.Client
 	multi  *transaction
 
-	next bool // CLIENT CACHING applies to the next command or transaction
+	next bool // CLIENT CACHING was sent, and applies to the next command or transaction
 }
 
 // untrack ends client-side caching for the session.
@@ -28,7 +28,7 @@ func (c *caching) remembers() bool {
 	return c.client.Tracks != nil && c.client.Tracks.Remembers(c.next)
 }
 
-// endCommand ends the effect of CLIENT CACHING after a command. It lasts for the next command that is not a CLIENT
+// endCommand ends the effect of CLIENT CACHING after a command. The effect lasts for the next command that is not a CLIENT
 // command, or for a whole transaction.
 func (c *caching) endCommand(e *commands.Info) {
 	if !c.multi.open && (e == nil || !e.Spec.Is(command.KeepCaching)) {
@@ -63,10 +63,10 @@ func (c *caching) invalidateUntracked(t *transaction) {
 	if c.client.Tracks == nil {
 		return
 	}
-	behind := false
+	afterTracking := false
 	for _, q := range t.queue {
-		behind = behind || c.rules[q.Index].hooks.switchesTracking
-		if !behind || !q.MayRead() {
+		afterTracking = afterTracking || c.rules[q.Index].hooks.switchesTracking
+		if !afterTracking || !q.MayRead() {
 			continue
 		}
 		if q.Spec.Script != 0 && c.node.Machine.Dialect().Scripts.TracksCalls {

@@ -80,14 +80,16 @@ func (c Caller) HangUp() { c.s.hangUp() }
 // CloseSilently closes the connection after the command, which gets no reply.
 func (c Caller) CloseSilently() { c.s.replyMode.silent, c.s.life.closing = true, true }
 
-// HandOver ends the session after the command, and makes the Host keep connections for the next server. The next server sends the reply.
+// HandOver ends the session after the command, and makes the Host keep connections for the next server. The next server, which replaces
+// this one in the same process after CLUSTER MEET, sends the reply.
 func (c Caller) HandOver() {
 	c.s.host.keeper.wanted.Store(true)
 	c.s.life.meets = true
 	c.s.life.closing = true
 }
 
-// HandOff lets another worker serve the other clients. A Handler calls it before long work that does not use the Client's Deadline.
+// HandOff passes this worker's other clients to another worker. A Handler calls it before long work that does not use the Client's
+// Deadline.
 func (c Caller) HandOff() { c.s.turnLock.handOff() }
 
 // AwaitCluster waits until the node is ready, and checks the caller against the cluster's users. A Handler that may run before the node is
@@ -97,7 +99,7 @@ func (c Caller) AwaitCluster() string { return c.s.auth.awaitCluster() }
 // AwaitState waits until the replicated state is as up to date as the caller's reads require. It gives up after core.StateTimeout.
 func (c Caller) AwaitState() { c.s.waiter.awaitState() }
 
-// AwaitLeader waits until this node leads a group or hears from its leader, for at most limit.
+// AwaitLeader waits until this node leads the group with the given number, or hears from that group's leader. It gives up after limit.
 func (c Caller) AwaitLeader(number int, limit time.Duration) string {
 	return c.s.waiter.awaitLeader(number, limit)
 }
@@ -109,17 +111,17 @@ func (c Caller) AwaitOwnWrites() string { return c.s.client.AwaitOwnWrites(c.s.h
 // command could be rejected because of a state that has already changed elsewhere.
 func (c Caller) AwaitReadIndex() string {
 	s := c.s
-	if text := s.auth.awaitCluster(); text != "" {
-		return text
+	if problem := s.auth.awaitCluster(); problem != "" {
+		return problem
 	}
 	return s.client.AwaitLevel(s.host.groups.Root, consistency.Level{Kind: consistency.Linearizable}, s.node.Settings.RequestTimeout())
 }
 
 // ProposeItem proposes an internal item to group 0, and returns its reply or an error text.
-func (c Caller) ProposeItem(item []byte) (reply []byte, text string) {
+func (c Caller) ProposeItem(item []byte) (reply []byte, problem string) {
 	s := c.s
-	if text := s.client.Untimed(s.auth.awaitCluster); text != "" {
-		return nil, text
+	if problem := s.client.Untimed(s.auth.awaitCluster); problem != "" {
+		return nil, problem
 	}
 	result := &s.client.Propose(s.host.groups.Root, item)[0]
 	if result.Failure != "" {
@@ -134,15 +136,15 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	s := c.s
 	s.auth.changesUsers.Store(true)
 	defer s.auth.changesUsers.Store(false)
-	answer, text := c.ProposeItem(item)
-	if text == "" {
+	answer, problem := c.ProposeItem(item)
+	if problem == "" {
 		_ = s.client.AwaitOwnWrites(s.host.groups.Root) // on an error, the session ends once this node has applied the change
 	}
 	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
 	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
 	s.reviewSubscriptions() // AccessChanged skipped this session
-	if text != "" {
-		out.Error(text)
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	s.out.WriteRaw(answer)
@@ -157,8 +159,8 @@ func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {
 		return resp.AppendError(nil, s.node.Start.Explain(errs.Loading))
 	}
-	if text := s.client.Untimed(s.auth.awaitCluster); text != "" {
-		return resp.AppendError(nil, text)
+	if problem := s.client.Untimed(s.auth.awaitCluster); problem != "" {
+		return resp.AppendError(nil, problem)
 	}
 	return s.client.RunTask(s.status.command.Load(), s.db, slot, args)
 }

@@ -34,10 +34,10 @@ func authCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(args) == 3 {
 		user, password = args[1], args[2]
 	}
-	text := s.auth.awaitPassword(user, password)
+	problem := s.auth.awaitPassword(user, password)
 	switch {
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 	case len(args) == 2 && s.node.Access().Users.Named(acl.Default).NoPass():
 		out.Error(errs.NoPassword)
 	case !s.login(user, password, args[0]):
@@ -69,13 +69,13 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 	}
 	g.protocol = int(n)
 	for i := 2; i < len(args); i++ {
-		more := len(args) - 1 - i
+		remaining := len(args) - 1 - i
 		option := strings.ToLower(string(args[i]))
 		switch {
-		case option == "auth" && more >= 2:
+		case option == "auth" && remaining >= 2:
 			g.user, g.password = args[i+1], args[i+2]
 			i += 2
-		case option == "setname" && more >= 1:
+		case option == "setname" && remaining >= 1:
 			g.name = args[i+1]
 			if !validName(g.name) {
 				return g, errs.ClientName
@@ -89,15 +89,15 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 }
 
 func helloCommand(s *session, args [][]byte, out reply.Sink) {
-	g, text := parseHello(args, s.out.Protocol())
-	if text != "" {
-		out.Error(text)
+	g, problem := parseHello(args, s.out.Protocol())
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	if g.user == nil {
 		s.waiter.awaitState()
-	} else if text := s.auth.awaitPassword(g.user, g.password); text != "" {
-		out.Error(text)
+	} else if problem := s.auth.awaitPassword(g.user, g.password); problem != "" {
+		out.Error(problem)
 		return
 	}
 	if g.user != nil && !s.login(g.user, g.password, args[0]) {

@@ -15,50 +15,51 @@ import (
 
 // ClientCommands declares CLIENT.
 func ClientCommands() []*command.Spec {
-	const own = command.NoScript | command.Loading | command.Stale | command.KeepCaching
-	const admin = own | command.Admin
-	const all = "O(N) where N is the number of client connections"
+	const connFlags = command.NoScript | command.Loading | command.Stale | command.KeepCaching
+	const adminFlags = connFlags | command.Admin
+	const perClient = "O(N) where N is the number of client connections"
 	return []*command.Spec{{Name: "client", Summary: "A container for client connection commands", Since: "2.4.0",
 		Group: "connection", Complexity: "Depends on subcommand.", Sub: append(trackingCommands(), []*command.Spec{
 			{Name: "capa", Usage: "capability [capability ...]", Summary: "Announce what the client can handle", Since: "8.0.0",
-				Complexity: "O(1)", Flags: own | command.AllowBusy, Level: fsm.LevelRedis8, Handler: handler(clientCapa),
+				Complexity: "O(1)", Flags: connFlags | command.AllowBusy, Level: fsm.LevelRedis8, Handler: handler(clientCapa),
 				Differs: "From Valkey. With `redirect`, a follower replies with REDIRECT only to writes that `replica-writes` rejects."},
-			{Name: "getname", Summary: "Get the current connection name", Since: "2.6.9", Complexity: "O(1)", Flags: own,
+			{Name: "getname", Summary: "Get the current connection name", Since: "2.6.9", Complexity: "O(1)", Flags: connFlags,
 				Handler: handler(clientGetname)},
-			{Name: "id", Summary: "Return the ID of the current connection", Since: "5.0.0", Complexity: "O(1)", Flags: own,
+			{Name: "id", Summary: "Return the ID of the current connection", Since: "5.0.0", Complexity: "O(1)", Flags: connFlags,
 				Handler: handler(clientID)},
 			{Name: "import-source", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection imports data",
-				Since: "8.1.0", Complexity: "O(1)", Flags: own, Level: fsm.LevelRedis8, Handler: handler(clientImportSource),
-				Differs: "From Valkey. `import-mode` applies to the whole cluster. Other clients cannot set an expiry time in the past."},
+				Since: "8.1.0", Complexity: "O(1)", Flags: connFlags, Level: fsm.LevelRedis8, Handler: handler(clientImportSource),
+				Differs: "From Valkey. `import-mode` applies to the whole cluster. Clients that are not importing cannot set an expiry " +
+					"time in the past."},
 			{Name: "info", Summary: "Return the line of CLIENT LIST for the current connection", Since: "6.2.0", Complexity: "O(1)",
-				Flags: own, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
+				Flags: connFlags, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
 			{Name: "kill", Usage: killUsage(),
-				Summary: "Close the connections that match the filters", Since: "2.4.0", Complexity: all, Flags: admin,
+				Summary: "Close the connections that match the filters", Since: "2.4.0", Complexity: perClient, Flags: adminFlags,
 				Handler: handler(clientKill)},
 			{Name: "list", Usage: strings.Join(filterUsage("NORMAL | MASTER | REPLICA | PUBSUB"), " "),
-				Summary: "List the client connections", Since: "2.4.0", Complexity: all, Flags: admin,
+				Summary: "List the client connections", Since: "2.4.0", Complexity: perClient, Flags: adminFlags,
 				Tips: []string{"nondeterministic_output"}, Handler: handler(clientList)},
 			{Name: "no-evict", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection is exempt from client eviction",
-				Since: "7.0.0", Complexity: "O(1)", Flags: admin, Handler: handler(clientNoEvict)},
+				Since: "7.0.0", Complexity: "O(1)", Flags: adminFlags, Handler: handler(clientNoEvict)},
 			{Name: "no-touch", Usage: "enabled=<ON | OFF>",
 				Summary: "Choose whether reads of the current connection leave the access times of keys unchanged", Since: "7.2.0",
-				Complexity: "O(1)", Flags: own, Handler: handler(clientNoTouch),
+				Complexity: "O(1)", Flags: connFlags, Handler: handler(clientNoTouch),
 				Differs: "Writes always update access times."},
 			{Name: "pause", Usage: "timeout:integer mode=[WRITE | ALL]",
 				Summary: "Suspend the commands of this node's clients for some time", Since: "2.9.50",
-				Complexity: "O(1)", Flags: admin, Handler: handler(clientPause),
+				Complexity: "O(1)", Flags: adminFlags, Handler: handler(clientPause),
 				Differs: "Affects only this node's clients. Keys still expire during the pause."},
 			{Name: "reply", Usage: "<ON | OFF | SKIP>", Summary: "Choose whether commands get a reply", Since: "3.2.0",
-				Complexity: "O(1)", Flags: own, Handler: handler(clientReply)},
+				Complexity: "O(1)", Flags: connFlags, Handler: handler(clientReply)},
 			{Name: "setinfo", Usage: "<LIB-NAME libname | LIB-VER libver>", Summary: "Set the name or the version of the client library",
-				Since: "7.2.0", Complexity: "O(1)", Flags: own, Handler: handler(clientSetinfo)},
+				Since: "7.2.0", Complexity: "O(1)", Flags: connFlags, Handler: handler(clientSetinfo)},
 			{Name: "setname", Usage: "connection-name", Summary: "Set the current connection name", Since: "2.6.9",
-				Complexity: "O(1)", Flags: own, Handler: handler(clientSetname)},
+				Complexity: "O(1)", Flags: connFlags, Handler: handler(clientSetname)},
 			{Name: "unblock", Usage: "client-id [TIMEOUT | ERROR]", Summary: "Unblock a client that waits in a blocking command",
 				Since:      "5.0.0",
-				Complexity: "O(log N) where N is the number of client connections", Flags: admin, Handler: handler(clientUnblock)},
+				Complexity: "O(log N) where N is the number of client connections", Flags: adminFlags, Handler: handler(clientUnblock)},
 			{Name: "unpause", Summary: "End CLIENT PAUSE before its time", Since: "6.2.0",
-				Complexity: "O(N) Where N is the number of paused clients", Flags: admin, Handler: handler(clientUnpause)},
+				Complexity: "O(N) Where N is the number of paused clients", Flags: adminFlags, Handler: handler(clientUnpause)},
 			clientHelp(),
 		}...)}}
 }
@@ -175,14 +176,14 @@ func clientInfo(s *session, args [][]byte, out reply.Sink) {
 
 func clientList(s *session, args [][]byte, out reply.Sink) {
 	f := newClientFilter(s, false)
-	if text := f.parse(args[2:]); text != "" {
-		out.Error(text)
+	if problem := f.parse(args[2:]); problem != "" {
+		out.Error(problem)
 		return
 	}
 	s.describeClients(args, f.sessions(), out)
 }
 
-// describeClients replies to the command args with one line for each session in list.
+// describeClients replies with one line for each session in list. args is the current command, whose size appears as argv-mem.
 func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink) {
 	var b []byte
 	now := time.Now()
@@ -199,9 +200,9 @@ func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink
 // different replies.
 func clientKill(s *session, args [][]byte, out reply.Sink) {
 	s.waiter.awaitState() // so that the user names are up to date
-	f, text := parseClientKill(s, args[2:])
-	if text != "" {
-		out.Error(text)
+	f, problem := parseClientKill(s, args[2:])
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	killed := 0
@@ -228,14 +229,14 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 
 // clientUnblock ends the blocking command of a client that is connected to this node.
 func clientUnblock(s *session, args [][]byte, out reply.Sink) {
-	why, how := groups.EndTimeout, fsm.UnblockTimeout
+	ending, unblockMode := groups.EndTimeout, fsm.UnblockTimeout
 	id, ok := fsm.ParseInt(args[2])
 	switch {
 	case len(args) > 4:
 		out.Error(errs.SubcommandArgs("CLIENT", args[1]))
 		return
 	case len(args) == 4 && command.IsWord(args[3], "ERROR"):
-		why, how = groups.EndError, fsm.UnblockError
+		ending, unblockMode = groups.EndError, fsm.UnblockError
 	case len(args) == 4 && !command.IsWord(args[3], "TIMEOUT"):
 		out.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		return
@@ -249,14 +250,15 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 	case b == nil || b.End == nil: // not blocked, or only by CLIENT PAUSE
 		out.Int(0)
 	case b.Origin == nil:
-		b.Finish(why)
+		b.Finish(ending)
 		out.Int(1)
 	default:
-		s.proposeUnblock(b.Group, fsm.Unblock(*b.Origin, how))
+		s.proposeUnblock(b.Group, fsm.Unblock(*b.Origin, unblockMode))
 	}
 }
 
-// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the wait on its own.
+// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. If this node is leaving the group, it replies 0, because
+// leaving ends the wait anyway.
 func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
 	if g.Enter() != nil {
 		defer g.Exit()
@@ -280,9 +282,9 @@ func clientPause(s *session, args [][]byte, out reply.Sink) {
 		out.Error("ERR CLIENT PAUSE mode must be WRITE or ALL")
 		return
 	}
-	ms, text := parseTimeout(args[2])
-	if text != "" {
-		out.Error(text)
+	ms, problem := parseTimeout(args[2])
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	if ms > 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// clusterRefusalOf returns commandRules.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other than
-// 0 or access undeclared keys, and scripts with the no-cluster flag.
+// clusterRefusalOf returns the check that cluster mode applies to a command's arguments, or nil if it needs no check. Cluster mode refuses
+// commands that use a database other than 0 or access undeclared keys, and scripts with the no-cluster flag.
 func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) string {
 	switch spec.FullName() {
 	case "move":
@@ -40,7 +40,7 @@ func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) st
 }
 
 // refuseCopy refuses COPY to another database. If an option is invalid, the command replies with that error itself.
-func refuseCopy(m *fsm.Machine, args [][]byte) (text string) {
+func refuseCopy(m *fsm.Machine, args [][]byte) (problem string) {
 	for i := 3; i < len(args); i++ {
 		if command.IsWord(args[i], "REPLACE") {
 			continue
@@ -54,10 +54,10 @@ func refuseCopy(m *fsm.Machine, args [][]byte) (text string) {
 		case !ok || n < 0 || n >= int64(m.Databases()):
 			return ""
 		case n == 0:
-			text = "" // if DB is repeated, the last one counts
+			problem = "" // if DB is repeated, the last one counts
 		default:
-			text = errs.ClusterCopy
+			problem = errs.ClusterCopy
 		}
 	}
-	return text
+	return problem
 }

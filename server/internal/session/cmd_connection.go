@@ -13,9 +13,9 @@ import (
 // ConnectionCommands declares the basic commands of a connection, such as PING, SELECT and RESET.
 func ConnectionCommands() []*command.Spec {
 	const (
-		always  = command.Loading | command.Stale | command.Fast
-		leave   = always | command.NoScript | command.NoAuth | command.AllowBusy | command.RunInMulti | command.AllowSubscriber
-		anyNode = "Has no effect outside [cluster mode](cluster-mode.md), because every node accepts all commands. Redis returns an " +
+		basicFlags = command.Loading | command.Stale | command.Fast
+		quitFlags  = basicFlags | command.NoScript | command.NoAuth | command.AllowBusy | command.RunInMulti | command.AllowSubscriber
+		noEffect   = "Has no effect outside [cluster mode](cluster-mode.md), because every node accepts all commands. Redis returns an " +
 			"error in that case."
 	)
 	return []*command.Spec{
@@ -24,20 +24,20 @@ func ConnectionCommands() []*command.Spec {
 			Tips:    []string{"request_policy:all_shards", "response_policy:all_succeeded"},
 			Handler: handler(pingCommand), InScript: fsm.PingInScript},
 		{Name: "echo", Usage: "message", Summary: "Echo the given string", Since: "1.0.0", Group: "connection",
-			Complexity: "O(1)", Flags: always, Handler: handler(echoCommand), InScript: fsm.EchoInScript},
+			Complexity: "O(1)", Flags: basicFlags, Handler: handler(echoCommand), InScript: fsm.EchoInScript},
 		{Name: "select", Usage: "index", Summary: "Change the selected database for the current connection", Since: "1.0.0",
-			Group: "connection", Complexity: "O(1)", Flags: always, Handler: handler(selectCommand), InScript: fsm.SelectInScript,
+			Group: "connection", Complexity: "O(1)", Flags: basicFlags, Handler: handler(selectCommand), InScript: fsm.SelectInScript,
 			Spread: command.Spread{NamesDatabases: true}, Hooks: Hooks{selects: selectedDatabase}},
 		{Name: "quit", Usage: "[arg [arg ...]]", Summary: "Close the connection", Since: "1.0.0", Group: "connection",
-			Complexity: "O(1)", Flags: leave, Handler: handler(quitCommand)},
+			Complexity: "O(1)", Flags: quitFlags, Handler: handler(quitCommand)},
 		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Group: "connection", Complexity: "O(1)",
-			Flags: leave, Handler: handler(resetCommand)},
+			Flags: quitFlags, Handler: handler(resetCommand)},
 		{Name: "readonly", Summary: "Enable reads on a connection to a replica", Since: "3.0.0",
-			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: setReadOnly(true),
-			Differs: anyNode},
+			Group: "cluster", Complexity: "O(1)", Flags: basicFlags, Categories: command.CatConnection, Handler: setReadOnly(true),
+			Differs: noEffect},
 		{Name: "readwrite", Summary: "Disable reads on a connection to a replica", Since: "3.0.0",
-			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: setReadOnly(false),
-			Differs: anyNode},
+			Group: "cluster", Complexity: "O(1)", Flags: basicFlags, Categories: command.CatConnection, Handler: setReadOnly(false),
+			Differs: noEffect},
 	}
 }
 
@@ -60,9 +60,9 @@ func pingCommand(s *session, args [][]byte, out reply.Sink) {
 func echoCommand(_ *session, args [][]byte, out reply.Sink) { out.Bulk(args[1]) }
 
 func selectCommand(s *session, args [][]byte, out reply.Sink) {
-	n, text := s.parseDatabase(args[1])
-	if text != "" {
-		out.Error(text)
+	n, problem := s.parseDatabase(args[1])
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	s.db = n
@@ -72,12 +72,12 @@ func selectCommand(s *session, args [][]byte, out reply.Sink) {
 
 // selectedDatabase returns the database that a SELECT selects. ok is false if the argument is invalid.
 func selectedDatabase(s *session, args [][]byte) (db int, ok bool) {
-	db, text := s.parseDatabase(args[1])
-	return db, text == ""
+	db, problem := s.parseDatabase(args[1])
+	return db, problem == ""
 }
 
 // parseDatabase parses the number of a database. It returns an error text if the number is invalid.
-func (s *session) parseDatabase(arg []byte) (n int, text string) {
+func (s *session) parseDatabase(arg []byte) (n int, problem string) {
 	n, err := strconv.Atoi(string(arg))
 	switch {
 	case err != nil:
@@ -103,8 +103,8 @@ func resetCommand(s *session, _ [][]byte, out reply.Sink) {
 // setReadOnly returns the handler of READONLY or READWRITE. Outside cluster mode every node accepts reads at all times.
 func setReadOnly(on bool) handler {
 	return func(s *session, _ [][]byte, out reply.Sink) {
-		kept := s.client.Options.Clustered || s.node.Machine.Dialect().Server.ShowsReadOnly
-		s.status.show(func(p *profile) { p.readOnly = on && kept })
+		remembered := s.client.Options.Clustered || s.node.Machine.Dialect().Server.ShowsReadOnly
+		s.status.show(func(p *profile) { p.readOnly = on && remembered })
 		out.Status("OK")
 	}
 }

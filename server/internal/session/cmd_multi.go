@@ -12,22 +12,22 @@ import (
 // MultiCommands declares the commands of transactions.
 func MultiCommands() []*command.Spec {
 	const flags = command.NoScript | command.Loading | command.Stale
-	const brief = flags | command.Fast | command.AllowBusy
-	const now = brief | command.RunInMulti
+	const fastFlags = flags | command.Fast | command.AllowBusy
+	const unqueuedFlags = fastFlags | command.RunInMulti
 	return []*command.Spec{
 		{Name: "multi", Summary: "Begin a transaction", Since: "1.2.0", Group: "transactions", Complexity: "O(1)",
-			Flags: now, Handler: handler(multiCommand), Hooks: Hooks{joins: multiJoins}},
+			Flags: unqueuedFlags, Handler: handler(multiCommand), Hooks: Hooks{joins: multiJoins}},
 		{Name: "exec", Summary: "Execute the commands of a transaction, unless a watched key has changed", Since: "1.2.0",
 			Group: "transactions", Complexity: "Depends on commands in the transaction",
 			Flags:   flags | command.SkipSlowlog | command.RunInMulti | command.RunQueue,
 			Handler: handler(execCommand), Hooks: Hooks{joins: execJoins}},
 		{Name: "discard", Summary: "Discard the commands of a transaction", Since: "2.0.0", Group: "transactions",
-			Complexity: "O(N), when N is the number of queued commands", Flags: now, Handler: handler(discardCommand)},
+			Complexity: "O(N), when N is the number of queued commands", Flags: unqueuedFlags, Handler: handler(discardCommand)},
 		{Name: "watch", Usage: "key [key ...]", Summary: "Watch keys: the next transaction is executed only if they have not changed",
-			Since: "2.2.0", Group: "transactions", Complexity: "O(1) for every key.", Flags: now,
+			Since: "2.2.0", Group: "transactions", Complexity: "O(1) for every key.", Flags: unqueuedFlags,
 			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: handler(watchCommand), Hooks: Hooks{InCopy: router.WatchKeys}},
 		{Name: "unwatch", Summary: "Forget all watched keys", Since: "2.2.0", Group: "transactions", Complexity: "O(1)",
-			Flags: brief, Handler: handler(unwatchCommand)},
+			Flags: fastFlags, Handler: handler(unwatchCommand)},
 	}
 }
 
@@ -84,9 +84,9 @@ func execCommand(s *session, args [][]byte, out reply.Sink) {
 			return
 		}
 	}
-	if text := t.tokenRefusal(); text != "" {
+	if problem := t.tokenRefusal(); problem != "" {
 		s.client.Unwatch()
-		out.Error(errs.ExecRefused(text))
+		out.Error(errs.ExecRefused(problem))
 		return
 	}
 	s.executeMulti(&t, args)
@@ -110,8 +110,8 @@ func watchCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errs.WatchInside)
 		return
 	}
-	if text := s.client.Watch(s.status.command.Load(), s.db, args); text != "" {
-		out.Error(text)
+	if problem := s.client.Watch(s.status.command.Load(), s.db, args); problem != "" {
+		out.Error(problem)
 		return
 	}
 	out.Status("OK")

@@ -28,12 +28,12 @@ func OnceCommand() *command.Spec {
 
 // A token is what RAFT ONCE adds to the command that it wraps. The zero value means no token.
 type token struct {
-	by   *commands.Info // RAFT ONCE
+	by   *commands.Info // the RAFT ONCE command; nil if there is no token
 	name []byte
 }
 
-// giveTo attaches the token, if there is one, to a session's call.
-func (t token) giveTo(s *session, call *router.Call) {
+// attachTo attaches the token, if there is one, to a session's call.
+func (t token) attachTo(s *session, call *router.Call) {
 	if t.by != nil {
 		call.UseToken(t.by, t.name, &s.client.Rights)
 	}
@@ -72,7 +72,8 @@ func (s *session) abortPartial(t *transaction) (aborted bool) {
 	return false
 }
 
-// tokenGate keeps commands out of a transaction with a token if they may take several steps, or their replies cannot be replicated.
+// tokenGate checks a command that is queued in a transaction with a token. It refuses commands that may take several steps, and commands
+// whose replies cannot be replicated.
 func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	if router.DeletesDocuments(e, s.multi.db, args) {
 		return errs.OnceDocuments
@@ -84,45 +85,48 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	return ""
 }
 
-// admitOnce is the variant of admit for RAFT ONCE, which by describes. It returns the wrapped command. Inside a transaction it returns RAFT
-// ONCE itself.
-func (s *session) admitOnce(by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
-	text = s.checkOnce(by, sent)
-	if text != "" || s.multi.open {
-		return by, sent, token{}, text
+// admitOnce is the variant of admit for RAFT ONCE, whose command info is passed as once. It returns the wrapped command. Inside a
+// transaction it returns RAFT ONCE itself.
+func (s *session) admitOnce(once *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, problem string) {
+	problem = s.checkOnce(once, sent)
+	if problem != "" || s.multi.open {
+		return once, sent, token{}, problem
 	}
-	args = s.node.Renames().Translate(sent[by.Spec.Spread.Wraps:])
+	args = s.node.Renames().Translate(sent[once.Spec.Spread.Wraps:])
 	if args == nil {
-		return nil, nil, token{}, commandinfo.UnknownCommand(sent[by.Spec.Spread.Wraps:])
+		return nil, nil, token{}, commandinfo.UnknownCommand(sent[once.Spec.Spread.Wraps:])
 	}
-	e, text = s.finder.find(args)
-	if text != "" {
-		if _, found := s.node.Commands.Specs.Lookup(sent[tokenAt:]); found == command.Found && text == commandinfo.UnknownCommand(args) {
-			text += errs.OnceOrderHint
+	e, problem = s.finder.find(args)
+	if problem != "" {
+		// If the token is itself a command name, the client has probably left out the token, or put it in the wrong place.
+		_, found := s.node.Commands.Specs.Lookup(sent[tokenAt:])
+		if found == command.Found && problem == commandinfo.UnknownCommand(args) {
+			problem += errs.OnceOrderHint
 		}
-		return nil, nil, token{}, text
+		return nil, nil, token{}, problem
 	}
-	text = arityGate(s, e, args)
-	if text == "" {
-		text = router.TokenRefusal(e, s.db, args)
+	problem = arityGate(s, e, args)
+	if problem == "" {
+		problem = router.TokenRefusal(e, s.db, args)
 	}
-	if text != "" {
-		return by, sent, token{}, text
+	if problem != "" {
+		return once, sent, token{}, problem
 	}
 	s.batch.inOnce = true
-	text = s.passGates(e, args)
+	problem = s.passGates(e, args)
 	s.batch.inOnce = false
-	return e, args, token{by, sent[tokenAt]}, text
+	return e, args, token{once, sent[tokenAt]}, problem
 }
 
 // checkOnce returns the error for RAFT ONCE itself, or "".
 func (s *session) checkOnce(e *commands.Info, args [][]byte) string {
 	for _, g := range [...]gate{arityGate, authGate, startGate, aclGate} {
-		if text := g(s, e, args); text != "" {
-			return text
+		if problem := g(s, e, args); problem != "" {
+			return problem
 		}
 	}
-	switch hasCommand := len(args) > e.Spec.Spread.Wraps; {
+	hasCommand := len(args) > e.Spec.Spread.Wraps
+	switch {
 	case !s.node.Machine.Introduced(e.Spec):
 		return errs.NotIntroduced(e.Spec, args)
 	case len(args[tokenAt]) == 0 || len(args[tokenAt]) > maxTokenBytes:

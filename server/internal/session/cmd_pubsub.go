@@ -12,67 +12,68 @@ import (
 // PubSubCommands declares the commands about subscriptions. PUBLISH goes through the log, so package fsm declares it.
 func PubSubCommands() []*command.Spec {
 	const (
-		flags  = command.PubSub | command.Loading | command.Stale
-		own    = flags | command.NoScript | command.AllowSubscriber
-		joins  = "O(N) where N is the number of channels to subscribe to."
-		leaves = "O(N) where N is the number of channels to unsubscribe."
-		all    = "Counts the subscribers on all nodes. Subscribers on a node that is down still count for up to five seconds. In " +
+		flags           = command.PubSub | command.Loading | command.Stale
+		connFlags       = flags | command.NoScript | command.AllowSubscriber
+		subscribeCost   = "O(N) where N is the number of channels to subscribe to."
+		unsubscribeCost = "O(N) where N is the number of channels to unsubscribe."
+		allNodes        = "Counts the subscribers on all nodes. Subscribers on a node that is down still count for up to five seconds. In " +
 			"cluster mode only this node's subscribers count, as in Redis Cluster."
-		late = "A follower first waits up to one second until it has applied all messages that were published earlier. The command is " +
+		waitsFirst = "A follower first waits up to one second until it has applied all messages that were published earlier. The command is " +
 			"rejected while the node is loading its data. With redis-version 8.6, maxmemory limits subscriptions only under the " +
 			"noeviction policy."
 	)
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
 		return command.ChannelSpec{Flags: f, First: 1, Last: -1}
 	}
-	starts := Hooks{StartsMessages: true}
+	startsMessages := Hooks{StartsMessages: true}
 	return []*command.Spec{
 		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Subscribe to channels", Since: "2.0.0", Group: "pubsub",
-			Complexity: joins, Flags: own, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel),
-			Hooks: starts, Differs: late},
+			Complexity: subscribeCost, Flags: connFlags, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel),
+			Hooks: startsMessages, Differs: waitsFirst},
 		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Subscribe to channels that match patterns", Since: "2.0.0",
-			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to subscribe to.", Flags: own,
-			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Hooks: starts,
-			Differs: late},
+			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to subscribe to.", Flags: connFlags,
+			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Hooks: startsMessages,
+			Differs: waitsFirst},
 		{Name: "ssubscribe", Usage: "shardchannel [shardchannel ...]", Summary: "Subscribe to shard channels", Since: "7.0.0",
 			Group:      "pubsub",
-			Complexity: joins, Flags: own, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelSubscribe),
-			Handler: subscribeTo(pubsub.ShardChannel), Hooks: starts, Differs: late},
+			Complexity: subscribeCost, Flags: connFlags, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelSubscribe),
+			Handler: subscribeTo(pubsub.ShardChannel), Hooks: startsMessages, Differs: waitsFirst},
 		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Unsubscribe from some channels, or from all", Since: "2.0.0",
 			Group:      "pubsub",
-			Complexity: leaves, Flags: own, Channels: channels(command.ChannelUnsubscribe), Handler: unsubscribeFrom(pubsub.Channel)},
+			Complexity: unsubscribeCost, Flags: connFlags, Channels: channels(command.ChannelUnsubscribe),
+			Handler: unsubscribeFrom(pubsub.Channel)},
 		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Unsubscribe from some patterns, or from all", Since: "2.0.0",
-			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to unsubscribe.", Flags: own,
+			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to unsubscribe.", Flags: connFlags,
 			Channels: channels(command.ChannelUnsubscribe | command.ChannelPattern), Handler: unsubscribeFrom(pubsub.Pattern)},
 		{Name: "sunsubscribe", Usage: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribe from some shard channels, or from all",
 			Since: "7.0.0", Group: "pubsub",
-			Complexity: leaves, Flags: own, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelUnsubscribe),
-			Handler: unsubscribeFrom(pubsub.ShardChannel)},
+			Complexity: unsubscribeCost, Flags: connFlags, Keys: command.AllKeys(command.NotKey),
+			Channels: channels(command.ChannelUnsubscribe), Handler: unsubscribeFrom(pubsub.ShardChannel)},
 		{Name: "pubsub", Summary: "A container for commands about subscriptions", Since: "2.8.0", Group: "pubsub",
 			Complexity: "Depends on subcommand.", Sub: []*command.Spec{
 				{Name: "channels", Usage: "[pattern]", Summary: "List the channels that have subscribers", Since: "2.8.0",
 					Complexity: "O(N) where N is the number of channels with subscribers.", Flags: flags,
-					Handler: listChannels(pubsub.Channel), Differs: all},
+					Handler: listChannels(pubsub.Channel), Differs: allNodes},
 				{Name: "numpat", Summary: "Return the number of patterns that have subscribers", Since: "2.8.0",
 					Complexity: "O(N) where N is the number of patterns.", Flags: flags,
-					Handler: handler(pubsubNumpat), Differs: all},
+					Handler: handler(pubsubNumpat), Differs: allNodes},
 				{Name: "numsub", Usage: "[channel [channel ...]]", Summary: "Return the number of subscribers of each channel",
 					Since:      "2.8.0",
 					Complexity: "O(N) for the N channels that are named.", Flags: flags, Handler: countSubscribers(pubsub.Channel),
-					Differs: all},
+					Differs: allNodes},
 				{Name: "shardchannels", Usage: "[pattern]", Summary: "List the shard channels that have subscribers", Since: "7.0.0",
 					Complexity: "O(N) where N is the number of shard channels with subscribers.", Flags: flags,
-					Handler: listChannels(pubsub.ShardChannel), Differs: all},
+					Handler: listChannels(pubsub.ShardChannel), Differs: allNodes},
 				{Name: "shardnumsub", Usage: "[shardchannel [shardchannel ...]]",
 					Summary: "Return the number of subscribers of each shard channel", Since: "7.0.0",
 					Complexity: "O(N) for the N shard channels that are named.", Flags: flags,
-					Handler: countSubscribers(pubsub.ShardChannel), Differs: all},
+					Handler: countSubscribers(pubsub.ShardChannel), Differs: allNodes},
 				command.HelpSub("6.2.0", Handler(Help)),
 			}},
 	}
 }
 
-// The first words of confirmations.
+// The first element of a confirmation, for each kind of subscription.
 var (
 	subscribed   = [pubsub.Kinds]string{"subscribe", "psubscribe", "ssubscribe"}
 	unsubscribed = [pubsub.Kinds]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
@@ -193,6 +194,6 @@ func countSubscribers(kind pubsub.Kind) handler {
 }
 
 func pubsubNumpat(s *session, _ [][]byte, out reply.Sink) {
-	patterns, _ := pubsub.Matching(s.subscribedNames(pubsub.Pattern), nil)
+	patterns, _ := pubsub.Matching(s.subscribedNames(pubsub.Pattern), nil) // only removes duplicates
 	out.Int(int64(len(patterns)))
 }

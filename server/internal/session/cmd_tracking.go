@@ -38,20 +38,20 @@ type trackingRequest struct {
 	prefixes []string
 }
 
-// parseTracking parses the arguments of CLIENT TRACKING. now is the client's current state, or nil if tracking is off. connected reports
-// whether there is a client with this ID. parseTracking returns an error text if the arguments are invalid.
-func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64) bool) (r trackingRequest, text string) {
+// parseTracking parses the arguments of CLIENT TRACKING. current is the client's current state, or nil if tracking is off. connected
+// reports whether there is a client with this ID. parseTracking returns an error text if the arguments are invalid.
+func parseTracking(args [][]byte, current *tracking.Client, connected func(id uint64) bool) (r trackingRequest, problem string) {
 	for i := 1; i < len(args); i++ {
-		more := len(args) > i+1
+		hasValue := len(args) > i+1
 		option := strings.ToLower(string(args[i]))
 		switch {
-		case option == "redirect" && more:
+		case option == "redirect" && hasValue:
 			i++
-			text = r.redirectTo(args[i], connected)
-			if text != "" {
-				return r, text
+			problem = r.redirectTo(args[i], connected)
+			if problem != "" {
+				return r, problem
 			}
-		case option == "prefix" && more:
+		case option == "prefix" && hasValue:
 			i++
 			r.prefixes = append(r.prefixes, string(args[i]))
 		case option == "bcast":
@@ -69,7 +69,7 @@ func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64
 	switch strings.ToLower(string(args[0])) {
 	case "on":
 		r.on = true
-		return r, r.conflict(now)
+		return r, r.conflict(current)
 	case "off":
 		return r, ""
 	}
@@ -92,16 +92,16 @@ func (r *trackingRequest) redirectTo(arg []byte, connected func(id uint64) bool)
 }
 
 // conflict returns the error for options that contradict each other or the client's current options, or "" if there is none.
-func (r *trackingRequest) conflict(now *tracking.Client) string {
+func (r *trackingRequest) conflict(current *tracking.Client) string {
 	var old tracking.Options
 	var prefixes []string
-	if now != nil {
-		old, prefixes = now.Options, now.Prefixes
+	if current != nil {
+		old, prefixes = current.Options, current.Prefixes
 	}
 	switch {
 	case !r.Bcast && len(r.prefixes) > 0:
 		return errs.PrefixAlone
-	case now != nil && old.Bcast != r.Bcast:
+	case current != nil && old.Bcast != r.Bcast:
 		return errs.SwitchBcast
 	case r.Bcast && (r.OptIn || r.OptOut):
 		return errs.BcastOpt
@@ -122,10 +122,10 @@ func (r *trackingRequest) overlap(old []string) string {
 }
 
 func clientTracking(s *session, args [][]byte, out reply.Sink) {
-	r, text := parseTracking(args[2:], s.client.Tracks, func(id uint64) bool { return s.host.sessions.get(id) != nil })
+	r, problem := parseTracking(args[2:], s.client.Tracks, func(id uint64) bool { return s.host.sessions.get(id) != nil })
 	switch {
-	case text != "":
-		out.Error(text)
+	case problem != "":
+		out.Error(problem)
 		return
 	case r.on:
 		s.outbox.Enable()
@@ -138,8 +138,8 @@ func clientTracking(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientCaching(s *session, args [][]byte, out reply.Sink) {
-	if text := refuseCaching(s.client.Tracks, args[2]); text != "" {
-		out.Error(text)
+	if problem := refuseCaching(s.client.Tracks, args[2]); problem != "" {
+		out.Error(problem)
 		return
 	}
 	s.caching.next = true
@@ -170,7 +170,7 @@ func clientGetredir(s *session, _ [][]byte, out reply.Sink) {
 func clientTrackinginfo(s *session, _ [][]byte, out reply.Sink) {
 	words := []string{"off"}
 	var prefixes []string
-	shown, redirect := s.node.Tracking.Describe(s.id)
+	flags, redirect := s.node.Tracking.Describe(s.id)
 	if t := s.client.Tracks; t != nil {
 		prefixes = t.Prefixes
 		words[0] = "on"
@@ -179,7 +179,7 @@ func clientTrackinginfo(s *session, _ [][]byte, out reply.Sink) {
 			set  bool
 		}{
 			{"bcast", t.Bcast}, {"optin", t.OptIn}, {"caching-yes", t.OptIn && s.caching.next}, {"optout", t.OptOut},
-			{"caching-no", t.OptOut && s.caching.next}, {"noloop", t.NoLoop}, {"broken_redirect", strings.Contains(shown, "R")},
+			{"caching-no", t.OptOut && s.caching.next}, {"noloop", t.NoLoop}, {"broken_redirect", strings.Contains(flags, "R")},
 		} {
 			if w.set {
 				words = append(words, w.word)

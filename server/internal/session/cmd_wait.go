@@ -36,9 +36,9 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errs.NotInteger)
 		return
 	}
-	limit, text := waitLimit(args[2])
-	if text != "" {
-		out.Error(text)
+	limit, problem := waitLimit(args[2])
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	enough := func() bool {
@@ -55,24 +55,24 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 
 // waitaofCommand returns whether this node has the connection's last write in its log on disk, and how many replicas have it.
 func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
-	here, ok := fsm.ParseInt(args[1])
-	if !ok || here < 0 || here > 1 {
+	wantLocal, ok := fsm.ParseInt(args[1])
+	if !ok || wantLocal < 0 || wantLocal > 1 {
 		out.Error(errs.ZeroOrOne)
 		return
 	}
-	there, ok := fsm.ParseInt(args[2])
-	if !ok || there < 0 {
+	wantReplicas, ok := fsm.ParseInt(args[2])
+	if !ok || wantReplicas < 0 {
 		out.Error(errs.NotPositive)
 		return
 	}
-	limit, text := waitLimit(args[3])
-	if text != "" {
-		out.Error(text)
+	limit, problem := waitLimit(args[3])
+	if problem != "" {
+		out.Error(problem)
 		return
 	}
 	enough := func() bool {
 		local, replicas := s.client.Copies()
-		return local >= here && replicas >= there
+		return local >= wantLocal && replicas >= wantReplicas
 	}
 	if s.awaitReplicas(limit, enough) == groups.EndError {
 		out.Error(errs.Unblocked)
@@ -86,11 +86,11 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 
 // waitLimit parses the timeout of WAIT and WAITAOF; 0 means no limit. It returns an error text if the timeout is invalid.
 func waitLimit(arg []byte) (time.Duration, string) {
-	ms, text := parseTimeout(arg)
-	if text == "" && ms == 0 {
+	ms, problem := parseTimeout(arg)
+	if problem == "" && ms == 0 {
 		ms = math.MaxInt64
 	}
-	return core.Milliseconds(ms), text
+	return core.Milliseconds(ms), problem
 }
 
 // awaitReplicas waits until enough nodes have the connection's last write.

@@ -6,7 +6,7 @@
 //  1. Each command is looked up (lookup.go), and must pass the gates (gates.go): arity, rights, the state of the node, and so on.
 //  2. After MULTI, it is queued (multi.go).
 //  3. A command on data joins the pending request (requests.go). Package router runs that request, so a session knows nothing of proposals
-//     or relays. If the last request of a batch waits for the log, the turn ends, and the outcome triggers the next turn.
+//     or relays. If the last request of a batch waits for the log, the turn ends, and the request's outcome triggers the next turn.
 //  4. Any other command has a handler, which runs after the pending request (pipeline.go).
 //  5. The replies are sent together (writer.go).
 //

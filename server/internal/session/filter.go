@@ -51,20 +51,21 @@ func (f *clientFilter) selects(s *session) bool {
 }
 
 // parse adds options to the filter. It returns an error text, or "".
-func (f *clientFilter) parse(args [][]byte) (text string) {
-	for len(args) > 0 && text == "" {
+func (f *clientFilter) parse(args [][]byte) (problem string) {
+	for len(args) > 0 && problem == "" {
 		option := strings.ToLower(string(args[0]))
-		switch parse := conditionParser(option); {
+		parse := conditionParser(option)
+		switch {
 		case len(args) == 1 || !isFilterOption(option):
-			text = errs.Syntax
+			problem = errs.Syntax
 		case parse == nil:
-			args, text = f.parseIDs(option == "not-id", args[1:])
+			args, problem = f.parseIDs(option == "not-id", args[1:])
 		default:
-			f.conditions[option], text = parse(f.caller, option, string(args[1]))
+			f.conditions[option], problem = parse(f.caller, option, string(args[1]))
 			args = args[2:]
 		}
 	}
-	return text
+	return problem
 }
 
 func isFilterOption(option string) bool {
@@ -72,7 +73,7 @@ func isFilterOption(option string) bool {
 }
 
 // parseIDs reads the numbers after ID or NOT-ID, and returns the arguments that follow them.
-func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, text string) {
+func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, problem string) {
 	ids, rest := leadingIntegers(args)
 	switch {
 	case !negated && !f.kills: // Redis accepts any number here, and returns a different error
@@ -106,8 +107,9 @@ func leadingIntegers(args [][]byte) (numbers []int64, rest [][]byte) {
 	return numbers, args[len(numbers):]
 }
 
-// parseClientKill parses the arguments of CLIENT KILL. Only the old form, which is an address, includes the caller by default.
-func parseClientKill(caller *session, args [][]byte) (f *clientFilter, text string) {
+// parseClientKill parses the arguments of CLIENT KILL. By default the filter skips the caller, except in the old form, which takes just an
+// address.
+func parseClientKill(caller *session, args [][]byte) (f *clientFilter, problem string) {
 	f = newClientFilter(caller, true)
 	if len(args) == 1 {
 		return f, f.parse([][]byte{[]byte("addr"), args[0]})
@@ -141,8 +143,8 @@ func conditionParser(option string) parseCondition {
 		return parse
 	}
 	return func(caller *session, option, value string) (condition, string) {
-		holds, text := parse(caller, option, value)
-		return func(s *session) bool { return !holds(s) }, text
+		holds, problem := parse(caller, option, value)
+		return func(s *session) bool { return !holds(s) }, problem
 	}
 }
 
@@ -196,7 +198,7 @@ func byText(attribute func(*session) string) parseCondition {
 // byLetters selects the sessions whose attribute has all letters of the value. The letters must be among known.
 func byLetters(known string, attribute func(*session) string) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
-		if strings.Trim(value, known) != "" {
+		if strings.Trim(value, known) != "" { // Trim leaves nothing only if every letter is in the set
 			return nil, errs.FilterLetters(option, value)
 		}
 		wanted := "" // each letter once, because the value may be long
@@ -212,15 +214,15 @@ func byLetters(known string, attribute func(*session) string) parseCondition {
 // bySeconds selects the sessions for which a duration, in seconds, is at least the value.
 func bySeconds(seconds func(*status, time.Time) int64) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
-		least, ok := fsm.ParseInt([]byte(value))
+		minSeconds, ok := fsm.ParseInt([]byte(value))
 		switch {
 		case !ok:
 			return nil, fmt.Sprintf(errs.FilterInteger, option)
-		case least < 1:
+		case minSeconds < 1:
 			return nil, fmt.Sprintf(errs.FilterPositive, option)
 		}
 		now := time.Now()
-		return func(s *session) bool { return seconds(&s.status, now) >= least }, ""
+		return func(s *session) bool { return seconds(&s.status, now) >= minSeconds }, ""
 	}
 }
 

@@ -42,11 +42,11 @@ func gates(clusterGates ...gate) []gate {
 // passGates applies all checks to a command. It returns the error text for the client, or an empty string.
 func (s *session) passGates(e *commands.Info, args [][]byte) string {
 	for _, g := range s.host.gates {
-		if text := g(s, e, args); text != "" {
+		if problem := g(s, e, args); problem != "" {
 			if s.host.rules[e.Index].hooks.Refusal != nil {
-				text = s.host.rules[e.Index].hooks.Refusal(text)
+				problem = s.host.rules[e.Index].hooks.Refusal(problem)
 			}
-			return text
+			return problem
 		}
 	}
 	return ""
@@ -137,7 +137,7 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 }
 
 // queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. A memory
-// shortage affects every command, because the queue itself needs memory. The binding decision is made when a write is proposed
+// shortage affects every command, because the queue itself needs memory. The final decision is made when a write is proposed
 // (groups.Proposal). Nodes of a sharded cluster rely on that decision alone, and followers check only memory.
 func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
@@ -178,8 +178,8 @@ func followerQueueGate(s *session) string {
 	}
 	s.flushPending()
 	if !s.multi.broken {
-		text := s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout)
-		if text != "" {
+		problem := s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout)
+		if problem != "" {
 			return ""
 		}
 	}
@@ -189,8 +189,8 @@ func followerQueueGate(s *session) string {
 	return root.Capacity.OOM()
 }
 
-// sourceGate refuses writes while the cluster follows a source, and reads while it has only some of the data. The machine refuses them too.
-// The gate keeps writes out of the log, and makes a transaction fail as a whole.
+// sourceGate refuses writes while the cluster replicates from a migration source, and refuses reads while the cluster has only some of the
+// data. The machine refuses them too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
 //
 // A follower may not have applied the end of the migration yet. It catches up first, so that every node accepts writes after a cut-over.
 func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
@@ -210,8 +210,8 @@ func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
 func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
 	if source.Following() && e.Spec.Is(command.RunQueue) {
 		for _, q := range t.queue {
-			if text := source.Refuses(q.Spec); text != "" {
-				return text
+			if problem := source.Refuses(q.Spec); problem != "" {
+				return problem
 			}
 		}
 	}
@@ -236,7 +236,8 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	if ready && !s.auth.provisional {
 		return ""
 	}
-	c, outlasts := s.node.Cluster(), s.mayOutlastStart(e, args)
+	c := s.node.Cluster()
+	outlasts := s.mayOutlastStart(e, args)
 	switch {
 	case ready: // the node became ready after authGate ran
 	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
@@ -245,17 +246,17 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 		return errs.Loading
 	case c == nil:
 		return s.node.Start.Explain(errs.Loading)
-	case outlasts, e.Spec.Spread.Wraps > 0:
+	case outlasts, e.Spec.Spread.Wraps > 0: // these always wait for Ready, below
 	case e.Route == commands.OnSession && !e.Spec.Is(command.Admin) && !e.Writes():
 		return ""
 	case e.Reads() && s.client.ReadLevel(c.Leads(core.RootGroup)).Kind == consistency.Stale:
 		return ""
 	}
-	if text := s.waiter.awaitStart(); text != "" {
-		return text
+	if problem := s.waiter.awaitStart(); problem != "" {
+		return problem
 	}
-	if text := authGate(s, e, args); text != "" { // the ACL users may have changed meanwhile
-		return text
+	if problem := authGate(s, e, args); problem != "" { // the ACL users may have changed meanwhile
+		return problem
 	}
 	return aclGate(s, e, args)
 }

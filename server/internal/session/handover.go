@@ -69,8 +69,8 @@ func (h *Host) Resume(k *KeptConn, options *resp.Options) {
 	h.start(conn, k)
 }
 
-// keep passes the connection on, with the replies that have not been sent, and makes the session end. It returns false, and does nothing,
-// if that is not possible. The caller must hold the turn lock.
+// keep saves the connection for the next server, with the replies that have not been sent, and makes the session end. It returns false, and
+// does nothing, if that is not possible. The caller must hold the turn lock.
 func (s *session) keep() bool {
 	used, _ := s.conn.RESP.QueryBuffer()
 	if used > 0 || s.replica.unsent() > 0 || s.life.killed.Load() || s.hasState() {
@@ -80,7 +80,8 @@ func (s *session) keep() bool {
 	if len(s.out.Buf) > 0 {
 		c.replies = slices.Clone(s.out.Buf)
 	}
-	if u := s.node.Access().Users.Named(acl.Default); s.auth.authenticated && s.client.Rights.User == acl.Default && u.Unrestricted() {
+	u := s.node.Access().Users.Named(acl.Default)
+	if s.auth.authenticated && s.client.Rights.User == acl.Default && u.Unrestricted() {
 		password, _ := s.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have revealed it
 		c.password = []byte(password)
 	}

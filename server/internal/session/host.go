@@ -25,7 +25,7 @@ const startWait = 3 * time.Second
 
 // A Host holds the sessions of a node, and the state that they share. Any goroutine may call its methods, unless they say otherwise.
 type Host struct {
-	// HandshakeTimeout and StartWait are handshakeTimeout and startWait in ns. Only tests change them.
+	// HandshakeTimeout and StartWait are durations in ns, which default to handshakeTimeout and startWait. Only tests change them.
 	HandshakeTimeout, StartWait atomic.Int64
 
 	node    *core.Node
@@ -44,7 +44,7 @@ type Host struct {
 	asleep    pause        // DEBUG SLEEP
 
 	hurrying atomic.Bool // see Hurry
-	halted   atomic.Bool // Halt has begun; core.Node.Ctx ends only after it
+	halted   atomic.Bool // Halt has begun; core.Node.Ctx is cancelled only after Halt returns
 	keeper   keeper
 }
 
@@ -93,7 +93,7 @@ func (h *Host) Blocked() int64 { return h.blocked.Load() }
 // NewID returns a client ID that no session will ever have.
 func (h *Host) NewID() uint64 { return h.sessions.newID() }
 
-// SetClock sets the coarse clock, which sessions read because the system's clock is slower.
+// SetClock sets the coarse clock, which sessions read because reading the system clock is slower.
 func (h *Host) SetClock(now time.Time) { h.now.Store(now.UnixMilli()) }
 
 // SetReplyIdle sets the idle time after which a client's reply buffer is shrunk. A negative value disables shrinking.
@@ -115,16 +115,16 @@ func (h *Host) ProtectedMode(remote net.Addr) string {
 
 // ClientAddr returns the address of a session's client, or "" if there is no session with this ID.
 func (h *Host) ClientAddr(id uint64) string {
-	if ss := h.sessions.get(id); ss != nil {
-		return ss.conn.Remote
+	if s := h.sessions.get(id); s != nil {
+		return s.conn.Remote
 	}
 	return ""
 }
 
 // Receiver returns the receiver of a session, or nil if there is no session with this ID.
 func (h *Host) Receiver(id uint64) tracking.Session {
-	if ss := h.sessions.get(id); ss != nil {
-		return receiver{ss}
+	if s := h.sessions.get(id); s != nil {
+		return receiver{s}
 	}
 	return nil
 }
@@ -132,8 +132,8 @@ func (h *Host) Receiver(id uint64) tracking.Session {
 // Deadlines returns how many sessions are in a wait that has a timeout on this node.
 func (h *Host) Deadlines() int {
 	n := 0
-	for _, ss := range h.sessions.all() {
-		if b := ss.client.Blocked.Load(); b != nil && b.Timed {
+	for _, s := range h.sessions.all() {
+		if b := s.client.Blocked.Load(); b != nil && b.Timed {
 			n++
 		}
 	}
@@ -142,11 +142,11 @@ func (h *Host) Deadlines() int {
 
 // CountListening returns how many sessions have subscriptions, and how many watch keys.
 func (h *Host) CountListening() (subscribers, watchers int) {
-	for _, ss := range h.sessions.all() {
-		if ss.subs.subscriber.Subscribed() {
+	for _, s := range h.sessions.all() {
+		if s.subs.subscriber.Subscribed() {
 			subscribers++
 		}
-		if ss.client.WatchedKeys() > 0 {
+		if s.client.WatchedKeys() > 0 {
 			watchers++
 		}
 	}

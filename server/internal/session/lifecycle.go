@@ -16,7 +16,7 @@ import (
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
 	drains   bool        // discard the remaining input before closing the connection; only the session uses it
-	meets    bool        // the node is to join another cluster because of this session, which ends; see handover.go
+	meets    bool        // this session sent CLUSTER MEET, so it ends and the node joins another cluster; see handover.go
 	ended    atomic.Bool // execute no further commands: the client that changed the user may already have its reply
 	killed   atomic.Bool // kill was called or will be; the session no longer counts as connected
 	killOnce sync.Once
@@ -42,9 +42,9 @@ func (s *session) accept() bool {
 		return false
 	}
 	s.auth.awaitUsers(time.Duration(s.host.StartWait.Load()))
-	if text := s.host.ProtectedMode(s.conn.RESP.RemoteAddr()); text != "" {
-		s.node.Stats.CountRejected(text)
-		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way
+	if problem := s.host.ProtectedMode(s.conn.RESP.RemoteAddr()); problem != "" {
+		s.node.Stats.CountRejected(problem)
+		_, _ = s.conn.Write(resp.AppendError(nil, problem)) // the connection ends either way
 		return false
 	}
 	return s.resume()
@@ -60,7 +60,7 @@ func (s *session) kill() {
 			_ = s.conn.RESP.Close()
 		}
 		s.client.Deadline.Cancel() // after Close, so that a command that was waiting gets no reply
-		s.events.Wake()            // for its last turn
+		s.events.Wake()            // so that the session gets its last turn
 	})
 }
 
@@ -104,7 +104,7 @@ func (s *session) end() {
 	s.outbox.Close()
 }
 
-// panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
+// panicked reports a panic of the goroutine that owns the session, and ends the session on that goroutine's behalf.
 func (s *session) panicked(err error) {
 	defer panics.Catch(s.node.Fatal, nil)
 	s.node.Fatal(err)
@@ -116,10 +116,12 @@ func (s *session) panicked(err error) {
 // endIfQuiet ends the session if its client is not waiting for a reply and has been quiet for long enough. began is when the shutdown
 // began. It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
-	if b := s.client.Blocked.Load(); b != nil && b.Relayed {
+	b := s.client.Blocked.Load()
+	if b != nil && b.Relayed {
 		b.Finish(groups.EndLost)
 		return false
-	} else if b != nil && b.Origin == nil { // it waits on this node only
+	}
+	if b != nil && b.Origin == nil { // it waits on this node only
 		s.kill()
 		return true
 	}
@@ -176,7 +178,8 @@ func (h *Host) Disconnect() {
 	}
 }
 
-// DisconnectSoon ends sessions in the background: either those whose clients have sent CLUSTER NODES, or the others.
+// DisconnectSoon ends sessions in the background: if listedNodes is true, those whose clients have sent CLUSTER NODES, and otherwise all
+// the others.
 func (h *Host) DisconnectSoon(listedNodes bool) {
 	for _, s := range h.sessions.all() {
 		if s.status.listsNodes.Load() == listedNodes {
@@ -198,7 +201,7 @@ func (h *Host) Halt() {
 // Wait waits until all sessions have ended.
 func (h *Host) Wait() { h.sessions.wait.Wait() }
 
-// run prepares the connection, and adds it to the event loop. From then on, its driver serves it.
+// run prepares the connection, and adds it to the event loop. From then on, the session's driver serves the connection.
 func (s *session) run() {
 	if s.node.Fatal != nil {
 		defer panics.Catch(s.panicked, nil)

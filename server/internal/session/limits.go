@@ -19,37 +19,38 @@ import (
 // EnforceLimits ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also
 // records the sizes of their buffers and the memory of all clients. clockAge is the longest time between calls of SetClock.
 func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
-	idle := h.node.Config.Int("timeout") * 1000
+	idleLimit := h.node.Config.Int("timeout") * 1000
 	maxClockAge := clockAge.Milliseconds() // status.active comes from the coarse clock, so it may be this much too early
 	var largest stats.BufferSizes
-	all, limit := int64(0), h.node.Config.ClientMemory(h.node.Machine.MaxMemory())
+	total := int64(0)
+	limit := h.node.Config.ClientMemory(h.node.Machine.MaxMemory())
 	var sizes []clientSize
-	for _, ss := range h.sessions.all() {
-		ss.trimBuffers(now)
-		if ss.replica.isReplica() { // package replicas enforces the limits for replicas, whose memory is shared
+	for _, s := range h.sessions.all() {
+		s.trimBuffers(now)
+		if s.replica.isReplica() { // package replicas enforces the limits for replicas, whose memory is shared
 			continue
 		}
-		f := ss.figures()
+		f := s.figures()
 		largest = largest.Max(stats.BufferSizes{Query: f.queued + f.spare, Reply: f.room + f.waiting})
 		switch {
-		case ss.limit.overdue(now):
-			ss.writer.refused.Store(f.waiting)
-			ss.cutOff()
-		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.status.active.Load() > idle+maxClockAge:
-			ss.killSoon()
+		case s.limit.overdue(now):
+			s.writer.refused.Store(f.waiting)
+			s.cutOff()
+		case idleLimit > 0 && !s.turnLock.busy() && !s.quiet() && now.UnixMilli()-s.status.active.Load() > idleLimit+maxClockAge:
+			s.killSoon()
 		}
-		if ss.life.killed.Load() {
+		if s.life.killed.Load() {
 			continue // its memory is about to be freed
 		}
-		all += f.total()
+		total += f.total()
 		if limit > 0 {
-			sizes = append(sizes, clientSize{ss, f.total()})
+			sizes = append(sizes, clientSize{s, f.total()})
 		}
 	}
-	if limit > 0 && all > limit {
-		all -= h.evictClients(sizes, all-limit)
+	if limit > 0 && total > limit {
+		total -= h.evictClients(sizes, total-limit)
 	}
-	h.node.Stats.ClientMemory.Store(max(0, all-h.node.Stats.Uploaded.Load())) // a large command counts once, as in Redis
+	h.node.Stats.ClientMemory.Store(max(0, total-h.node.Stats.Uploaded.Load())) // a large command counts once, as in Redis
 	h.node.Stats.Buffers.Sample(now, largest)
 }
 
@@ -128,8 +129,8 @@ func (l *outputLimit) overLimit(n int64) bool {
 // current returns the limit of the client's class.
 func (l *outputLimit) current() config.OutputLimit {
 	limit := l.node.Settings.OutputLimits.Load()[l.class()]
-	if most := l.conn.MaxReply; most > 0 && (limit.Hard == 0 || limit.Hard > most) {
-		limit.Hard = most
+	if maxReply := l.conn.MaxReply; maxReply > 0 && (limit.Hard == 0 || limit.Hard > maxReply) {
+		limit.Hard = maxReply
 	}
 	return limit
 }

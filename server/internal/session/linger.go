@@ -21,18 +21,18 @@ type linger struct {
 }
 
 const (
-	lingerFrom  = 16 // outstanding commands; a smaller number predicts the next batch poorly
-	maxLinger   = time.Millisecond
-	maxNextSkip = 1024
+	minLingerCommands = 16 // minimum number of outstanding commands; a smaller number predicts the next batch poorly
+	maxLinger         = time.Millisecond
+	maxNextSkip       = 1024
 )
 
-// answered records that a number of commands, in flight from the time since, have been answered, and how many others arrived in the
-// meantime.
+// answered records that a batch has been answered. commands is its size, since is when it went in flight, and arrived is how many more
+// commands came in meanwhile.
 func (l *linger) answered(commands, arrived int, since time.Time) {
 	l.shared = l.shared || arrived > 0
 	if l.skip > 0 {
 		l.skip--
-	} else if l.shared && commands+arrived >= lingerFrom {
+	} else if l.shared && commands+arrived >= minLingerCommands {
 		now := time.Now()
 		l.expected = commands + arrived
 		l.until = now.Add(min(now.Sub(since)/2, maxLinger))
@@ -43,7 +43,7 @@ func (l *linger) answered(commands, arrived int, since time.Time) {
 func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 	left := time.Until(l.until)
 	switch {
-	case l.expected == 0:
+	case l.expected == 0: // no wait is planned
 	case arrived >= l.expected:
 		l.nextSkip /= 2
 	case left > 0:
@@ -54,7 +54,7 @@ func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 		}
 		l.waiting = true
 		return true
-	case l.waiting:
+	case l.waiting: // the wait expired before the commands arrived, so back off
 		l.shared = false
 		l.skip = l.nextSkip
 		l.nextSkip = min(4*l.nextSkip+1, maxNextSkip)

@@ -16,15 +16,15 @@ type registry struct {
 	wait sync.WaitGroup
 }
 
-// add adds the session that make returns.
-func (l *registry) add(make func(id uint64) *session) *session {
+// add calls create with a new ID, and adds the session that it returns.
+func (l *registry) add(create func(id uint64) *session) *session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byID == nil {
 		l.byID = map[uint64]*session{}
 	}
 	l.next++
-	s := make(l.next)
+	s := create(l.next)
 	l.byID[s.id] = s
 	l.wait.Add(1)
 	return s

@@ -8,57 +8,57 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// admit looks up a command as the client sent it, and applies all checks to it. text is the error for the client, or empty. e is nil if
+// admit looks up a command as the client sent it, and applies all checks to it. problem is the error for the client, or empty. e is nil if
 // there is no such command. args contains the command's real name, even if rename-command has renamed it.
-func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
-	early := !s.node.Ready.Load()
+func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token, problem string) {
+	starting := !s.node.Ready.Load()
 	renames := s.node.Renames()
 	args = renames.Translate(sent)
 	if args == nil {
 		return nil, nil, t, commandinfo.UnknownCommand(sent)
 	}
-	e, text = s.finder.find(args)
+	e, problem = s.finder.find(args)
 	switch {
-	case text != "":
+	case problem != "":
 	case e.Spec.Spread.Wraps > 0:
-		e, args, t, text = s.admitOnce(e, args)
+		e, args, t, problem = s.admitOnce(e, args)
 	default:
-		text = s.passGates(e, args)
+		problem = s.passGates(e, args)
 	}
-	if early && text == "" && s.node.Renames() != renames { // a gate waited until the node had caught up
+	if starting && problem == "" && s.node.Renames() != renames { // a gate waited until the node had caught up
 		return s.admit(sent)
 	}
-	return e, args, t, text
+	return e, args, t, problem
 }
 
 // A finder looks up the commands of one client.
 type finder struct {
 	node       *core.Node
-	listedOnly bool // commands.Table.Unlisted are unknown, because the client is not in cluster mode
+	listedOnly bool // ignore commands.Table.Unlisted, because the client is not in cluster mode
 
 	last     *command.Spec // the result of the last lookup
 	lastInfo *commands.Info
 }
 
-// find looks a command up. A data command is unknown until the cluster reaches the feature level that introduces it. For other commands,
-// only scripts look at the level.
+// find looks a command up. A data command is unknown until the cluster reaches the feature level that introduces it. Other commands are
+// checked against the feature level only when a script calls them.
 func (f *finder) find(args [][]byte) (*commands.Info, string) {
-	e, text := f.lookup(f.node.Commands, args)
-	if text == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
+	e, problem := f.lookup(f.node.Commands, args)
+	if problem == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
 		if !f.node.Ready.Load() { // the machine may not have the current level yet
 			return nil, f.node.Start.Explain(errs.Loading)
 		}
 		return nil, errs.NotIntroduced(e.Spec, args)
 	}
-	return e, text
+	return e, problem
 }
 
 // lookup looks a command up in the table. Clients often repeat the same command, so the finder caches the result of the last lookup.
 func (f *finder) lookup(c *commands.Table, args [][]byte) (*commands.Info, string) {
 	spec, found := c.Specs.Lookup(args)
 	if found != command.Found && c.Unlisted != nil && !f.listedOnly {
-		if other, there := c.Unlisted.Lookup(args); there == command.Found {
-			spec, found = other, there
+		if other, otherFound := c.Unlisted.Lookup(args); otherFound == command.Found {
+			spec, found = other, otherFound
 		}
 	}
 	switch found {

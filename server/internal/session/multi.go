@@ -58,17 +58,17 @@ func (s *session) endMulti() transaction {
 func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
 	size := logitem.Size(args)
-	text := s.queueSizeError(t.size + size)
+	problem := s.queueSizeError(t.size + size)
 	switch {
-	case text != "":
+	case problem != "":
 	case e.Writes() && t.broken: // the wait for a leader may already have taken too long
-		text = s.client.WriteRefusal(s.host.groups.Root, e, args)
+		problem = s.client.WriteRefusal(s.host.groups.Root, e, args)
 	case e.Writes():
-		text = s.client.RefusesWrite(e, args)
+		problem = s.client.RefusesWrite(e, args)
 	}
-	if text != "" {
+	if problem != "" {
 		s.flushPending()
-		s.refuse(e, text)
+		s.refuse(e, problem)
 		return
 	}
 	if !t.broken {
@@ -112,6 +112,7 @@ func (t *transaction) cloneArgs(args [][]byte) [][]byte {
 		size += len(a)
 	}
 	if size > cap(t.room) {
+		// A block is a whole multiple of size, and up to a sixteenth of the transaction so far, which limits the unused space.
 		t.room = bigcopy.Reserve(size * max(1, min(t.size/16, core.SmallItem)/size))
 	}
 	clone := make([][]byte, len(args))
@@ -123,7 +124,7 @@ func (t *transaction) cloneArgs(args [][]byte) [][]byte {
 	return clone
 }
 
-// dataCall authorizes the commands of a transaction, and returns the call for those on data. args are those of EXEC.
+// dataCall authorizes the commands of a transaction, and returns one call that contains its data commands. e and args describe EXEC.
 func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) router.Call {
 	if len(t.queue) > longQueue {
 		s.turnLock.handOff()
@@ -131,7 +132,8 @@ func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) rout
 	for i := range t.queue {
 		s.authorizeQueued(&t.queue[i])
 	}
-	calls, marks := make([]router.Call, 0, len(t.queue)), s.caching.remembered(t)
+	calls := make([]router.Call, 0, len(t.queue))
+	marks := s.caching.remembered(t)
 	for i := range t.queue {
 		if q := &t.queue[i]; q.Route != commands.OnSession && q.refused == "" {
 			calls = append(calls, router.Call{Info: q.Info, Args: q.args, DB: q.db, Remember: marks != nil && marks[i]})
@@ -147,7 +149,7 @@ func (s *session) executeMulti(t *transaction, args [][]byte) {
 	if s.abortPartial(t) {
 		return
 	}
-	t.token().giveTo(s, &data)
+	t.token().attachTo(s, &data)
 	call := s.client.Execute(data)
 	if output.IsArray(call.Reply) || call.Failure != "" {
 		s.recorder.logWholeDatabaseWrites(call)

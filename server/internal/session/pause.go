@@ -63,10 +63,10 @@ func (p *pause) endLocked() {
 	}
 }
 
-// remaining returns how long a command must wait if it is subject to pauses of kind least or stricter. ended is closed when the pause ends,
-// and is nil if no such pause is in effect. remains is the time until then, unless the pause is ended early or extended.
-func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.Duration) {
-	if p.kind.Load() < int32(least) {
+// remaining returns how long a command must wait if it is subject to pauses of kind minKind or stricter. ended is closed when the pause
+// ends, and is nil if no such pause is in effect. remains is the time until then, unless the pause is ended early or extended.
+func (p *pause) remaining(minKind pauseKind) (ended <-chan struct{}, remains time.Duration) {
+	if p.kind.Load() < int32(minKind) {
 		return nil, 0
 	}
 	p.mu.Lock()
@@ -75,7 +75,7 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 	if remains <= 0 {
 		p.endLocked()
 	}
-	if p.kind.Load() < int32(least) {
+	if p.kind.Load() < int32(minKind) {
 		return nil, 0
 	}
 	return p.ended, remains
@@ -88,14 +88,14 @@ func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	if noPause || s.subs.monitoring || s.replica.isReplica() {
 		return false
 	}
-	least := pauseAll
+	minKind := pauseAll
 	if s.mayReplicate(e, args) {
-		least = pauseWrites
+		minKind = pauseWrites
 	}
 	held := false
 	for _, p := range [...]*pause{&s.host.asleep, &s.host.paused} {
 		for !s.life.closing {
-			ended, left := p.remaining(least)
+			ended, left := p.remaining(minKind)
 			if ended == nil {
 				break
 			}
@@ -125,7 +125,7 @@ func (s *session) mayReplicate(e *commands.Info, args [][]byte) bool {
 }
 
 // parseTimeout parses a timeout in ms, or returns an error text.
-func parseTimeout(arg []byte) (ms int64, text string) {
+func parseTimeout(arg []byte) (ms int64, problem string) {
 	ms, ok := fsm.ParseInt(arg)
 	switch {
 	case !ok:

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-const batchArgs = 4 << 10 // the most arguments for which argRoom allocates storage
+const batchArgs = 4 << 10 // the maximum number of arguments for which argRoom allocates storage
 
 // argRoom is the storage for the argument lists of all commands of a batch, so that a command does not
 // allocate a list of its own.
@@ -41,13 +41,13 @@ func (s *session) execute(sent [][]byte) {
 	if len(sent) == 0 {
 		return
 	}
-	e, args, token, text := s.admit(sent)
+	e, args, token, problem := s.admit(sent)
 	if s.caching.next {
 		defer s.caching.endCommand(e)
 	}
-	if text != "" {
+	if problem != "" {
 		s.flushPending()
-		s.refuse(e, text)
+		s.refuse(e, problem)
 		s.flushLarge()
 		return
 	}
@@ -61,7 +61,8 @@ func (s *session) execute(sent [][]byte) {
 	if !e.Spec.Is(command.AllowSubscriber) {
 		s.subs.awaitPeers()
 	}
-	switch joins := s.host.rules[e.Index].hooks.joins; {
+	joins := s.host.rules[e.Index].hooks.joins
+	switch {
 	case s.multi.open && !e.Spec.Is(command.RunInMulti):
 		s.enqueue(e, args)
 	case s.replyMode.skip > 0:
@@ -69,7 +70,7 @@ func (s *session) execute(sent [][]byte) {
 		s.executeSilently(e, args, token)
 	case e.Route != commands.OnSession:
 		s.addCommand(e, args, token)
-	case joins == nil || !joins(s, e, args):
+	case joins == nil || !joins(s, e, args): // if joins returns true, it has already handled the command
 		s.flushPending()
 		s.runHandler(e, args, false)
 	}
@@ -95,7 +96,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
 	}
-	s.client.AppendPushes() // they may be the reply, as with SUBSCRIBE
+	s.client.AppendPushes() // pushed messages may serve as the reply, as with SUBSCRIBE
 	s.flushLarge()
 	s.batch.arrived = s.host.groups.Now()
 }
@@ -128,20 +129,20 @@ func (s *session) executeSilently(e *commands.Info, args [][]byte, t token) {
 }
 
 // refuse replies with an error to a command that is not executed.
-func (s *session) refuse(e *commands.Info, text string) {
-	failure := errs.ParseFailure(text)
+func (s *session) refuse(e *commands.Info, problem string) {
+	failure := errs.ParseFailure(problem)
 	s.client.NoteFailure(failure)
 	if e != nil {
 		e.Stats.Rejected.Add(1)
 	} else if s.node.Machine.Dialect().Server.ShortUnknown {
-		text = strings.TrimSuffix(text, errs.UnknownArgs)
+		problem = strings.TrimSuffix(problem, errs.UnknownArgs)
 	}
 	switch {
 	case e != nil && e.Spec.Is(command.RunQueue):
 		s.endMulti()
 		s.client.Unwatch()
-		if !isRedirection(text) {
-			text = errs.ExecRefused(text)
+		if !isRedirection(problem) {
+			problem = errs.ExecRefused(problem)
 		}
 	case s.multi.open:
 		s.multi.broken = true
@@ -150,11 +151,11 @@ func (s *session) refuse(e *commands.Info, text string) {
 	s.out.SetMark()
 	s.hangUpIfUnavailable(e, failure)
 	if s.recorder.reachesClient(failure) {
-		s.node.Stats.Errors.Add(text)
+		s.node.Stats.Errors.Add(problem)
 	}
 	if s.replyMode.answers() {
 		s.client.AppendPushes()
-		s.out.Error(text)
+		s.out.Error(problem)
 	}
 }
 
@@ -232,8 +233,8 @@ func (m *replyMode) answers() bool {
 	return !m.silent
 }
 
-// set applies the argument of CLIENT REPLY. replies says whether CLIENT REPLY itself gets a reply. ok is false if there is no such
-// mode.
+// set applies the argument of CLIENT REPLY. The result replies says whether CLIENT REPLY itself gets a reply. ok is false if there is no
+// such mode.
 func (m *replyMode) set(mode string) (replies, ok bool) {
 	switch strings.ToLower(mode) {
 	case "on":

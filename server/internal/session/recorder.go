@@ -56,9 +56,9 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 // countCalls counts calls whose replies follow the mark in the output. It updates the counters once per run of consecutive calls of the
 // same command.
 func (r *recorder) countCalls(calls []router.Call) {
-	figures := &r.node.Stats
-	threshold := figures.SlowThreshold()
-	needsReplies := r.out.Errors > 0 || figures.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
+	nodeStats := &r.node.Stats
+	threshold := nodeStats.SlowThreshold()
+	needsReplies := r.out.Errors > 0 || nodeStats.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
 	count, sum := 0, int64(0)
 	for i := range calls {
 		call := &calls[i]
@@ -71,7 +71,7 @@ func (r *recorder) countCalls(calls []router.Call) {
 			count++
 			sum += call.Took
 			needsReplies = needsReplies || call.Queue != nil
-			figures.AddDuration(call.Info, call.Took)
+			nodeStats.AddDuration(call.Info, call.Took)
 			if call.Took >= threshold {
 				r.recordSlow(call.Info, call.Args, call.Took)
 			}
@@ -119,16 +119,16 @@ func (r *recorder) countReplies(calls []router.Call, replies []byte) {
 
 // countTraffic records a command with its execution time and the size of its reply, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS.
 func (r *recorder) countTraffic(e *commands.Info, args [][]byte, ns int64, replyBytes int) {
-	figures := &r.node.Stats.Costs
+	costs := &r.node.Stats.Costs
 	cost := hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
-	r.addToLog(&figures.LargeRequests, cost.In, e, args)
-	r.addToLog(&figures.LargeReplies, cost.Out, e, args)
-	if figures.HotKeys.On() {
+	r.addToLog(&costs.LargeRequests, cost.In, e, args)
+	r.addToLog(&costs.LargeReplies, cost.Out, e, args)
+	if costs.HotKeys.On() {
 		keys, _ := e.Spec.AppendKeys(nil, args) // empty if the arguments are invalid
-		figures.HotKeys.Add(keys, cost)
+		costs.HotKeys.Add(keys, cost)
 	}
-	if figures.Slots.On() && r.status.profile().db == 0 {
-		figures.Slots.Add(e.Spec.SlotOf(args), cost)
+	if costs.Slots.On() && r.status.profile().db == 0 {
+		costs.Slots.Add(e.Spec.SlotOf(args), cost)
 	}
 }
 
@@ -180,13 +180,13 @@ func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
 	}
 }
 
-// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal: with attributes for programs, and as an
-// event. text is the error of the proposal, if there was one.
-func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
+// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal. It writes a structured log line, and announces
+// an event. problem is the error of the proposal, if there was one.
+func (r *recorder) logWholeDatabaseWrite(e *commands.Info, problem string) {
 	index := r.client.WroteAt(core.RootGroup)
 	outcome, where := slog.Uint64("index", index), fmt.Sprintf("in entry %d", index)
-	if text != "" {
-		outcome, where = slog.String("error", text), "with an error"
+	if problem != "" {
+		outcome, where = slog.String("error", problem), "with an error"
 	} else if r.node.ClusterMap().IsSpread() { // the members of each group log its entry
 		outcome, where = slog.Bool("spread", true), "in a spread cluster"
 	}
@@ -213,7 +213,7 @@ func (r *recorder) addToLog(l *stats.Slowlog, value int64, e *commands.Info, arg
 	}
 }
 
-// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data is shown
+// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data are shown
 // when they are accepted, so a script is shown before the commands that it calls. Redis needs the SkipMonitor flag for that; here the flag
 // has no effect.
 func (r *recorder) monitored(e *commands.Info, db int, args [][]byte) {

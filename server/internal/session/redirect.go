@@ -40,8 +40,8 @@ func slotGate(s *session, e *commands.Info, args [][]byte) string {
 		return errs.CrossSlot
 	}
 	if slot != command.NoSlot {
-		if text := s.redirector.redirection(slot, e, args); text != "" {
-			return text
+		if problem := s.redirector.redirection(slot, e, args); problem != "" {
+			return problem
 		}
 	}
 	if s.host.rules[e.Index].clusterRefusal != nil && !s.multi.open { // in a transaction, the error is among the replies of EXEC
@@ -51,8 +51,8 @@ func slotGate(s *session, e *commands.Info, args [][]byte) string {
 }
 
 // isRedirection reports whether an error is MOVED or CROSSSLOT. EXEC returns these unchanged, so that clients can act on them.
-func isRedirection(text string) bool {
-	return text == errs.CrossSlot || strings.HasPrefix(text, "MOVED ")
+func isRedirection(problem string) bool {
+	return problem == errs.CrossSlot || strings.HasPrefix(problem, "MOVED ")
 }
 
 // A redirector decides whether this node accepts the commands of a client in cluster mode, or sends the client to another node.
@@ -71,16 +71,16 @@ type redirector struct {
 type destination struct {
 	group   int
 	here    bool          // this node accepts the commands
-	leader  topology.Node // set unless here is
+	leader  topology.Node // valid if here is false
 	refusal string        // the error for the client if there is no leader
 }
 
 // destinations are decided once for a whole batch, using one cluster map. Otherwise the first write of a pipeline could be redirected and
 // the second one executed. The client would then retry the first one after the second.
 type destinations struct {
-	by      *clustermap.Map // nil before the first decision
-	checked bool            // the node has tried to refresh its map since by was set
-	decided []destination
+	batchMap *clustermap.Map // the map for this batch; nil before the first decision
+	checked  bool            // the node has tried to refresh its map since batchMap was set
+	decided  []destination
 
 	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
 	node  string
@@ -90,7 +90,7 @@ type destinations struct {
 
 // forget begins a new batch.
 func (d *destinations) forget() {
-	d.by = nil
+	d.batchMap = nil
 	d.checked = false
 	d.decided = d.decided[:0]
 }
@@ -115,26 +115,26 @@ func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
 
 // redirection returns "" if this node accepts a command for a slot. Otherwise it returns MOVED, or another error if there is no leader.
 func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) string {
-	all := &r.destinations
+	dests := &r.destinations
 	switch {
 	case r.node.Cluster() == nil:
 		return r.node.Start.Explain(errs.Loading)
-	case all.by == nil:
-		all.by = r.node.ClusterMap()
+	case dests.batchMap == nil:
+		dests.batchMap = r.node.ClusterMap()
 	}
-	number := all.by.Owner(slot).Number
-	i := slices.IndexFunc(all.decided, func(d destination) bool { return d.group == number })
-	if i >= 0 && all.decided[i].here {
+	number := dests.batchMap.Owner(slot).Number
+	i := slices.IndexFunc(dests.decided, func(d destination) bool { return d.group == number })
+	if i >= 0 && dests.decided[i].here {
 		return ""
 	}
 	if g := r.groups.Serving(number); g != nil && !g.Leads() && r.followerServes(e, args) {
 		return ""
 	}
 	if i < 0 {
-		i = len(all.decided)
-		all.decided = append(all.decided, r.findDestination(number))
+		i = len(dests.decided)
+		dests.decided = append(dests.decided, r.findDestination(number))
 	}
-	switch d := &all.decided[i]; {
+	switch d := &dests.decided[i]; {
 	case d.here:
 		r.client.Options.Led = true // the client expects the reads of a master, regardless of read-consistency
 		return ""
@@ -189,16 +189,16 @@ func (r *redirector) findDestination(number int) destination {
 // Nodes learn of a move at different times. With an outdated map, the new master would send a client back to the old one, which has just
 // sent it here. Clients follow only a few redirections, and do not pause between them.
 func (r *redirector) slotsHaveLeft(number int) bool {
-	all, c := &r.destinations, r.node.Cluster()
-	if !all.checked && c.Status(core.RootGroup).LeaderID != "" {
-		all.checked = true
+	dests, c := &r.destinations, r.node.Cluster()
+	if !dests.checked && c.Status(core.RootGroup).LeaderID != "" {
+		dests.checked = true
 		r.client.Delays.Ever = true
 		// If this fails, the node uses the map that it has.
 		_ = c.WaitLinearizable(r.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false)
 		r.client.Deadline.End()
 	}
-	now := r.node.ClusterMap().Group(number)
-	return now == nil || !all.by.Group(number).Slots.Minus(now.Slots).IsEmpty()
+	current := r.node.ClusterMap().Group(number)
+	return current == nil || !dests.batchMap.Group(number).Slots.Minus(current.Slots).IsEmpty()
 }
 
 // followerServes reports whether a follower accepts a command that has a slot. It accepts commands on shard channels, and reads after

@@ -13,7 +13,7 @@ import (
 type batchState struct {
 	request    *router.Request // consecutive commands on data that have not run yet
 	mixed      bool            // request may have both reads and writes
-	arrived    groups.Moment   // a moment after the commands arrived, and after the last command before request ran
+	arrived    groups.Moment   // later than both the commands' arrival and the end of the command that precedes request
 	argStorage argRoom         // storage for their arguments
 	inExec     bool            // EXEC is running the queued commands that have handlers
 	inOnce     bool            // the gates are checking the command that RAFT ONCE wraps
@@ -25,10 +25,10 @@ func (s *session) mixes(remember bool) bool {
 	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
 }
 
-// addCommand is addCall for a command that is not in a transaction.
+// addCommand adds a command that is not in a transaction to the request; see addCall.
 func (s *session) addCommand(e *commands.Info, args [][]byte, t token) {
 	call := s.client.NewCall(e, s.db, args, s.caching.remembers())
-	t.giveTo(s, &call)
+	t.attachTo(s, &call)
 	s.addCall(&call)
 }
 
@@ -71,7 +71,8 @@ func (s *session) flushPending() {
 	}
 }
 
-// hasRequest reports whether there is a request to run. It drops a request that follows a command that was not executed.
+// hasRequest reports whether there is a request to run. If an earlier command was abandoned, it drops the request and marks the session as
+// closing.
 func (s *session) hasRequest() bool {
 	if s.client.Delays.Abandoned() {
 		s.life.closing = true

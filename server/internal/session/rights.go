@@ -78,8 +78,8 @@ func (s *session) authorizeQueued(q *queued) {
 // AccessChanged disconnects sessions whose user was deleted, and subscribers whose user may no longer listen to their
 // channels. It is called under the machine's lock, so the time for comparing channels is limited. Subscribers that have not
 // been compared by then are disconnected too.
-func (h *Host) AccessChanged(earlier, now *fsm.Access) {
-	left := reviewLimit
+func (h *Host) AccessChanged(earlier, current *fsm.Access) {
+	budget := reviewLimit
 	keeps := map[*acl.User]bool{} // results of KeepsChannels for users that have changed
 	keepsChannels := func(u, was *acl.User) bool {
 		keep, known := keeps[u]
@@ -89,17 +89,17 @@ func (h *Host) AccessChanged(earlier, now *fsm.Access) {
 		}
 		return keep
 	}
-	for _, ss := range h.sessions.all() {
-		p := ss.status.shown.Load()
-		u := now.Users.Named(p.user)
+	for _, s := range h.sessions.all() {
+		p := s.status.shown.Load()
+		u := current.Users.Named(p.user)
 		gone := u == nil || u.Generation() != p.userGeneration
 		if !gone {
 			was := earlier.Users.Named(p.user)
-			gone = was != u && !keepsChannels(u, was) && listensBeyond(ss.subs.subscriber, u, &left)
+			gone = was != u && !keepsChannels(u, was) && hasForbiddenChannel(s.subs.subscriber, u, &budget)
 		}
-		if gone && !p.configuredUser && !ss.auth.changesUsers.Load() {
-			ss.life.ended.Store(true)
-			h.node.Go(ss.kill) // in the background, since a log entry is waiting
+		if gone && !p.configuredUser && !s.auth.changesUsers.Load() {
+			s.life.ended.Store(true)
+			h.node.Go(s.kill) // in the background, since a log entry is waiting
 		}
 	}
 }
@@ -107,15 +107,15 @@ func (h *Host) AccessChanged(earlier, now *fsm.Access) {
 // reviewLimit limits the work of comparing subscriptions with changed rules while a log entry waits. It corresponds to about two seconds.
 const reviewLimit acl.Budget = 100_000_000
 
-// listensBeyond reports whether a client has subscribed to a channel that u does not allow, or whether the budget left ran out before that
+// hasForbiddenChannel reports whether a client has subscribed to a channel that u does not allow, or whether the budget ran out before that
 // was known.
-func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
+func hasForbiddenChannel(s *pubsub.Subscriber, u *acl.User, budget *acl.Budget) bool {
 	for kind := range pubsub.Kinds {
 		if s.Len(kind) == 0 {
 			continue
 		}
-		beyond := func(name string) bool { return !u.AllowsChannel([]byte(name), kind == pubsub.Pattern, left) }
-		if s.Any(kind, beyond) {
+		forbidden := func(name string) bool { return !u.AllowsChannel([]byte(name), kind == pubsub.Pattern, budget) }
+		if s.Any(kind, forbidden) {
 			return true
 		}
 	}
@@ -125,12 +125,12 @@ func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 // reviewSubscriptions closes the session if its user changed while it was subscribing, and no longer allows the subscriptions.
 // AccessChanged may have run before they existed.
 func (s *session) reviewSubscriptions() {
-	now := s.node.Access()
-	if now == s.client.Rights.Access {
+	access := s.node.Access()
+	if access == s.client.Rights.Access {
 		return
 	}
-	u, left := now.Users.Named(s.client.Rights.User), reviewLimit // log entries wait for the subscriptions meanwhile
-	s.life.closing = s.life.closing || u == nil || listensBeyond(s.subs.subscriber, u, &left)
+	u, budget := access.Users.Named(s.client.Rights.User), reviewLimit // log entries wait for the subscriptions meanwhile
+	s.life.closing = s.life.closing || u == nil || hasForbiddenChannel(s.subs.subscriber, u, &budget)
 }
 
 // denied adds a denial to ACL LOG. An empty context defaults to the session's context.

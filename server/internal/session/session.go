@@ -81,7 +81,7 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 
 // reset gives the session the state of a new connection.
 func (s *session) reset() {
-	library := s.status.profile() // the client library stays the same
+	old := s.status.profile() // RESET keeps the client library's name, version and capabilities
 	s.endMulti()
 	s.client.Unwatch()
 	s.endMonitor()
@@ -90,12 +90,12 @@ func (s *session) reset() {
 	s.caching.untrack()
 	s.life.setResource(nil)
 	s.db = 0
-	s.client.Options = router.Options{Clustered: s.client.Options.Clustered, Redirects: library.redirects}
+	s.client.Options = router.Options{Clustered: s.client.Options.Clustered, Redirects: old.redirects}
 	s.waiter.noteLeadership()
 	s.replyMode.silent = false
 	s.replyMode.skip = 0
 	s.setProtocol(2)
-	s.status.shown.Store(&profile{resp: 2, libName: library.libName, libVersion: library.libVersion, redirects: library.redirects})
+	s.status.shown.Store(&profile{resp: 2, libName: old.libName, libVersion: old.libVersion, redirects: old.redirects})
 	s.auth.forgetUser()
 }
 

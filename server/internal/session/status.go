@@ -24,7 +24,7 @@ type status struct {
 	queued   atomic.Int32                  // number of commands in the transaction; -1 without one
 	executed atomic.Int64                  // number of commands; see recorder.publish
 
-	// Sizes in bytes, see clientFigures.
+	// Sizes in bytes; see clientFigures.
 	argBytes, multiBytes, replyRoom, replyPeak atomic.Int64
 
 	listsNodes atomic.Bool // the client has sent CLUSTER NODES

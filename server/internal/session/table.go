@@ -54,12 +54,12 @@ type Hooks struct {
 	StartsMessages bool
 	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	AbortsExec string
-	// Refusal returns the error for the client when a gate refuses the command with text.
-	Refusal func(text string) string
+	// Refusal returns the error for the client when a gate refuses the command with the error problem.
+	Refusal func(problem string) string
 }
 
-// NewTable returns the table of all commands, and their rules. own are the commands that the server declares. byName holds the handlers of
-// commands that package fsm declares, but that each node answers itself.
+// NewTable returns the table of all commands, and their rules. own holds the commands that the server declares. byName holds the handlers
+// of commands that package fsm declares, but that each node answers itself.
 func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, Rules, error) {
 	handlerOf := func(s *command.Spec) handler {
 		switch h := s.Handler.(type) {

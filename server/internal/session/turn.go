@@ -21,7 +21,7 @@ type driver struct {
 	unparsed bool // some commands were left when the session began to close
 
 	overdueUntil int64 // commands that start before this input offset arrived during a long wait; see router.Delays
-	refusedUntil int64 // commands before this offset arrived after a command whose refusal they share; 0 if there is no such command
+	refusedUntil int64 // commands before this offset followed a refused command, and get the same error; 0 if none was refused
 }
 
 // A stage says what a session does next when the event loop serves it again.
@@ -30,7 +30,7 @@ type stage uint8
 const (
 	idle      stage = iota // read the connection
 	hasRead                // run the commands that were read. The other connections of the round are read first
-	lingering              // likewise, once more commands have arrived; see linger
+	lingering              // run the commands that were read, as soon as more have arrived; see linger
 	inFlight               // resume a request that is waiting for a leader
 	answering              // send the replies. The other commands of the round run first
 )
@@ -48,9 +48,10 @@ func (d *driver) turn(w *eventloop.Worker) {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.turnLock.worker.Store(w)
-	at, turnEnds := s.turnLock.stage, false
+	resumeAt := s.turnLock.stage
+	turnEnds := false
 	s.turnLock.stage = idle
-	switch at {
+	switch resumeAt {
 	case idle:
 		d.received = false
 		d.more = false
@@ -64,7 +65,7 @@ func (d *driver) turn(w *eventloop.Worker) {
 	if turnEnds {
 		return
 	}
-	if at != hasRead {
+	if resumeAt != hasRead {
 		d.more = d.more && s.conn.RESP.ReceiveRest()
 		s.batch.arrived = s.host.groups.Now()
 	}
@@ -82,7 +83,7 @@ func (d *driver) deferTo(next stage) bool {
 	return true
 }
 
-// suspendAt ends the turn until something happens.
+// suspendAt ends the turn until an event arrives, or the session is resumed. The session then continues at stage next.
 func (d *driver) suspendAt(next stage) {
 	s := d.session
 	s.turnLock.stage = next
@@ -102,15 +103,19 @@ func (d *driver) serve() {
 		case err != nil:
 			s.life.closing = true
 		case len(batch) > 0:
-			if d.executeBatch(batch) {
+			turnEnds := d.executeBatch(batch)
+			if turnEnds {
 				return
 			}
 		case d.received:
 			s.status.active.Store(s.host.now.Load()) // part of a command may have arrived
 			s.events.Rearm(d.more)
 			return
-		case d.receive():
-			return
+		default:
+			deferred := d.receive()
+			if deferred {
+				return
+			}
 		}
 	}
 	if s.life.drains || s.conn.RESP.ExceededLimit() {
@@ -288,7 +293,7 @@ func (l *turnLock) unlock() {
 	l.mu.Unlock()
 }
 
-// tryLocked calls do for the Host, unless a worker holds the lock.
+// tryLocked calls do with the lock held, on behalf of the Host. It does nothing if a worker holds the lock, or the stage is not idle.
 func (l *turnLock) tryLocked(do func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()
@@ -298,5 +303,5 @@ func (l *turnLock) tryLocked(do func()) {
 	}
 }
 
-// busy reports whether a worker holds the lock.
+// busy reports whether a worker holds the lock, or the session is suspended between stages.
 func (l *turnLock) busy() bool { return l.served.Load() }

@@ -98,7 +98,8 @@ func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 	})
 	check := time.NewTicker(stallCheck)
 	defer check.Stop()
-	for arrivals := w.events.Arrivals(); ; read() {
+	arrivals := w.events.Arrivals()
+	for {
 		select {
 		case <-arrivals:
 		case <-check.C:
@@ -108,6 +109,7 @@ func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 		case <-stop:
 			return
 		}
+		read()
 	}
 }
 
@@ -120,14 +122,14 @@ func (s *session) repliesOverLimit(n int64) bool {
 	return over
 }
 
-// reportedFrom is the default hard limit of normal clients, which Redis does not have. With a lower limit the client gets no error, as in
-// Redis.
-const reportedFrom = 1 << 30
+// minReportedLimit is the lowest hard limit at which a client gets an error before it is disconnected. It equals the default limit of normal
+// clients, which are unlimited in Redis. With a lower limit the client gets no error, as in Redis.
+const minReportedLimit = 1 << 30
 
 // reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
 func (s *session) reportOverflow() {
 	hard := s.limit.current().Hard
-	if hard < reportedFrom {
+	if hard < minReportedLimit {
 		return
 	}
 	s.out.Free()
@@ -139,13 +141,13 @@ func (s *session) reportOverflow() {
 
 const (
 	drainQuiet = time.Second // silence after which a client is assumed to have sent everything
-	drainMost  = time.Minute
+	maxDrain   = time.Minute
 )
 
 // drainInput discards whatever the client sends after its last reply, so that the client gets to read that reply.
 func (s *session) drainInput() {
 	arrivals, quiet := s.events.Arrivals(), false
-	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < drainMost && !s.node.Stopping.Load(); {
+	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < maxDrain && !s.node.Stopping.Load(); {
 		select {
 		case <-arrivals:
 		case <-s.client.Deadline.Begin(drainQuiet).Done():

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// fields writes the pairs of a map.
+// fields writes the name-value pairs of a map reply.
 type fields struct{ reply.Sink }
 
 func (f fields) text(name, value string) {
@@ -22,10 +22,10 @@ func (f fields) number(name string, value int64) {
 // WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted per job.
 func (j *Job) WriteRedis(out reply.Sink) {
 	operation := "migrate"
-	busy := "send-bulk-and-stream"
+	runningState := "send-bulk-and-stream"
 	ended := int64(-1)
 	if j.Import {
-		operation, busy = "import", "accumulate-buffer"
+		operation, runningState = "import", "accumulate-buffer"
 	}
 	if !j.Running() {
 		ended = j.ended.UnixMilli()
@@ -37,7 +37,7 @@ func (j *Job) WriteRedis(out reply.Sink) {
 	f.text("source", j.Source)
 	f.text("dest", j.Target)
 	f.text("operation", operation)
-	f.text("state", [...]string{running: busy, succeeded: "completed", cancelled: "canceled", failed: "failed"}[j.state])
+	f.text("state", [...]string{running: runningState, succeeded: "completed", cancelled: "canceled", failed: "failed"}[j.state])
 	f.text("last_error", j.reason)
 	f.number("retries", 0)
 	f.number("create_time", j.created.UnixMilli())
@@ -49,10 +49,10 @@ func (j *Job) WriteRedis(out reply.Sink) {
 // WriteValkey writes the job as an element of CLUSTER GETSLOTMIGRATIONS. A move has neither a child process nor an output buffer.
 func (j *Job) WriteValkey(out reply.Sink) {
 	operation := "EXPORT"
-	busy := "replicating"
+	runningState := "replicating"
 	updated := max(j.created.Unix(), j.ended.Unix())
 	if j.Import {
-		operation, busy = "IMPORT", "receiving-snapshot"
+		operation, runningState = "IMPORT", "receiving-snapshot"
 	}
 	f := fields{out}
 	f.Map(12)
@@ -64,7 +64,7 @@ func (j *Job) WriteValkey(out reply.Sink) {
 	f.number("create_time", j.created.Unix())
 	f.number("last_update_time", updated)
 	f.number("last_ack_time", updated)
-	f.text("state", [...]string{running: busy, succeeded: "success", cancelled: "cancelled", failed: "failed"}[j.state])
+	f.text("state", [...]string{running: runningState, succeeded: "success", cancelled: "cancelled", failed: "failed"}[j.state])
 	f.text("message", j.reason)
 	f.number("cow_size", 0)
 	f.number("remaining_repl_size", 0)

@@ -53,7 +53,7 @@ func (j *Job) Pending(m *clustermap.Map) (set slots.Set) {
 // Running reports whether the job has no outcome yet.
 func (j *Job) Running() bool { return j.state == running }
 
-// update gives the job its outcome, if m has one.
+// update records the job's outcome, if m shows that the move has ended.
 func (j *Job) update(m *clustermap.Map, now time.Time) {
 	if !j.Running() || m.Epoch < j.Epoch {
 		return

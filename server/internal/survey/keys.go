@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// keyCount holds the figures of a copy that need the lock of its machine.
+// keyCount holds those statistics of a group's local copy that can only be read under its machine's lock.
 type keyCount struct {
 	known          bool
 	keys, expiring int

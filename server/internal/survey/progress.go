@@ -12,7 +12,8 @@ import (
 
 // This file measures the progress of moves, and of the backups that clients fetch.
 
-// moveTotal counts the slots that were planned to move since the cluster map last had no plan. The map lists only the slots that remain.
+// moveTotal counts the slots that were planned to move since the last time that no move was pending. The map lists only the slots that
+// remain.
 type moveTotal struct {
 	pending, total atomic.Int64
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// AskReport is the request for server.Server.HandleAsk that calls Answer.
+// AskReport is the request by which one node asks another for its report. server.Server.HandleAsk passes it to Answer.
 const AskReport = 'O'
 
 // A report is what a node says about itself. The node that asked passes the records on, including fields that it does not know.
@@ -31,7 +31,7 @@ func (s *Survey) report(ctx context.Context) report {
 	defer cancel()
 	counted := s.counter.start(s.Node, s.Groups)
 	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
-	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // before CheckReady, so that own_addr is not older than the confirmation
+	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // read first, so that own_addr is at least as recent as a confirmed move
 	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
 		r.Node["ready"] = flag(false)
@@ -59,7 +59,7 @@ func (s *Survey) report(ctx context.Context) report {
 	return r
 }
 
-// isMoving reports whether this node has a new address, which no leader of a group has confirmed yet.
+// isMoving reports whether this node has a new address, which the group's leader has not confirmed yet.
 func (s *Survey) isMoving(group int) bool {
 	c, ok := s.Node.Cluster().(core.MoveReporter)
 	return ok && c.Moving(group)

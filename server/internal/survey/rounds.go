@@ -25,7 +25,8 @@ func (r *rounds) join(collect func() []Line) []Line {
 		<-shared.done
 		return shared.lines
 	}
-	own, due := &round{done: make(chan struct{})}, r.began.Add(roundInterval)
+	own := &round{done: make(chan struct{})}
+	due := r.began.Add(roundInterval)
 	defer close(own.done)
 	r.next = own
 	r.mu.Unlock()

@@ -36,7 +36,7 @@ type Survey struct {
 	Groups  *groups.Set
 	Leaders *leaders.View
 	Health  *health.Checker
-	// Describe calls field for the figures of this node that other sections of INFO have too. It must not lock a machine.
+	// Describe calls field for each of this node's statistics that also appear in other sections of INFO. It must not lock a machine.
 	Describe func(field func(name, value string))
 
 	rounds    rounds
@@ -77,7 +77,7 @@ func (s *Survey) members() []core.Member {
 // askMissing adds the reports of the members that reports lacks. The report of a member that does not answer is empty.
 func (s *Survey) askMissing(ctx context.Context, members []core.Member, reports map[string]*report) {
 	var asking sync.WaitGroup
-	if len(reports) == 0 { // for the lag of nodes that run earlier versions, and for what the plans are waiting for
+	if len(reports) == 0 { // refresh the lag of nodes that run earlier versions, and what the plans are waiting for
 		asking.Go(panics.Guard(s.Node.Fatal, func() { s.Node.Cluster().AskMembers(ctx, core.RootGroup) }))
 	}
 	for _, m := range members {

@@ -14,7 +14,7 @@ const (
 
 var errNoCopy = errors.New("an answer continues others that this node does not have")
 
-// Answer answers a request from the node from. ctx ends when that node stops waiting for the answer.
+// Answer answers a request from another node, whose ID is passed as from. ctx ends when that node stops waiting for the answer.
 func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte, error) {
 	var q request
 	if err := q.decode(body); err != nil {
@@ -39,7 +39,7 @@ func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte
 // ask keeps a request open on another node, until ctx ends.
 func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 	q := request{open: openTime}
-	var next *subscriptions // collects the topics after answer.first; it replaces the copy when it is complete
+	var next *subscriptions // collects a full listing that spans several answers, and replaces p.heard once it is complete
 	for failed := false; ctx.Err() == nil; {
 		a, err := e.send(ctx, c, p.id, q)
 		if err == nil {
@@ -53,7 +53,8 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 			failed = true
 			q.open = 0
 		default:
-			if p.heard.Swap(nil) != nil {
+			previous := p.heard.Swap(nil)
+			if previous != nil {
 				e.log.Debug("the subscribers of a node are not counted any more", "node", p.id, "reason", err)
 			}
 			p.told.down()
@@ -76,7 +77,8 @@ func (e *Exchange) send(ctx context.Context, c Cluster, id string, q request) (*
 	return a, a.decode(body)
 }
 
-// hear updates the copy of the node's subscriptions with an answer. It returns the new value of next; see ask.
+// hear updates the copy of the node's subscriptions with an answer. next is the full listing that is being collected, or nil. hear returns
+// that listing while it is still incomplete, and nil otherwise.
 func (p *peer) hear(a *answer, next *subscriptions) (*subscriptions, error) {
 	if a.first {
 		next = newSubscriptions()

@@ -38,7 +38,7 @@ type Cluster interface {
 	Ask(ctx context.Context, id string, request []byte) ([]byte, error)
 }
 
-// Exchange exchanges subscriptions with the other nodes. New returns one. Its methods may be called from any goroutine.
+// Exchange exchanges subscriptions with the other nodes. Use New to create an Exchange. Its methods may be called from any goroutine.
 type Exchange struct {
 	// Fatal receives the panics of goroutines that the Exchange has started. If it is nil, the panic propagates. Set it before the first
 	// use.
@@ -175,7 +175,10 @@ func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, except []st
 
 // Any reports whether a client of another node has a subscription.
 func (e *Exchange) Any() bool {
-	return slices.ContainsFunc(*e.peers.Load(), func(p *peer) bool { s := p.heard.Load(); return s != nil && s.topics.Load() > 0 })
+	return slices.ContainsFunc(*e.peers.Load(), func(p *peer) bool {
+		s := p.heard.Load()
+		return s != nil && s.topics.Load() > 0
+	})
 }
 
 // Subscribers returns how many clients of the other nodes have subscribed to a name.

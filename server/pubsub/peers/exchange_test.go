@@ -304,7 +304,7 @@ func TestManyTopics(t *testing.T) {
 	for i := range 20_000 {
 		names = append(names, fmt.Sprintf("a channel with a name of some length %d", i))
 	}
-	a.subscribe(pubsub.Channel, append(names, strings.Repeat("x", longestName+1))...)
+	a.subscribe(pubsub.Channel, append(names, strings.Repeat("x", maxNameBytes+1))...)
 	if got := len(b.AppendNames(nil, pubsub.Channel)); got != len(names) {
 		t.Errorf("the other node knows %d channels, want %d", got, len(names))
 	}

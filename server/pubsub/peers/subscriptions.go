@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	copyBytes   = 128 << 20 // approximate memory of the copy of a node's subscriptions; further topics are not counted
-	topicBytes  = 64        // memory of a topic in a copy, without the name
-	patternCost = 5         // units of push.Budget for each pattern, in addition to the bytes that are compared
+	maxCopyBytes = 128 << 20 // approximate memory limit for the copy of a node's subscriptions; further topics are not counted
+	topicBytes   = 64        // memory of a topic in a copy, without the name
+	patternCost  = 5         // units of push.Budget for each pattern, in addition to the bytes that are compared
 )
 
 // subscriptions is a copy of another node's subscriptions.
@@ -32,7 +32,7 @@ func newSubscriptions() *subscriptions {
 	return s
 }
 
-// set sets the numbers of subscribers in an answer.
+// set stores the subscriber counts from an answer.
 func (s *subscriptions) set(topics []count) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +48,7 @@ func (s *subscriptions) set(topics []count) {
 		case c.subscribers == 0:
 		case known:
 			names[c.name] = c.subscribers
-		case s.bytes+size > copyBytes: // not counted
+		case s.bytes+size > maxCopyBytes: // not counted
 		default:
 			names[c.name] = c.subscribers
 			s.bytes += size

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	openTime    = 10 * time.Second // how long a request stays open if nothing changes
-	answerBytes = 32 << 10         // bytes of topics in an answer; the last topic may exceed it
-	maxChanged  = 100_000          // changed topics that are kept for a node; with more, it is told all topics
-	longestName = 64 << 10         // longer names are not sent, and not counted on other nodes
+	openTime     = 10 * time.Second // how long a request stays open if nothing changes
+	answerBytes  = 32 << 10         // bytes of topics in an answer; the last topic may exceed it
+	maxChanged   = 100_000          // changed topics that are kept for a node; with more, it is told all topics
+	maxNameBytes = 64 << 10         // longer names are not sent, and not counted on other nodes
 )
 
 // errAskAgain ends a request that a newer one has replaced, or after which the answers have to start over.
@@ -27,22 +27,23 @@ type topic struct {
 
 // teller tells one other node about this node's subscriptions, in the answers to its requests.
 type teller struct {
-	mu       sync.Mutex         // may be locked while the Hub is, but not the other way round
-	topics   map[topic]struct{} // topics that the node has yet to be told about; nil if it must be told about all of them
-	most     int                // the length of topics above which it is told all of them instead
-	first    bool               // the next answer starts a full listing of the topics
-	answers  uint64             // number of the last answer
-	last     uint64             // the same, or 0 if the next request must be answered with all topics
-	changes  uint64             // counts the changes of subscriptions
-	told     uint64             // the changes that the last answer and those before it contain
-	known    uint64             // the changes that the node has acknowledged
-	silent   bool               // it did not acknowledge changes in time, or is down
-	replaced chan struct{}      // closed by a newer request; nil if none is open
-	news     chan struct{}      // capacity 1; signals that there are topics to send
-	progress chan struct{}      // closed, and replaced, when known or silent changes
+	mu        sync.Mutex         // may be locked while the Hub is, but not the other way round
+	topics    map[topic]struct{} // topics that the node has yet to be told about; nil if it must be told about all of them
+	maxTopics int                // if topics grows beyond this size, the node gets a full listing instead
+	first     bool               // the next answer starts a full listing of the topics
+	answers   uint64             // number of the last answer
+	last      uint64             // equal to answers, or 0 if the next request must be answered with all topics
+	changes   uint64             // counts the changes of subscriptions
+	told      uint64             // the changes that the last answer and those before it contain
+	known     uint64             // the changes that the node has acknowledged
+	silent    bool               // it did not acknowledge changes in time, or is down
+	replaced  chan struct{}      // closed by a newer request; nil if none is open
+	news      chan struct{}      // capacity 1; signals that there are topics to send
+	progress  chan struct{}      // closed, and replaced, when known or silent changes
 }
 
-// newTeller returns a teller for a node that does not know any subscriptions yet. So there is a change that it has to learn.
+// newTeller returns a teller for a node that does not know any subscriptions yet. So changes starts at 1: the node still has to get its
+// first listing.
 func newTeller() *teller {
 	return &teller{changes: 1, news: make(chan struct{}, 1), progress: make(chan struct{})}
 }
@@ -56,7 +57,7 @@ func (t *teller) change(x topic) {
 		return
 	}
 	t.topics[x] = struct{}{}
-	if len(t.topics) > t.most {
+	if len(t.topics) > t.maxTopics {
 		t.forget()
 	}
 	signal(t.news)
@@ -152,16 +153,16 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 		return replaced
 	}
 	t.topics = map[topic]struct{}{}
-	t.most = maxChanged
+	t.maxTopics = maxChanged
 	t.first = true
 	t.last = 0
 	t.told = 0
 	t.known = 0
 	for kind := range pubsub.Kinds {
-		t.mu.Unlock() // the Hub may be locked only before this mutex; changes meanwhile are added to topics
+		t.mu.Unlock() // the Hub must not be locked while this mutex is held; changes in the meantime are added to topics
 		names := hub.Names(kind)
 		t.mu.Lock()
-		t.most += len(names)
+		t.maxTopics += len(names)
 		for _, name := range names {
 			if t.topics != nil {
 				t.topics[topic{kind, name}] = struct{}{}
@@ -208,9 +209,9 @@ func (t *teller) take(replaced chan struct{}) (*answer, error) {
 			break
 		}
 		delete(t.topics, x)
-		if len(x.name) <= longestName {
+		if len(x.name) <= maxNameBytes {
 			a.topics = append(a.topics, count{topic: x})
-			size += len(x.name) + 8
+			size += len(x.name) + 8 // plus an estimate for the kind, the length and the count
 		}
 	}
 	t.answers++

@@ -78,7 +78,8 @@ func (c *Conn) Auth(password string) error {
 		return nil
 	}
 	_, err := c.Do("AUTH", password)
-	if refusal := Error(""); errors.As(err, &refusal) && strings.Contains(string(refusal), "without any password") {
+	var refusal Error
+	if errors.As(err, &refusal) && strings.Contains(string(refusal), "without any password") {
 		return nil
 	}
 	return err

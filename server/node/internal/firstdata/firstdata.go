@@ -80,9 +80,9 @@ func (f *Loader) replacesClusterNode() bool {
 // those files. They may have been removed since, or replaced by this node's newest snapshot.
 func (f *Loader) checkRestored(origin *cluster.Origin) error {
 	path := f.options.Restore
-	now, err := originOf(path)
+	current, err := originOf(path)
 	gone := errors.Is(err, fs.ErrNotExist) || f.isOwnDump(path)
-	sameContent := origin != nil && err == nil && now.Digest == origin.Digest
+	sameContent := origin != nil && err == nil && current.Digest == origin.Digest
 	sameName := origin != nil && gone && path == origin.Name
 	if sameContent || sameName {
 		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out", "restore", path)
@@ -92,7 +92,8 @@ func (f *Loader) checkRestored(origin *cluster.Origin) error {
 		"leave out --restore to go on with that cluster, or choose an empty --dir for a new one", f.options.Config.Get("dir"), path)
 }
 
-// chooseDump returns dbfilename in the data directory, if the file is there and this node creates a cluster.
+// chooseDump returns the RDB file (dbfilename) in the data directory as the first data, if the file is there and this node creates a
+// cluster.
 func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	dir, name := f.options.Config.Get("dir"), f.options.Config.Get("dbfilename")
 	path, aof := filepath.Join(dir, name), findAOF(f.options.Config)
@@ -106,8 +107,8 @@ func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 			"stop Redis, and start once with --restore %s. For an empty cluster, move it out of the directory", aof, aof)
 	case missing && aof != "" && !s.Member:
 		f.log.Warn("the directory has an AOF of Redis, which is not loaded: to load it, start with --restore and an empty --dir", "aof", aof)
-	case missing:
-	case s.Member && f.isOwnDump(path):
+	case missing: // nothing to load
+	case s.Member && f.isOwnDump(path): // this node's own snapshot needs no warning
 	case s.Member:
 		f.log.Warn("the RDB file in the directory is not loaded, because this node has data of its cluster already. "+
 			"To create a new cluster from the file, start with --restore and an empty --dir", "file", path)
@@ -239,7 +240,7 @@ func (f *Loader) loadOptions() (o fsm.LoadOptions, err error) {
 // skipsLogged is the maximum number of skipped objects that are named in the log.
 const skipsLogged = 20
 
-// moduleData returns the function for fsm.LoadOptions.ModuleData.
+// moduleData returns the callback for fsm.LoadOptions.ModuleData, which logs the first few modules whose data is skipped.
 func (f *Loader) moduleData() func(module string) {
 	skipped := 0
 	return func(module string) {
@@ -250,7 +251,7 @@ func (f *Loader) moduleData() func(module string) {
 	}
 }
 
-// unsupported returns the function for fsm.LoadOptions.Unsupported.
+// unsupported returns the callback for fsm.LoadOptions.Unsupported. The callback fails the load, unless --restore-skip-unsupported is set.
 func (f *Loader) unsupported() func(reason error) error {
 	skipped := 0
 	return func(reason error) error {

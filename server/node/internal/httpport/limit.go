@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// connectionLimit limits the number of connections. To make room for a new one, it closes the one whose last request began or ended longest
-// ago. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would kill the node.
+// connectionLimit limits the number of connections. To make room for a new one, it closes the connection whose state has been unchanged the
+// longest. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would kill the node.
 type connectionLimit struct {
 	limit int
 

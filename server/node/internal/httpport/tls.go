@@ -9,8 +9,8 @@ import (
 )
 
 // withTLS returns a listener for HTTPS. Each handshake gets the current configuration, so that certificates can be renewed.
-func withTLS(l net.Listener, present func() *tls.Config) net.Listener {
-	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return present(), nil }})
+func withTLS(l net.Listener, current func() *tls.Config) net.Listener {
+	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 }
 
 // closeNow closes a connection without sending the TLS close_notify alert, which might wait for the client.

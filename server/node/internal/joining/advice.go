@@ -16,7 +16,7 @@ import (
 // setupAdvice says what the operator should change, on this node or on target, after joining has failed with err. It returns "" if there is
 // no advice.
 func setupAdvice(o *setup.Options, target string, err error) string {
-	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
+	const bindAdvice = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
 	var refusal client.Error
 	clientAdvice := joinAdvice(err)
 	wrongProtocol := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, client.ErrProtocol)
@@ -36,9 +36,9 @@ func setupAdvice(o *setup.Options, target string, err error) string {
 	case !errors.As(err, &refusal) && wrongProtocol:
 		return "check that the address has the port for clients, and not the cluster port; a TLS port needs tls-replication"
 	case errors.Is(err, errLoopbackMember):
-		return bind
+		return bindAdvice
 	case clientAdvice != "" && !setup.OnLoopback(target):
-		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bind, config.ClusterPortOffset, clientAdvice)
+		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bindAdvice, config.ClusterPortOffset, clientAdvice)
 	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, &refusal) && !setup.OnLoopback(target):
 		return "that node does not run, or listens only on a loopback address: " +
 			"start it with the lines `bind 0.0.0.0` and `cluster-secret SECRET` in its file"
@@ -49,7 +49,7 @@ func setupAdvice(o *setup.Options, target string, err error) string {
 
 // joinAdvice says what to do about an error reply at the client port. It returns "" if trying again may help.
 func joinAdvice(err error) string {
-	const port = "; or, if that node has another --raft-port, start this one with the same"
+	const portAdvice = "; or, if that node has another --raft-port, start this one with the same"
 	var refusal client.Error
 	if !errors.As(err, &refusal) {
 		return ""
@@ -57,11 +57,11 @@ func joinAdvice(err error) string {
 	code, _, _ := strings.Cut(string(refusal), " ")
 	switch code {
 	case "NOAUTH":
-		return "give the cluster's password with --masterauth" + port
+		return "give the cluster's password with --masterauth" + portAdvice
 	case "WRONGPASS":
-		return "give the cluster's present password with --masterauth" + port
+		return "give the cluster's present password with --masterauth" + portAdvice
 	case "DENIED":
-		return "that node is in protected mode; give its cluster a password with CONFIG SET requirepass" + port
+		return "that node is in protected mode; give its cluster a password with CONFIG SET requirepass" + portAdvice
 	case "ERR":
 		if isNotRedraft(err) {
 			return "this is not a redraft node; --join and replicaof need the client address of one. To migrate from Redis or Valkey, " +

@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
-// NewDiscovery returns cluster.Options.Discovery, which is nil without bootstrap-expect.
+// NewDiscovery returns the settings with which new nodes find each other and create a cluster, or nil without bootstrap-expect.
 func NewDiscovery(o *setup.Options) *cluster.Discovery {
 	c := o.Config
 	if c.Int("bootstrap-expect") == 0 {
@@ -69,8 +69,8 @@ func (n joinResolver) clusterAddresses(ctx context.Context) ([]string, error) {
 // resolve returns the cluster addresses of one target. If the name has both IPv4 and IPv6 addresses, only those in this node's own address
 // family are used, because a node may listen on only one family. If this node is known by a host name, IPv4 is used.
 func (n joinResolver) resolve(ctx context.Context, target string) ([]string, error) {
-	host, text, _ := net.SplitHostPort(target) // the parameter has been validated
-	port, err := strconv.ParseInt(text, 10, 32)
+	host, portText, _ := net.SplitHostPort(target) // the parameter has been validated
+	port, err := strconv.ParseInt(portText, 10, 32)
 	if err != nil {
 		return nil, fmt.Errorf("the port of %s is not a number", target)
 	}
@@ -81,7 +81,8 @@ func (n joinResolver) resolve(ctx context.Context, target string) ([]string, err
 	var addrs []string
 	for _, ip := range ips {
 		if preferred(ip) || !hasPreferred {
-			addrs = append(addrs, net.JoinHostPort(ip.Unmap().String(), strconv.FormatInt(cmp.Or(n.raftPort, port+config.ClusterPortOffset), 10)))
+			clusterPort := cmp.Or(n.raftPort, port+config.ClusterPortOffset)
+			addrs = append(addrs, net.JoinHostPort(ip.Unmap().String(), strconv.FormatInt(clusterPort, 10)))
 		}
 	}
 	return addrs, err

@@ -157,23 +157,23 @@ func noneIsRedraft(err error) bool {
 
 // find returns the cluster address of the member with the client address target, or of its leader.
 func (j *joiner) find(ctx context.Context, target string, ask cluster.AskFunc) (string, error) {
-	addr, atCluster := j.askClusterPort(ctx, target, ask)
-	if atCluster == nil || errors.Is(atCluster, ErrOwnAddress) {
-		return addr, atCluster
+	addr, clusterErr := j.askClusterPort(ctx, target, ask)
+	if clusterErr == nil || errors.Is(clusterErr, ErrOwnAddress) {
+		return addr, clusterErr
 	}
-	addr, asClient := j.askClient(ctx, target)
+	addr, clientErr := j.askClient(ctx, target)
 	var refusal client.Error
 	switch {
-	case asClient == nil && setup.IsRemote(target) && setup.OnLoopback(addr):
+	case clientErr == nil && setup.IsRemote(target) && setup.OnLoopback(addr):
 		return "", errLoopbackMember
-	case asClient == nil:
+	case clientErr == nil:
 		return addr, checkSecret(ctx, addr, ask)
-	case errors.As(asClient, &refusal) && !errors.Is(atCluster, errNoClusterPort) && !isNotRedraft(asClient):
-		return "", atCluster // the refusal, such as NOAUTH, would not matter if the cluster port accepted this node
-	case errors.As(asClient, &refusal):
-		return "", fmt.Errorf("%w (%w)", asClient, atCluster)
+	case errors.As(clientErr, &refusal) && !errors.Is(clusterErr, errNoClusterPort) && !isNotRedraft(clientErr):
+		return "", clusterErr // the refusal, such as NOAUTH, would not matter if the cluster port accepted this node
+	case errors.As(clientErr, &refusal):
+		return "", fmt.Errorf("%w (%w)", clientErr, clusterErr)
 	default: // nobody listens at the client port, so that was not the cluster port of this member
-		return "", asClient
+		return "", clientErr
 	}
 }
 
@@ -190,8 +190,8 @@ func checkSecret(ctx context.Context, addr string, ask cluster.AskFunc) error {
 // askClusterPort tries the cluster ports that a member may have. It returns the cluster address of the member whose client
 // address is target.
 func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.AskFunc) (string, error) {
-	host, text, err := net.SplitHostPort(target)
-	port, _ := strconv.Atoi(text) // the parameter has been validated
+	host, portText, err := net.SplitHostPort(target)
+	port, _ := strconv.Atoi(portText) // the parameter has been validated
 	if err != nil {
 		return "", err
 	}
@@ -199,16 +199,17 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 	if j.raftPort != 0 && j.raftPort != ports[0] {
 		ports = append(ports, j.raftPort)
 	}
-	failure, refusal := errNoClusterPort, error(nil)
+	failure := errNoClusterPort
+	var refusal error // takes precedence over failure
 	for _, p := range ports {
 		addr := net.JoinHostPort(host, strconv.FormatInt(p, 10))
 		ctx, cancel := context.WithTimeout(ctx, Timeout)
 		announced, err := ask(ctx, addr)
 		cancel()
 		switch {
-		case err == nil && strings.HasSuffix(announced, ":"+text):
+		case err == nil && strings.HasSuffix(announced, ":"+portText):
 			return addr, nil
-		case errors.Is(err, link.ErrSelf) && strings.HasSuffix(j.options.Addresses.Client, ":"+text):
+		case errors.Is(err, link.ErrSelf) && strings.HasSuffix(j.options.Addresses.Client, ":"+portText):
 			return "", ErrOwnAddress
 		case errors.Is(err, link.ErrSecret):
 			refusal = err

@@ -16,8 +16,8 @@ type Wait struct {
 	reason atomic.Pointer[string]
 }
 
-// Set implements cluster.Options.OnWait. Anybody may read the reason without a password, so it includes no text from cause, which contains
-// addresses and the replies of other servers.
+// Set records the reason, or clears it if what is empty. It implements cluster.Options.OnWait. Anybody may read the reason without a
+// password, so it includes no text from cause, which contains addresses and the replies of other servers.
 func (w *Wait) Set(what string, cause error) {
 	if what == "" {
 		w.reason.Store(nil)

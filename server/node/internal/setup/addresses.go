@@ -20,7 +20,7 @@ type Addresses struct {
 	Client    string // where clients reach it
 }
 
-// skipMissing returns bound without the optional addresses at its front on which the node cannot listen. It always keeps the last address,
+// skipMissing drops leading optional addresses from bound, as long as the node cannot listen on them. It always keeps the last address,
 // because the cluster port needs one.
 func (o *Options) skipMissing(bound []bind.Address) []bind.Address {
 	listen := new(net.ListenConfig).Listen
@@ -60,18 +60,18 @@ func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	if !isLoopback(host) && len(o.Secret) == 0 && !c.Bool("tls-cluster") {
 		return Addresses{}, missingSecret(o)
 	}
-	known := c.Get("announce-host")
+	announced := c.Get("announce-host")
 	switch {
-	case known != "":
+	case announced != "":
 	case isWildcard(host):
 		// A member keeps its address family, because the others may not be able to reach it in the other family.
 		last, _, _ := net.SplitHostPort(datadir.LastAddr(c.Get("dir")))
-		known = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(last), onlyFamily(bound)))
+		announced = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(last), onlyFamily(bound)))
 	default:
-		known = host
+		announced = host
 	}
-	at := func(host string, port int64) string { return net.JoinHostPort(host, strconv.FormatInt(port, 10)) }
-	return Addresses{Listen: at(host, nodePort), Advertise: at(known, nodePort), Client: at(known, port)}, nil
+	joinPort := func(host string, port int64) string { return net.JoinHostPort(host, strconv.FormatInt(port, 10)) }
+	return Addresses{Listen: joinPort(host, nodePort), Advertise: joinPort(announced, nodePort), Client: joinPort(announced, port)}, nil
 }
 
 // checkPlainPort returns an error if plain-port conflicts with the other options.

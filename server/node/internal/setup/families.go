@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
-// chooseFamilies sets ListenNetwork. If the first address of bind is a wildcard, the cluster port opens the families of all wildcards in bind.
+// chooseFamilies sets ListenNetwork. If the first address of bind is a wildcard, the cluster port listens in every address family for which
+// bind has a wildcard.
 //
 // Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and closing
 // that family would cut the member off. In that case chooseFamilies opens both, and sets BindWarning.
@@ -24,7 +25,7 @@ func (o *Options) chooseFamilies(bound []bind.Address) {
 	o.BindWarning = fmt.Sprintf("bind opens only IPv%s, which may not reach this node at %s, so the node listens on both IPv4 and IPv6: "+
 		"set bind to `0.0.0.0 ::`, or announce-host to an IPv%[1]s address", family, announced)
 
-	wasDualStack := !strings.HasSuffix(bound[0].Word, "*") // with a star, that applied only to the cluster port
+	wasDualStack := !strings.HasSuffix(bound[0].Word, "*") // with a star, only the cluster port used to open both families
 	isListed := slices.ContainsFunc(bound, func(a bind.Address) bool { return a.Host == announced })
 	if wasDualStack && !isListed {
 		otherWildcard := map[bind.Family]string{bind.IPv4: "-::*", bind.IPv6: "-*"}[family]

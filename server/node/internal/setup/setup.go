@@ -25,7 +25,7 @@ type Network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Options are the settings for one start of a node. node.Options explains them.
+// Options are the settings for one start of a node. They are documented at node.Options.
 type Options struct {
 	Config          *config.Config // belongs to this start
 	ConfigFile      string
