@@ -52,6 +52,7 @@ func measureRestart(o *options, c *cluster) error {
 		for _, n := range c.nodes {
 			if err := n.Start(); err != nil {
 				failed = err
+				return
 			}
 		}
 		failed = await(time.Minute, func() error {
