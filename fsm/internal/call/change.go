@@ -19,14 +19,14 @@ func (ctx *Context) Touched(key []byte) {
 	ctx.TouchedIn(ctx.DBNumber, key)
 }
 
-// TouchedN is Touched for a command whose changes of a key Redis counts as n. If n is 0, the key still counts as written.
+// TouchedN is Touched for a command that Redis counts as n changes to the key. If n is 0, the key still counts as written.
 func (ctx *Context) TouchedN(key []byte, n int) {
 	ctx.Touched(key)
 	ctx.Result.Changes += uint64(n) - 1
 }
 
-// TouchedNCompat is TouchedN for commands whose n changes count one by one below LevelAllWork. There it remembers the key
-// n times, because what is remembered is replicated state.
+// TouchedNCompat is like TouchedN, but below LevelAllWork it records the key n times instead of once, as older versions did.
+// That matters because the recorded changes are replicated state.
 func (ctx *Context) TouchedNCompat(key []byte, n int) {
 	ctx.TouchedN(key, n)
 	if ctx.State.Level < LevelAllWork {

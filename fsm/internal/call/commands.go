@@ -12,8 +12,9 @@ import (
 // hold.
 const LongWord = 32 << 10
 
-// Commands collects commands while one command runs. It is changefeed.Commands without copies of long words, which could exhaust the memory
-// of every node at the same entry. So a word of LongWord bytes or more must not change until the running command has ended.
+// Commands collects commands while one command runs. It is like changefeed.Commands, but does not copy long words, because the copies
+// could exhaust the memory of every node at the same entry. So a word of LongWord bytes or more must not change until the running
+// command has ended.
 type Commands struct {
 	encoded   []byte   // as in changefeed.Commands, but a long word has only its length
 	long      [][]byte // the long words

@@ -27,7 +27,7 @@ func (ctx *Context) HasPassed(at int64) bool {
 	return at <= ctx.Now && !(ctx.copiesOtherServer() && at > 0)
 }
 
-// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 if the command FindsExpired, so that
+// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 if FindsExpired is true, so that
 // no field has expired; see value.Hash.HideExpired.
 func (ctx *Context) FieldExpiryTime() int64 {
 	if ctx.FindsExpired() {

@@ -22,30 +22,30 @@ func (ctx *Context) SpendSample(n, count int) {
 	}
 }
 
-// DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if all are listed first.
+// DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if the elements are listed first.
 func (ctx *Context) DrawsFromList(n, count int) bool {
 	return ctx.TakesAllSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
 }
 
-// ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). with is set
+// ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). hasWord is set
 // if the word was given. If the arguments are invalid, ParseDraw answers with an error.
-func (ctx *Context) ParseDraw(word string) (count int64, with, ok bool) {
+func (ctx *Context) ParseDraw(word string) (count int64, hasWord, ok bool) {
 	count, ok = ctx.Integer(ctx.Args[2])
 	if !ok {
 		return 0, false, false
 	}
-	with = len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], word)
+	hasWord = len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], word)
 	switch {
 	case count == math.MinInt64:
 		ctx.Out.Error(ErrBetween(-math.MaxInt64, math.MaxInt64))
-	case len(ctx.Args) > 4 || len(ctx.Args) == 4 && !with:
+	case len(ctx.Args) > 4 || len(ctx.Args) == 4 && !hasWord:
 		ctx.Out.Error(ErrSyntax)
-	case with && max(count, -count) > math.MaxInt64/2:
+	case hasWord && max(count, -count) > math.MaxInt64/2:
 		ctx.Out.Error(ErrOutOfRange)
 	case count < -MostDrawn:
 		ctx.Out.Error(ErrManyDrawn(ctx, -count))
 	default:
-		return count, with, true
+		return count, hasWord, true
 	}
 	return 0, false, false
 }

@@ -33,11 +33,11 @@ func KeyOfEffect(table *command.Table, args [][]byte) (key []byte, spec *command
 	if found != command.Found || !spec.Accepts(len(args)) || len(spec.Keys) != 1 || !HasEffects(spec) {
 		return nil, nil, false
 	}
-	names := 0
+	keyCount := 0
 	spec.EachKey(args, func(name []byte, channel bool) {
 		key = name
 		ok = !channel
-		names++
+		keyCount++
 	})
-	return key, spec, ok && names == 1
+	return key, spec, ok && keyCount == 1
 }

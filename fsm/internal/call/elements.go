@@ -40,7 +40,7 @@ type pieceSink interface {
 	BulkPieces(size int, pieces iter.Seq[[]byte])
 }
 
-// AnswerRange answers with the bytes of s from an offset up to, but not including, another. The caller counts the work.
+// AnswerRange answers with the bytes of s in the range [from, to). The caller counts the work.
 func (ctx *Context) AnswerRange(s value.String, from, to int) {
 	if s.Paged == nil {
 		ctx.Out.Bulk(s.Flat[from:to])

@@ -36,7 +36,7 @@ const (
 	ErrTimeoutRange    = "ERR timeout is out of range"
 )
 
-// errManyWait returns ErrManyWait, from LevelSizes on with the size of the command.
+// errManyWait returns ErrManyWait. From LevelSizes on, it appends the size of the command.
 func (ctx *Context) errManyWait(keys int) string {
 	if !ctx.TakesAllSizes() {
 		return ErrManyWait
@@ -64,8 +64,8 @@ func ErrArity(name string) string {
 }
 
 // ErrBetween is the error for an integer out of range.
-func ErrBetween(least, most int64) string {
-	return fmt.Sprintf("ERR value is out of range, value must between %d and %d", least, most)
+func ErrBetween(low, high int64) string {
+	return fmt.Sprintf("ERR value is out of range, value must between %d and %d", low, high)
 }
 
 // ErrExpire is the error for a deadline that is too large.
@@ -75,9 +75,9 @@ func ErrExpire(name string) string {
 
 // ErrSubcommand is the error for invalid arguments of a subcommand.
 func ErrSubcommand(ctx *Context) string {
-	const most = 128 // bytes of what the client wrote
+	const maxQuoted = 128 // bytes of what the client wrote
 	word := Quoted(ctx.Args[1])
-	return "ERR unknown subcommand or wrong number of arguments for '" + word[:min(len(word), most)] +
+	return "ERR unknown subcommand or wrong number of arguments for '" + word[:min(len(word), maxQuoted)] +
 		"'. Try " + strings.ToUpper(string(ctx.Args[0])) + " HELP."
 }
 

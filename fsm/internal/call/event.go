@@ -2,7 +2,7 @@ package call
 
 import "github.com/redraftdb/redraft/fsm/keyspace"
 
-// EventClass is a class of keyspace events. The letters are those of notify-keyspace-events.
+// EventClass is a class of keyspace events. Its value is the class's letter in notify-keyspace-events.
 type EventClass byte
 
 // The classes of events.
@@ -42,8 +42,8 @@ func (ctx *Context) NotifyIfEmpty(key []byte, length int) {
 	}
 }
 
-// An OldValue describes a value that a command is about to replace, for Overwritten. It is zero if there is none, or if nobody observes
-// events. So it differs between nodes, and nothing but events may depend on it.
+// An OldValue describes a value that a command is about to replace, for Overwritten. It is zero if the key does not exist, or if nobody
+// observes events. So it differs between nodes, and nothing but events may depend on it.
 type OldValue struct {
 	exists bool
 	typ    string

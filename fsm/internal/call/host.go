@@ -13,7 +13,7 @@ type Host interface {
 	KeyChanged(db int, key []byte, how Change)
 	// FieldsExpired announces and counts expired fields that the command has deleted before any change of its own. Replicas get HDEL.
 	FieldsExpired(db int, key []byte, fields [][]byte)
-	// CountExpiredField counts a field whose new deadline has passed, or an expired one that is overwritten, for INFO.
+	// CountExpiredField counts a field whose new deadline has passed, or an expired field that is overwritten, for INFO.
 	CountExpiredField()
 	// RepeatChange remembers the last change n more times; see Context.TouchedNCompat.
 	RepeatChange(n int)

@@ -5,8 +5,8 @@ import "github.com/redraftdb/redraft/fsm/reply"
 // IndexHooks are the command.Spec.Hooks of a command that names a search index. Each function may be nil.
 type IndexHooks struct {
 	SlotHooks
-	// Merge writes the reply to a query from the partial results of all groups, or an error if that needs more than work units. It may
-	// modify results.
+	// Merge writes the reply to a query from the partial results of all groups, or an error if merging needs more units of work than
+	// the argument work allows. It may modify results.
 	Merge  func(args, results [][]byte, out reply.Sink, work int64)
 	Cursor CursorOption
 	// DeletesKeys reports whether the last argument asks to delete the keys of the index.

@@ -10,7 +10,7 @@ import "github.com/redraftdb/redraft/snapshot"
 const (
 	// LevelBoundedWork limits the work of a command, and of an entry.
 	LevelBoundedWork = 1
-	// LevelAllWork also counts work that LevelBoundedWork does not count, such as that on the rules of users. The limit for an
+	// LevelAllWork also counts work that LevelBoundedWork does not count, such as checking ACL rules. The limit for an
 	// entry is lower, so that clients do not wait for several expensive commands of others. Scripts calculate powers, sines and
 	// the like with package elementary. All changes of a key by one command are remembered as one change.
 	LevelAllWork = 2
@@ -38,7 +38,7 @@ const (
 	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/internal/settings/levels.go), and the limit of an entry
 	//     does not. The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts the long
 	//     strings that its patterns lead to, and limits the result of several GET patterns.
-	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (package uploads).
+	//   - Any write may come in parts. The parts name its class, and the last item names the watched keys (package uploads).
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
 	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
@@ -66,7 +66,7 @@ const (
 	//     sum of an entry's replies to JSON reads and queries.
 	//   - The records of the change feed identify their history (changefeed.History).
 	//   - The change feed records what one command does to many elements as several changes (Sent.Early).
-	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for those of many members.
+	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for the copies of many members.
 	//   - A write in parts also needs room for the copies that the change feed makes (package uploads).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	LevelProduction = 12
@@ -82,5 +82,5 @@ func (ctx *Context) HasRedis8() bool { return ctx.State.Level >= LevelRedis8 }
 
 // AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
 func (ctx *Context) AcceptsVersion(payload []byte) bool {
-	return ctx.State.Level >= 4 || snapshot.PayloadVersion(payload) <= snapshot.Version
+	return ctx.State.Level >= LevelMigration || snapshot.PayloadVersion(payload) <= snapshot.Version
 }

@@ -8,7 +8,7 @@ import (
 
 // Access says how lookups treat expired keys, and how they update the access words by which eviction chooses its victims.
 type Access struct {
-	Time    keyspace.Access // of keys that the command uses
+	Time    keyspace.Access // the access word for keys that the command uses
 	Random  random.Source   // for the LFU counter, on which no answer depends
 	NoTouch bool            // the command leaves access times as they are
 

@@ -56,14 +56,15 @@ func (p *Parameters) AccessedAt(ms int64) keyspace.Access {
 	return keyspace.AccessedAt(ms, p.Eviction.Policy.LFU())
 }
 
-// StreamRDBVersion returns the version of the payloads in the stream: rdb-version, or a lower one if repl-redis-version cannot read that.
+// StreamRDBVersion returns the version of the payloads in the replication stream: rdb-version, or a lower version if the Redis named by
+// repl-redis-version cannot read it.
 func (p *Parameters) StreamRDBVersion() int {
-	const ofRedis62, ofRedis70 = 9, 10
+	const rdbRedis62, rdbRedis70 = 9, 10
 	switch {
 	case p.ReplicaVersion < Redis70:
-		return ofRedis62
+		return rdbRedis62
 	case p.ReplicaVersion < Redis74:
-		return min(p.RDBVersion, ofRedis70)
+		return min(p.RDBVersion, rdbRedis70)
 	case p.ReplicaVersion < Redis86 && p.RDBVersion == snapshot.VersionProducers:
 		return snapshot.VersionFieldDeadlines
 	}
@@ -85,8 +86,8 @@ func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
 	return p.RDBVersion
 }
 
-// DumpVersionOfStream returns the version of the payload of DUMP for a stream. While rdb-version was never set, it is the lowest one that
-// keeps all that commands can see.
+// DumpVersionOfStream returns the version of the payload of DUMP for a stream. Unless rdb-version has been set, it is the lowest
+// version that keeps everything that commands can see.
 func (p *Parameters) DumpVersionOfStream(s *stream.Stream) int {
 	switch {
 	case p.RDBVersionSet:

@@ -24,7 +24,7 @@ import (
 // What is sent for a command is a format. All nodes must produce the same bytes, so a change needs a feature level. Sending costs no
 // work (work.go): a command has the same result whether the cluster has replicas or not. replication.MaxEntryBytes limits it instead.
 
-// A Replicator sends a command to the replicas. It is called after the handler, if that has changed something. It must not change
+// A Replicator sends a command to the replicas. It is called after the handler, if the handler has changed something. It must not change
 // anything itself, so it does not use the lookup methods of the context.
 type Replicator func(ctx *Context)
 
@@ -32,7 +32,7 @@ type Replicator func(ctx *Context)
 type Sent struct {
 	Wanted   bool
 	Whole    bool     // the values of the command's keys take the place of the commands
-	Commands Commands // that are not recorded yet
+	Commands Commands // the commands that are not recorded yet
 	// Early takes the commands whenever many have accumulated, so that they need not be in memory at once. It is nil below LevelProduction.
 	Early EarlyRecorder
 
@@ -64,7 +64,7 @@ func (s *Sent) add(ctx *Context, name string, args [][]byte) (size int) {
 // Sends reports whether anybody gets what the command sends. If not, a handler need not prepare it.
 func (st *State) Sends() bool { return st.Sent.Wanted || st.Replicating() }
 
-// Send sends a command for the selected database to the replicas and to the change feed, as far as they are on. A long argument must not
+// Send sends a command for the selected database to the replicas and to the change feed, whichever of them is on. A long argument must not
 // change until the running command has ended; see Commands.
 func (ctx *Context) Send(name string, args ...[]byte) {
 	sent := &ctx.State.Sent
@@ -111,7 +111,8 @@ func KeyAndElements(key []byte, elements []value.Value) [][]byte {
 // ChangeFeed is the version that Receivers yields for the change feed. It is above every version of Redis.
 const ChangeFeed = math.MaxInt
 
-// Receivers yields the version of Redis of each receiver: the replicas, and the change feed. What the loop sends reaches only that receiver.
+// Receivers yields the version of Redis of each receiver: the replicas, and the change feed. What the loop body sends reaches only that
+// receiver.
 func (ctx *Context) Receivers() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		sent := &ctx.State.Sent

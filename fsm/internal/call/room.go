@@ -24,7 +24,7 @@ func (ctx *Context) GrowWorkingMemory(from, to int64) {
 // KeepReply is GrowWorkingMemory for a reply of roughly the given size, which the command has not begun to write. The replies of an entry or
 // a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
 //
-// All nodes must call KeepReply alike, even those that discard the reply.
+// All nodes must make the same calls to KeepReply, even those that discard the reply.
 func (ctx *Context) KeepReply(bytes int64) {
 	l, ok := ctx.Host.(Limiter)
 	if !ok || ctx.Scripted {

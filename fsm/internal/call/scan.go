@@ -87,7 +87,7 @@ func (ctx *Context) ParseCursor(arg []byte) (uint64, bool) {
 
 // Cursor parses the cursor of a scan. It does not copy a long argument.
 func Cursor(arg []byte) (uint64, bool) {
-	const digits = 20 // of the largest cursor
+	const digits = 20 // the length of the largest cursor; only zeros may precede that many digits
 	zeros := max(0, len(arg)-digits)
 	n, err := strconv.ParseUint(string(arg[zeros:]), 10, 64)
 	return n, err == nil && len(bytes.TrimLeft(arg[:zeros], "0")) == 0
@@ -108,12 +108,12 @@ func (ctx *Context) ScanPairs(namesOnly string, open func(key []byte) (scan Scan
 	if !ok {
 		return
 	}
-	scan, there, ok := open(ctx.Args[1])
+	scan, exists, ok := open(ctx.Args[1])
 	if !ok {
 		return
 	}
 	var o ScanOptions
-	if there { // as in Redis, options are not checked for a key that does not exist
+	if exists { // as in Redis, options are not checked for a key that does not exist
 		o, ok = ctx.parseScan(ctx.Args[3:], false, namesOnly)
 		if !ok {
 			return
@@ -121,7 +121,7 @@ func (ctx *Context) ScanPairs(namesOnly string, open func(key []byte) (scan Scan
 	}
 	var found []value.Value
 	next := uint32(0)
-	if there && cursor <= math.MaxUint32 {
+	if exists && cursor <= math.MaxUint32 {
 		next = scan(uint32(cursor), o.Count, func(name value.Value, rest ...value.Value) {
 			ctx.Visit(name)
 			if o.namesOnly {

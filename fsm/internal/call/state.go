@@ -12,7 +12,7 @@ type State struct {
 	Databases   []*keyspace.Database
 	Clock       int64              // the last entry's timestamp, ms since the epoch
 	Level       uint64             // the feature level; see level.go
-	Seed        uint64             // of all hashes: that of the first entry, or 0 before there is one
+	Seed        uint64             // seeds all hash functions; taken from the first entry, and 0 before that
 	Blocked     *blocked.Commands  // the blocking commands that wait
 	Replication replication.Stream // for replicas that are Redis servers
 	Sent        Sent               // not replicated

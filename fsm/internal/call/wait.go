@@ -18,7 +18,7 @@ type Waiting struct {
 	Origin *logitem.Origin // the client that may wait; nil if the command must not wait
 	Ready  []byte          // for a command that has waited: the key that is ready
 	Served bool            // the key had something for the command
-	Retry  int64           // if it had not: when time alone changes that, in ms since the epoch; 0 for never
+	Retry  int64           // if not Served: when to try again even if the key is unchanged, in ms since the epoch; 0 for never
 }
 
 // A Reader is a command that waits and changes no data, such as XREAD BLOCK. Only the client's node knows of it; see Host.Follow.
@@ -100,7 +100,7 @@ func (ctx *Context) Block(w Wait) {
 // Timeout parses a timeout in seconds and returns it in ms. If that is not possible, it answers with an error.
 func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
 	if ctx.Waiting.Ready != nil {
-		return 0, true // the command has its deadline, and must not fail because the clock or redis-version has changed
+		return 0, true // the command already has its deadline, and must not fail because the clock or redis-version has changed
 	}
 	ranged := ctx.Dialect().Collections.TimeoutRange
 	seconds, numeric := number.ParseFloat(arg)
@@ -113,7 +113,7 @@ func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
 		ctx.Out.Error(errTimeout)
 	case ranged && ceiling >= float64(math.MaxInt64-ctx.Now):
 		ctx.Out.Error(ErrTimeoutRange)
-	case ceiling < 0 || ceiling >= 1<<63: // Redis has -2^63 where the conversion overflows
+	case ceiling < 0 || ceiling >= 1<<63: // Redis gets -2^63 when the conversion overflows
 		ctx.Out.Error(ErrTimeoutNegative)
 	default:
 		return int64(ceiling), true

@@ -21,7 +21,7 @@ const (
 	BytesPerUnit  = 64 // bytes that are copied or compared in a unit
 	DigitsPerUnit = 8  // digits of a long number that are parsed in a unit
 
-	// The work, in units, of
+	// The cost of common operations, in units.
 	WorkCommand = 10 // any command
 	WorkWord    = 8  // each of its arguments, because a key or a member is looked up
 	WorkVisit   = 4  // visiting an element in order, and answering with it
@@ -75,8 +75,8 @@ func (m *Meter) Supervise(s Supervisor) {
 	m.watch = supervision{supervisor: s, began: m.Budget, askBelow: max(0, m.Budget-askEvery)}
 }
 
-// Within runs task, and stops it before it counts more than limit units. Then it returns false, and the command goes on. The work also counts
-// for Budget, whose renewal does not extend the limit. Calls must not be nested.
+// Within runs task, and stops it before it counts more than limit units. In that case it returns false, and the command continues. The
+// work also counts for Budget, whose renewal does not extend the limit. Calls must not be nested.
 func (m *Meter) Within(limit int64, task func()) (ended bool) {
 	w := &m.watch
 	w.task = taskLimit{active: true, floor: m.Budget - limit}
@@ -125,7 +125,7 @@ func (m *Meter) Afford(n int64) {
 	}
 }
 
-// check is the rare part of Afford.
+// check is the slow path of Spend and Afford.
 func (m *Meter) check(n int64) {
 	w := &m.watch
 	if w.task.active && n > m.Budget-w.task.floor {
@@ -209,11 +209,11 @@ func (ctx *Context) SpendLookups(packed []byte) {
 	ctx.Spend(int64(len(packed)/BytesPerUnit) * int64(max(1, len(ctx.Args)-2)))
 }
 
-// SpendElements counts the work on n elements of the value at ref, which has size elements: each units for every element, and the
-// bytes of an average element.
-func (ctx *Context) SpendElements(ref keyspace.Ref, n, size int, each int64) {
+// SpendElements counts the work on n elements of the value at ref, which has total elements. Every element costs workPerElement
+// units, plus the work of copying an element of average size.
+func (ctx *Context) SpendElements(ref keyspace.Ref, n, total int, workPerElement int64) {
 	if n > 0 {
-		ctx.Spend(int64(n) * (each + ctx.DB.Size(ref)/int64(max(size, 1))/BytesPerUnit))
+		ctx.Spend(int64(n) * (workPerElement + ctx.DB.Size(ref)/int64(max(total, 1))/BytesPerUnit))
 	}
 }
 
@@ -248,10 +248,10 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 	}
 	ok, tries := match(triesPerUnit*int(affordable) + triesPerUnit - 1)
 	if !ctx.CountsAll() {
-		ctx.Spend(int64(tries / triesPerUnit)) // which does not change the budget if that was more than is left
+		ctx.Spend(int64(tries / triesPerUnit)) // if this exceeds the budget, Spend leaves the budget unchanged
 		return ok
 	}
 	ctx.SpendUnchecked(int64(tries / triesPerUnit))
-	ctx.Spend(0)
+	ctx.Spend(0) // stops the command if the budget is now negative
 	return ok
 }

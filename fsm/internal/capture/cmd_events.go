@@ -20,7 +20,8 @@ func (r *Recorder) FieldsExpired(db int, key []byte, fields [][]byte) {
 	r.write(&changefeed.Record{Kind: changefeed.Expire, DB: db, Key: key, Commands: commands})
 }
 
-// Flushing is called before a database is emptied. shared says that other groups have keys of it, which FLUSHDB would delete too.
+// Flushing is called before a database is emptied. shared is set if other groups also hold keys of the database. Each key is
+// then recorded as deleted, because a FLUSHDB would make consumers delete the other groups' keys too.
 func (r *Recorder) Flushing(number int, shared bool) {
 	if db := r.state.Databases[number]; shared {
 		db.Each(func(ref keyspace.Ref) { r.values.deleted(changefeed.Write, number, db.Key(ref)) })

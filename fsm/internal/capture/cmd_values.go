@@ -25,7 +25,7 @@ const (
 // longKey is the length in bytes up to which a key may be repeated for each element.
 const longKey = 1 << 10
 
-// A valueWriter turns a whole value into the commands that create it. They are ordinary ones wherever Redis has them, so that consumers
+// A valueWriter turns a whole value into the commands that create it. It uses ordinary commands wherever possible, so that consumers
 // need not read RDB. A large collection takes several changes.
 //
 // A long command is streamed into the frames of its change. A copy of it could exhaust the memory of every node, at the same entry.
@@ -41,6 +41,7 @@ type valueWriter struct {
 type stream = func(emit func([]byte))
 
 // replacesValue reports whether commands begin with a SET, whose result does not depend on the key's old value.
+// The prefix encodes a command of 3 words whose name has 3 bytes.
 func replacesValue(c *call.Commands) bool { return c.HasPrefix([]byte("\x03\x03SET")) }
 
 // deleted writes that a key does not exist.
@@ -123,7 +124,7 @@ func (w *valueWriter) hash(key []byte, h value.Hash) {
 	})
 }
 
-// other writes a stream or the value of a module. A payload has the oldest version of RDB that keeps the data.
+// other writes a stream or the value of a module. If that takes RESTORE, it uses the oldest RDB version that can hold the data.
 func (w *valueWriter) other(key []byte, db *keyspace.Database, ref keyspace.Ref) {
 	version := snapshot.Version
 	if ref.Type() == keyspace.TypeStream {
@@ -192,7 +193,8 @@ func (w *valueWriter) command(name string, args ...[]byte) {
 	w.change.Commands = w.change.Commands.Append(name, args...)
 }
 
-// commandEndingIn is command with one more argument. If that is long, it is produced twice, because its length precedes it.
+// commandEndingIn is like command, with a last argument that comes from a stream. If that argument is long, it is produced twice,
+// because its length precedes it.
 func (w *valueWriter) commandEndingIn(name string, args [][]byte, last stream) {
 	size := 0
 	last(func(piece []byte) {

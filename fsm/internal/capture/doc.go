@@ -10,5 +10,5 @@
 // Recording copies no long word (call.Commands). From feature level 12 on, if one command turns into many commands, they are recorded as
 // several changes while it runs (RecordEarly). So the feed needs little memory, however much a command does.
 //
-// The Extent says which part of the feed is kept. It is replicated state, so a cursor is too old on all nodes or on none.
+// The Extent says which part of the feed is kept. It is replicated state, so a cursor that is too old on one node is too old on all.
 package capture

@@ -47,8 +47,8 @@ func (x *Extent) Due(keep Retention) int64 {
 	return x.segments[0].last + keep.Millis
 }
 
-// Interrupt makes all cursors invalid, because the data has changed in a way that the feed does not show. The offsets jump beyond all
-// that a node may have given out for an entry that the others have skipped.
+// Interrupt makes all cursors invalid, because the data has changed in a way that the feed does not show. The offsets jump past any
+// offset that a node may have handed out for an entry that the others have skipped.
 func (x *Extent) Interrupt() {
 	const jump = 1 << 40
 	x.End += jump
@@ -65,8 +65,8 @@ func (x *Extent) Switch(on, unused bool) {
 	}
 }
 
-// BeginHistory gives the feed a History if it is on and has none. The random seed of an entry stands for all that has happened to the data
-// before, which the feed does not show.
+// BeginHistory gives the feed a History if it is on and does not have one yet. The random seed of an entry stands for all that has
+// happened to the data before, which the feed does not show.
 func (x *Extent) BeginHistory(seed uint64) {
 	if x.On && x.History == 0 {
 		x.History = max(1, changefeed.History(seed))
@@ -140,13 +140,13 @@ func (x *Extent) Decode(b []byte) error {
 	if flags&flagHistory != 0 {
 		x.History = changefeed.History(r.Uvarint())
 	}
-	for least := uint64(0); r.Len() > 0; {
+	for minStart := uint64(0); r.Len() > 0; {
 		s := segment{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())}
-		if s.start < least || s.start >= x.End {
+		if s.start < minStart || s.start >= x.End {
 			return errors.New("the segments of the change feed are out of order")
 		}
 		x.segments = append(x.segments, s)
-		least = s.start + 1
+		minStart = s.start + 1
 	}
 	if !r.Done() {
 		return errors.New("it is incomplete")

@@ -12,9 +12,9 @@ const (
 	pageVisits = 100_000
 )
 
-// CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor after them. more is false at the end
-// of the database. The page ends before a slot of another group, and before a key that does not fit. A key that has expired is included as
-// long as its deletion is still to come.
+// CopyKeys returns the frames of a page with about count keys, chosen by the function wants, and the cursor after them. more is false
+// at the end of the database. The page ends before a slot of another group, and before a key that does not fit. A key that has expired
+// is included as long as its deletion is still to come.
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (frames []byte, next uint64, more bool) {
 	page := newPageWriter(db, from.DB, now)
@@ -57,7 +57,7 @@ type pageWriter struct {
 }
 
 func newPageWriter(db *keyspace.Database, number int, now int64) *pageWriter {
-	to := func(out *changefeed.Writer) valueWriter {
+	writerTo := func(out *changefeed.Writer) valueWriter {
 		return valueWriter{write: func(change *changefeed.Record, rest stream) {
 			change.Time = now
 			out.WriteStreamed(change, rest)
@@ -65,7 +65,8 @@ func newPageWriter(db *keyspace.Database, number int, now int64) *pageWriter {
 	}
 	w := &pageWriter{db: db, number: number}
 	w.discarded.Spill = func(uint64, []byte) {}
-	w.values, w.measured = to(&w.out), to(&w.discarded)
+	w.values = writerTo(&w.out)
+	w.measured = writerTo(&w.discarded)
 	return w
 }
 

@@ -11,7 +11,7 @@ const wholeAtOnce = 1 << 20
 
 // postponed has the keys whose whole values follow at the end of the unit.
 type postponed struct {
-	spent int64 // of wholeAtOnce
+	spent int64 // bytes that count toward wholeAtOnce
 	keys  []postponedKey
 	byDB  map[int]*postponedDB
 }
@@ -46,7 +46,7 @@ func (p *postponed) swap(a, b int) {
 	p.byDB[a], p.byDB[b] = second, first
 }
 
-// writeWhole records the whole value of a key or that it does not exist, now or at the end of the unit.
+// writeWhole records a key's whole value, or a DEL if the key does not exist. It does so now, or at the end of the unit.
 func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
 	p, db := &r.postponed, r.state.Databases[number]
 	ref, found := db.Find(key)

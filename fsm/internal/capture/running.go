@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// running is what a Recorder knows of the command that is running.
+// running is a Recorder's state for the current command.
 type running struct {
 	changed  []changedKey // not recorded yet
 	names    []byte       // the storage of these keys
@@ -75,7 +75,7 @@ func hasOneKey(spec *command.Spec) bool {
 
 // BeginCommand is called before a handler that may write.
 func (r *Recorder) BeginCommand(ctx *call.Context) {
-	r.WriteChanged(changefeed.Write) // by the command that runs this one
+	r.WriteChanged(changefeed.Write) // flush the changes of the enclosing command, if any
 	if !r.On() || !call.HasEffects(ctx.Spec) {
 		return
 	}
@@ -142,7 +142,8 @@ func (r *Recorder) EndCommand(ctx *call.Context, replicated bool) {
 		if sent.Whole {
 			ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) { r.Changed(ctx.DBNumber, key) })
 		}
-		if complete := replicated && !sent.Whole; r.running.single {
+		complete := replicated && !sent.Whole
+		if r.running.single {
 			r.endWithOneKey(ctx, complete)
 		} else {
 			r.endWithKeys(ctx, complete)
@@ -217,7 +218,7 @@ func (c *running) wasRecordedEarly(ctx *call.Context, key []byte) bool {
 	return found
 }
 
-// effects are commands by their keys. They share the memory of the call.Commands that they were taken from.
+// effects holds commands, grouped by key. They share the memory of the call.Commands that they were taken from.
 type effects struct {
 	keys  [][]byte                   // in the order of their first commands
 	byKey map[string][]call.Commands // each element is a series of consecutive commands

@@ -37,7 +37,7 @@ func Run(t *testing.T, component machine.Component, scenario Scenario) {
 	RunIn(t, components.All(), component.Name, scenario)
 }
 
-// RunIn is Run for the component with a name in another list.
+// RunIn is like Run, but looks up the named component in list instead of components.All.
 func RunIn(t *testing.T, list []machine.Component, name string, scenario Scenario) {
 	t.Helper()
 	folder, err := filepath.Abs(".")
@@ -93,7 +93,8 @@ func check(t testing.TB, list []machine.Component, name string, scenario Scenari
 	s.checkEarlierLevel()
 }
 
-// disturb does what may happen to any component, in the state that the scenario has left. That state may refuse some of these commands.
+// disturb applies events that any component must survive, to the state that the scenario has left. That state may refuse some of these
+// commands.
 func (s *suite) disturb() {
 	s.t.Helper()
 	l := s.control

@@ -34,7 +34,7 @@ func (s *suite) checkDeclaration(others []machine.Component) {
 	}
 }
 
-// namesOf describes everything by which the machine finds a component or its parts.
+// namesOf lists the names that a component claims: its own, and the names of its parameters, snapshot fields and section type.
 func namesOf(c machine.Component, m *machine.Machine) (names []string) {
 	names = append(names, "the component "+c.Name)
 	for _, spec := range parametersOf(c) {
@@ -57,7 +57,7 @@ func parametersOf(c machine.Component) []*parameter.Spec {
 	return c.Parameters()
 }
 
-// checkCombinations checks that no declaration lacks another one that it needs.
+// checkCombinations checks the declarations that must come in pairs, such as Hooks.Expire and Hooks.Due.
 func (s *suite) checkCombinations(h machine.Hooks) {
 	s.t.Helper()
 	section := s.component.Section

@@ -104,7 +104,7 @@ func (s *suite) checkDamagedFields() {
 
 // damagedCopies returns copies of a value that are cut short, or have a wrong byte or a huge number somewhere.
 func damagedCopies(value []byte) (copies [][]byte) {
-	const places = 32 // at most
+	const places = 32 // the maximum number of positions to damage
 	for at := 0; at < len(value); at += 1 + len(value)/places {
 		head, tail := value[:at], value[at+1:]
 		copies = append(copies,
@@ -165,7 +165,7 @@ func (s *suite) checkEarlierLevel() {
 	}
 }
 
-// level returns the feature level that introduces the component: the lowest of its commands and parameters, or 0 if it has neither.
+// level returns the feature level that introduces the component: the lowest level among its commands and parameters, or 0 if it has neither.
 func (s *suite) level() uint64 {
 	var levels []uint64
 	for _, spec := range s.commands() {

@@ -181,7 +181,8 @@ func (l *Log) apply(items ...[]byte) []string {
 	return replies
 }
 
-// share gives the data group the shared state if an entry of group 0 has changed its version. Then both groups must have the same.
+// share gives the data group the shared state if an entry of group 0 has changed its version. Then both groups must have the same
+// shared state.
 func (s *suite) share(e entry) {
 	s.t.Helper()
 	data := s.data.Machine()

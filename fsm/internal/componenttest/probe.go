@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/state"
 )
 
-// A probe is the instance of a component that the suite adds directly after the one that it tests. It makes a machine call the tested
+// A probe is the instance of a component that the suite adds directly after the component under test. It makes a machine call the tested
 // component in ways that must make no difference. It has no replicated state.
 type probe struct {
 	hooks machine.Hooks // of the tested component

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A twin is a machine that applies the same entries as that of a Log, and differs from it in something that must not matter.
+// A twin is a machine that applies the same entries as a Log's machine, and differs from it in something that must not matter.
 type twin struct {
 	name string
 	hint string // what has probably been forgotten if the twin disagrees
@@ -151,7 +151,7 @@ func (l *Log) read(c machine.Call, line string) string {
 	return answer
 }
 
-// readAfterWork runs a read in a transaction that first does some work. If that is much work, the machine moves the transaction to a view.
+// readAfterWork runs a read in a transaction that first does some work. If the amount is large, the machine moves the transaction to a view.
 func readAfterWork(m *machine.Machine, c machine.Call, work int) (answer string, onView bool) {
 	var spent, out reply.Recorder
 	spend := machine.Call{Spec: m.Commands().Named(nameSpend), Args: Words(fmt.Sprint(nameSpend, " ", work)), Out: &spent}

@@ -43,7 +43,7 @@ func Read[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
 	return v, found, ok
 }
 
-// Write is Read for a value that the handler may change in place. After a change it calls ctx.Touched.
+// Write is Read for a value that the handler may change in place. After a change, the handler must call ctx.Touched.
 func Write[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
 	ref, v, found, ok := lookup[V](ctx, key)
 	if found && ok {
@@ -59,7 +59,7 @@ func Writable[V module.Value](ctx *call.Context, key []byte, ref keyspace.Ref) V
 }
 
 // Put makes v the value of a key that the handler has looked up for writing. The key keeps its deadline. The handler may go on changing v,
-// and calls ctx.Touched.
+// and must call ctx.Touched.
 func Put(ctx *call.Context, key []byte, v module.Value) {
 	var deadline int64
 	if ref, found := ctx.DB.Find(key); found {

@@ -6,7 +6,7 @@ type Collections struct {
 	Listpacks bool
 	// SymmetricCounts rejects the smallest integer, which cannot be negated, as the count of LREM and the rank of LPOS.
 	SymmetricCounts bool
-	// TimeoutRange gives a timeout whose end does not fit into 64 bits its own error.
+	// TimeoutRange returns a separate error for a timeout whose end does not fit into 64 bits.
 	TimeoutRange bool
 	// RerunsBlocked lets a blocking pop that has waited look at all its keys again, not only at the one that is ready.
 	RerunsBlocked bool

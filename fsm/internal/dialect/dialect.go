@@ -12,7 +12,7 @@ import "github.com/redraftdb/redraft/fsm/value/number"
 // A Version identifies a Dialect. The numbers are part of a format: they travel with the keys of slots that move.
 type Version int
 
-// The versions. The zero value is that of a cluster without redis-version.
+// The versions. The zero value applies to a cluster in which redis-version is not set.
 const (
 	Redis70 Version = iota
 	Redis86

@@ -8,7 +8,7 @@ type Hashes struct {
 	// ConvertsAhead changes the encoding based on what a command asks for, regardless of what it actually changes: to a hashtable
 	// for more fields than a listpack may have, and to listpackex for any deadline.
 	ConvertsAhead bool
-	// SortsByDeadline moves a field of a listpack when its deadline changes: the earliest come first, and those without a deadline last.
+	// SortsByDeadline moves a field of a listpack when its deadline changes: fields are sorted by deadline, and fields without one come last.
 	SortsByDeadline bool
 	// LazyExpiry lets a command delete the expired fields whose values it asks for. HDEL deletes and counts expired fields, too.
 	LazyExpiry bool

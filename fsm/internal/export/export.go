@@ -71,7 +71,7 @@ func New(m *machine.Machine) (*Export, error) {
 // version cannot represent is left out, and reported to the function of Machine.OnLeftOut.
 func (e *Export) Write(w io.Writer, o Options) error { return e.write(w, o, nil) }
 
-// WriteShard is Write for one master of a sharded cluster. The file has the functions of e, and database 0 of each of groups.
+// WriteShard is Write for one master of a sharded cluster. The file has e's functions, and database 0 from every export in groups.
 func (e *Export) WriteShard(w io.Writer, groups []*Export) error {
 	return e.write(w, Options{NoKeys: true}, groups)
 }
@@ -89,7 +89,8 @@ func (e *Export) write(w io.Writer, o Options, groups []*Export) error {
 		out.Aux("repl-offset", call.Decimal(e.Position.Offset))
 	}
 	if e.indexes != nil && (!o.NoKeys || groups != nil) {
-		out.Aux(search.FieldIndexes, e.indexes) // only redraft reads it. In the format of RediSearch, a Redis without that module would refuse the file
+		// Only redraft reads this field. If we used RediSearch's format, a Redis without that module would reject the file.
+		out.Aux(search.FieldIndexes, e.indexes)
 	}
 	if !o.NoFunctions {
 		scripting.WriteLibraries(out, e.libraries)

@@ -25,7 +25,7 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 // A Growth limits how large an item makes the data.
 //
 // The leader cannot know what a script or a command such as COPY will store, and it admits many of them before the first is applied. So it
-// says how large the data may get. Apply compares that with a size that all nodes count alike:
+// says how large the data may get. Apply compares that with a size that all nodes compute in the same way:
 //
 //  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (AllowsCall).
@@ -71,7 +71,7 @@ func UnwrapGrowth(item []byte) ([]byte, Growth) {
 	refusal := r.Bytes()
 	inner := r.Bytes()
 	if !r.Done() || len(limits) != 8 && len(limits) != 16 {
-		return item, Growth{} // Apply reports that it cannot run it
+		return item, Growth{} // malformed; Apply will report that it cannot run the item
 	}
 	g := Growth{Limit: int64(binary.BigEndian.Uint64(limits)), refusal: string(refusal)}
 	if len(limits) == 16 {
@@ -103,7 +103,7 @@ func (g *Growth) Add(bytes int64) bool {
 // UnlimitedRoom is the room without a limit. A size can be added to it without overflow.
 const UnlimitedRoom = 1 << 61
 
-// Room returns by how many bytes the data may grow under rule 4. It may be negative.
+// Room returns by how many bytes the data may grow (see rule 4 of Growth). The result may be negative.
 func (g *Growth) Room(st *state.State) int64 {
 	if g.Limit == 0 || st.Level < call.LevelProduction {
 		return UnlimitedRoom
@@ -111,8 +111,8 @@ func (g *Growth) Room(st *state.State) int64 {
 	return min(g.Limit-g.needed(st), UnlimitedRoom)
 }
 
-// needed returns the size of the data and of the running item. What the item has added to an estimated size counts twice: that is the size
-// of search indexes, and indexing also leaves garbage. The leader measures both before it admits the next item.
+// needed returns the size of the data and of the running item. Whatever the item has added to the search indexes (State.EstimatedBytes)
+// counts twice, because that size is an estimate, and indexing also leaves garbage. The leader measures both before it admits the next item.
 func (g *Growth) needed(st *state.State) int64 {
 	return st.DataBytes() + g.Upload + max(0, st.EstimatedBytes()-g.estimatedBefore)
 }

@@ -63,10 +63,10 @@ func UnwrapShortage(item []byte) (inner []byte, s Shortage) {
 	default:
 		return item, NoShortage
 	}
-	r := wire.NewReader(item[len(starvedHead):]) // both have the same length
+	r := wire.NewReader(item[len(starvedHead):]) // noSpaceHead has the same length
 	inner = r.Bytes()
 	if !r.Done() {
-		return item, NoShortage // Apply reports that it cannot run it
+		return item, NoShortage // malformed; Apply will report that it cannot run the item
 	}
 	return inner, s
 }

@@ -65,7 +65,7 @@ func fill[T any](to, from *btree.BTreeG[T]) {
 	})
 }
 
-// producer returns the producer with the given name. If there is none, it returns one without records.
+// producer returns the producer with the given name. If the name is unknown, it returns a new producer without records.
 func (q *queues) producer(name string) producer {
 	if p, found := q.byName.Get(producer{name: name}); found {
 		return p

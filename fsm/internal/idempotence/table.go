@@ -81,9 +81,9 @@ func (t *Table) Bytes() int64 {
 	if t.queues == nil {
 		return 0
 	}
-	const trees, producer, record = 768, 128, 88
+	const treeBytes, perProducer, perRecord = 768, 128, 88
 	producers, records := t.Len()
-	return trees + producer*int64(producers) + record*int64(records) + t.queues.nameBytes
+	return treeBytes + perProducer*int64(producers) + perRecord*int64(records) + t.queues.nameBytes
 }
 
 // Fork returns a writable table with the same contents, and leaves t unchanged for the view that sees it. It takes constant time.
@@ -114,7 +114,8 @@ func (t *Table) Find(producer, message string) (id snapshot.StreamID, found bool
 	return id, false
 }
 
-// Append adds records to a producer's queue, and removes those for which it has no room. A record replaces one for the same message.
+// Append adds records to a producer's queue, and removes the oldest records if the queue is full. A new record replaces any earlier
+// record for the same message.
 // The caller counts new records in Added.
 func (t *Table) Append(producer string, records ...Record) {
 	if len(records) == 0 {

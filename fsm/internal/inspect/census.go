@@ -36,8 +36,8 @@ func ScanLengths(m *machine.Machine, number int, cursor uint64, visit func(typ s
 	})
 }
 
-// AwaitedKeys returns how many different keys are watched in this machine, and for how many the blocking writes of a node's clients wait.
-// needed counts those of the latter whose deletion ends a wait.
+// AwaitedKeys returns three counts of distinct keys: keys that are watched in this machine, keys that blocking writes from a node's
+// clients are waiting for, and awaited keys whose deletion would end a wait.
 func AwaitedKeys(m *machine.Machine, node string) (watched, awaited, needed int) {
 	m.RLock()
 	defer m.RUnlock()

@@ -29,14 +29,14 @@ func DebugDigestPart(m *machine.Machine) []byte {
 	return share[:]
 }
 
-// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. shares are their results of DebugDigestPart. The
+// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. shares has each group's DebugDigestPart. The
 // digest does not depend on where the slots are.
 func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 	var keys, all keyspace.Digest
 	for _, share := range shares {
 		keys.Xor(share)
 	}
-	if keys != all {
+	if keys != all { // all is still zero, so database 0 has keys
 		all.Mix(make([]byte, 4)) // the number of the database
 		all.Xor(keys[:])
 	}
@@ -49,7 +49,7 @@ func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 // DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
 func DebugDigestValue(m *machine.Machine, db int, key []byte) string {
 	var s keyspace.Digest
-	look(m, db, key, func(in *keyspace.Database, ref keyspace.Ref) { s = m.State().Digester().Value(in, ref) })
+	visitKey(m, db, key, func(database *keyspace.Database, ref keyspace.Ref) { s = m.State().Digester().Value(database, ref) })
 	return hex.EncodeToString(s[:])
 }
 
@@ -57,9 +57,9 @@ func DebugDigestValue(m *machine.Machine, db int, key []byte) string {
 // address is the position of the record in this node's arena. lru has the format of Redis: seconds since the epoch in 24 bits or,
 // with an LFU policy, minutes in 16 bits and the counter in 8.
 func DebugObject(m *machine.Machine, db int, key []byte, elapsed int64) (text string, found bool) {
-	found = look(m, db, key, func(in *keyspace.Database, ref keyspace.Ref) {
-		const tail = 2 + 8 // bytes at the end of a payload that Redis does not count
-		size := len(in.AppendPayload(nil, ref, snapshot.Version)) - tail - 1
+	found = visitKey(m, db, key, func(database *keyspace.Database, ref keyspace.Ref) {
+		const tail = 2 + 8                                                         // bytes at the end of a payload that Redis does not count
+		size := len(database.AppendPayload(nil, ref, snapshot.Version)) - tail - 1 // nor does it count the type byte
 		now := m.State().Clock + elapsed
 		idle := ref.Access().Idle(now)
 		lru := uint64(now-idle) / 1000 & (1<<24 - 1)
@@ -67,21 +67,21 @@ func DebugObject(m *machine.Machine, db int, key []byte, elapsed int64) (text st
 			lru = uint64(word & (1<<24 - 1))
 		}
 		text = fmt.Sprintf("Value at:0x%x refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",
-			ref.Address(), m.State().Settings.Data.EncodingName(in, ref), size, lru, idle/1000)
+			ref.Address(), m.State().Settings.Data.EncodingName(database, ref), size, lru, idle/1000)
 	})
 	return text, found
 }
 
-// look calls visit with a key, under the read lock, and reports whether the key exists. An expired key exists until it is
+// visitKey calls visit with a key, under the read lock, and reports whether the key exists. An expired key exists until it is
 // deleted. INFO does not count the lookup.
-func look(m *machine.Machine, db int, key []byte, visit func(in *keyspace.Database, ref keyspace.Ref)) (found bool) {
+func visitKey(m *machine.Machine, db int, key []byte, visit func(database *keyspace.Database, ref keyspace.Ref)) (found bool) {
 	m.RLock()
 	defer m.RUnlock()
-	in := m.State().Databases[db]
-	ref, found := in.Find(key)
-	found = found && !in.Hidden(ref)
+	database := m.State().Databases[db]
+	ref, found := database.Find(key)
+	found = found && !database.Hidden(ref)
 	if found {
-		visit(in, ref)
+		visit(database, ref)
 	}
 	return found
 }

@@ -49,7 +49,7 @@ type Summary struct {
 	Attributes int
 	// Commands counts the commands that were run.
 	Commands int
-	// Own says that the file was a snapshot of redraft, with users and parameters.
+	// Own is set if the file was a redraft snapshot, with users and parameters.
 	Own bool
 }
 
@@ -92,7 +92,7 @@ func (l *Loader) Run(f *source.ForeignStream, args [][]byte) error {
 	case err == nil:
 		l.summary.Commands++
 		return l.target.CheckRoom(l.scratch.State().Databases[f.DB])
-	case !source.SelectsDatabase(args): // otherwise the commands after it would change another database
+	case !source.SelectsDatabase(args): // skipping a SELECT would send the following commands to the wrong database
 		return l.skip(err)
 	}
 	return err
@@ -107,7 +107,7 @@ func (l *Loader) skip(reason error) error {
 	return l.options.Unsupported(reason)
 }
 
-// setUsers lets the password and the users of the options replace those of the file.
+// setUsers replaces the file's password and users with the ones in the options, if any.
 func (l *Loader) setUsers() error {
 	st := l.scratch.State()
 	for _, s := range l.options.Settings {
@@ -137,7 +137,7 @@ func (l *Loader) Finish() (Summary, error) {
 			}
 		})
 	}
-	search.Rebuild(st) // without the expired keys; the cluster builds them in steps
+	search.Rebuild(st) // without the expired keys; the cluster builds the indexes in steps
 	transactions.ForgetChanges(st)
 	s.Keys, s.Libraries = int(st.Keys()), len(scripting.Libraries(st).All())
 	l.target.Replace(st)

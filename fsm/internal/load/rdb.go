@@ -24,7 +24,7 @@ import (
 // ReadRDB reads an RDB file of any server. It may read past the end of the file in r. It returns the length of the file in bytes, or -1
 // if the file is compressed: then nothing can follow it. Errors name the offset in the file.
 //
-// If the file is a snapshot of redraft, ReadRDB also keeps the users, the parameters and the scripts. It drops what belongs to the old
+// If the file is a redraft snapshot, ReadRDB also keeps the users, the parameters and the scripts. It drops what belongs to the old
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: state.LongestString})

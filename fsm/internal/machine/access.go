@@ -16,10 +16,10 @@ type Access struct {
 func (m *Machine) Access() *Access { return m.published.access.Load() }
 
 // ObserveAccess sets the function that is called, under the machine's lock, when users have changed; nil for none.
-func (m *Machine) ObserveAccess(tell func(earlier, now *Access)) {
+func (m *Machine) ObserveAccess(notify func(earlier, current *Access)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.listeners.access = tell
+	m.listeners.access = notify
 }
 
 // SetUsers replaces the users of group 0. The next item of the entry sees the new ones.
@@ -33,13 +33,13 @@ func (m *Machine) SetUsers(users *acl.Users) {
 
 // publishAccess makes the users of the state visible to Access.
 func (m *Machine) publishAccess() {
-	now := &Access{Users: m.state.Users, Index: m.state.Index}
+	current := &Access{Users: m.state.Users, Index: m.state.Index}
 	if m.group != 0 {
-		now.Index = m.state.Shared.UsersAt
+		current.Index = m.state.Shared.UsersAt
 	}
-	earlier := m.published.access.Swap(now)
+	earlier := m.published.access.Swap(current)
 	if m.listeners.access != nil {
-		m.listeners.access(earlier, now)
+		m.listeners.access(earlier, current)
 	}
 }
 

@@ -20,9 +20,9 @@ const (
 // discarded.
 //
 // Entries must be applied in the order of their indexes. Apply panics if this version cannot run an item, because the node's data would
-// otherwise differ from that of the others.
+// otherwise diverge from the other nodes' data.
 //
-// Apply returns how many items it has run. Once they have reached the limit on the work of an entry, it does not run the others, which
+// Apply returns how many items it has run. It stops once the entry has reached its work limit, and the remaining items
 // must be proposed again. An entry in which an item was refused does not end early; see refusals.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
 	m.lockForEntry()
@@ -44,8 +44,8 @@ func (m *Machine) beginEntry(index, term uint64, stamp int64, seed uint64) {
 	m.state.Begin(index, stamp, seed)
 	m.entry.Seed = seed
 	m.entry.Work = 0
-	m.tell(func(h *Hooks) func() { return h.BeginEntry })
-	m.followers.update()
+	m.callHooks(func(h *Hooks) func() { return h.BeginEntry })
+	m.writeHooks.update()
 
 	m.expireIfDue()
 	if m.state.Sweeping {
@@ -68,7 +68,7 @@ func (m *Machine) applyItems(items [][]byte, local []any) (applied int) {
 			}
 			e.refusals.all = true
 		}
-		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= prefetchLeast {
+		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= minPrefetchItems {
 			m.prefetchItems(items[i:min(len(items), i+keyspace.PrefetchBatch)])
 		}
 		e.Item = i
@@ -120,7 +120,7 @@ func (m *Machine) endEntry() {
 	e.writer.End()
 	e.inner.End()
 
-	m.tell(func(h *Hooks) func() { return h.EndEntry })
+	m.callHooks(func(h *Hooks) func() { return h.EndEntry })
 	m.published.applying.Store(false)
 	for _, db := range m.state.Databases {
 		m.counters.lazyFreed += uint64(db.FreeSome(freePerEntry))
@@ -130,7 +130,7 @@ func (m *Machine) endEntry() {
 }
 
 func (m *Machine) betweenItems() {
-	for _, w := range m.followers.active {
+	for _, w := range m.writeHooks.active {
 		if w.BetweenItems != nil {
 			w.BetweenItems()
 		}
@@ -140,7 +140,7 @@ func (m *Machine) betweenItems() {
 // setTerm sets the term of the entry that is about to be applied.
 func (m *Machine) setTerm(term uint64) {
 	if term != m.state.Term {
-		m.tell(func(h *Hooks) func() { return h.NewTerm })
+		m.callHooks(func(h *Hooks) func() { return h.NewTerm })
 		m.state.Term = term
 	}
 }
@@ -170,8 +170,9 @@ func (m *Machine) Skip(index, term uint64, name string) {
 	m.publish()
 }
 
-// Prepare lets run execute commands outside of any entry. It holds the write lock, and uses the newest feature level meanwhile. It is for
-// building the first state of a cluster, so the machine must not have applied any entries. now is the time in ms since the epoch.
+// Prepare lets run execute commands outside of any entry. It holds the write lock, and uses the newest feature level while run
+// executes. It is for building the first state of a cluster, so the machine must not have applied any entries. now is the time in ms
+// since the epoch.
 func (m *Machine) Prepare(now int64, run func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -180,7 +181,7 @@ func (m *Machine) Prepare(now int64, run func() error) error {
 	st.Level = call.NewestLevel
 	st.Clock = max(st.Clock, now)
 	st.UpdateAccessTime()
-	m.followers.update()
+	m.writeHooks.update()
 	err := run()
 	st.Level = level
 	for _, db := range st.Databases {

@@ -22,8 +22,8 @@ type Catalog struct {
 	codecs     [call.NewestLevel + 1]module.Codecs // by feature level
 }
 
-// NewCatalog combines components. parameters are those of settings.Core and of the components, in the order of snapshots. It returns an
-// error if a command is declared wrongly.
+// NewCatalog combines components. parameters lists the core's and the components' parameters, in the order in which snapshots store
+// them. It returns an error if a command is declared wrongly.
 func NewCatalog(components []Component, parameters []*parameter.Spec) (*Catalog, error) {
 	commands, err := command.NewTable(Commands(components)...)
 	if err != nil {
@@ -46,7 +46,7 @@ func NewCatalog(components []Component, parameters []*parameter.Spec) (*Catalog,
 	return c, nil
 }
 
-// Commands returns new declarations of the commands of the components, followed by those of the core.
+// Commands returns new declarations of the commands of the components, followed by the core's commands.
 func Commands(components []Component) []*command.Spec {
 	var all []*command.Spec
 	for i := range components {
@@ -59,12 +59,12 @@ func Commands(components []Component) []*command.Spec {
 			specs = append(specs, c.Commands()...)
 		}
 		if c.Attach != nil {
-			wrapHandlers(specs, updatingFollowers)
+			wrapHandlers(specs, recheckingIdle)
 		}
 		all = append(all, specs...)
 	}
 	own := slices.Concat(parameterCommands(), levelCommands(), sharedCommands(), digestCommands(), refusalCommands())
-	wrapHandlers(own, updatingFollowers)
+	wrapHandlers(own, recheckingIdle)
 	all = append(all, own...)
 	wrapHandlers(all, keptInGroup0)
 	return all
@@ -80,12 +80,12 @@ func wrapHandlers(specs []*command.Spec, wrap func(spec *command.Spec, do call.H
 	}
 }
 
-// updatingFollowers wraps a handler that may give an idle component something to do; see WriteHooks.Idle.
-func updatingFollowers(_ *command.Spec, do call.Handler) call.Handler {
+// recheckingIdle wraps a handler so that the machine rechecks which components are idle after each write; see WriteHooks.Idle.
+func recheckingIdle(_ *command.Spec, do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		do(ctx)
 		if ctx.Writing {
-			ContextOf(ctx).Machine.followers.update()
+			ContextOf(ctx).Machine.writeHooks.update()
 		}
 	}
 }

@@ -51,7 +51,7 @@ const (
 
 // keyChanged is called after a key has changed, but before an expired key is deleted.
 func (m *Machine) keyChanged(c KeyChange) {
-	for _, w := range m.followers.active {
+	for _, w := range m.writeHooks.active {
 		if w.KeyChanged != nil {
 			w.KeyChanged(c)
 		}
@@ -64,7 +64,7 @@ func (m *Machine) keyChanged(c KeyChange) {
 
 // HiddenKeyChanged must be called for each hidden key of database 0 that is stored, changed or deleted.
 func (m *Machine) HiddenKeyChanged(key []byte) {
-	for _, w := range m.followers.active {
+	for _, w := range m.writeHooks.active {
 		if w.HiddenKeyChanged != nil {
 			w.HiddenKeyChanged(key)
 		}
@@ -76,7 +76,7 @@ func (m *Machine) HiddenKeyChanged(key []byte) {
 func (m *Machine) EndUnit() { m.entry.Work += m.endUnit(false) }
 
 func (m *Machine) endUnit(active bool) (work int64) {
-	for _, w := range m.followers.active {
+	for _, w := range m.writeHooks.active {
 		if w.EndUnit != nil {
 			work += w.EndUnit(active)
 		}

@@ -48,5 +48,5 @@ func parametersCommand(ctx *Context) {
 func (m *Machine) setParameters(next settings.Values) {
 	m.state.Settings = next
 	m.state.Resize()
-	m.tell(func(h *Hooks) func() { return h.ParametersChanged })
+	m.callHooks(func(h *Hooks) func() { return h.ParametersChanged })
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // nameRefused is a command that only replies with an error. When the leader refuses one command in a batch that another node has forwarded,
-// it proposes this in its place.
+// it proposes this command in its place.
 const nameRefused = "redraft-refused"
 
 func refusalCommands() []*command.Spec {
@@ -17,7 +17,7 @@ func refusalCommands() []*command.Spec {
 	}
 }
 
-// Refusal returns an item that replies that the disks are full if disks is set, and otherwise that memory is.
+// Refusal returns an item that replies with an error: that the disks are full if disks is set, and OOM otherwise.
 func Refusal(disks bool) []byte {
 	if disks {
 		return Item(nameRefused, "disks")
@@ -34,7 +34,8 @@ func RefusalWith(text string) []byte {
 }
 
 func refusedCommand(ctx *Context) {
-	switch reason := string(ctx.Args[1]); {
+	reason := string(ctx.Args[1])
+	switch {
 	case reason == "disks":
 		ctx.Out.Error(headroom.ErrDisksFull)
 	case reason == "memory" || ctx.State.Level < call.LevelSizes:

@@ -120,7 +120,7 @@ func (ctx *Context) Reset() {
 	*ctx = Context{Machine: ctx.Machine, Context: call.Context{Host: ctx.Host}}
 }
 
-// outermost returns the context of the client's command: ctx itself, or that of the script that calls the command.
+// outermost returns the context of the client's command: ctx itself, or the context of the calling script.
 func (ctx *Context) outermost() *Context {
 	if ctx.caller != nil {
 		return ctx.caller

@@ -17,7 +17,7 @@ type Entry struct {
 	Author *logitem.Origin // the client whose command is running; nil if no node needs to know
 
 	Growth      headroom.Growth   // how large the item may make the data
-	FirstGrowth headroom.Growth   // Growth as the item began. Its limit still holds when a command lifts that of Growth
+	FirstGrowth headroom.Growth   // Growth as the item began. Its limit still holds if a command lifts Growth.Limit
 	Shortage    headroom.Shortage // what the leader was short of when it proposed the item
 	ScriptWrote bool              // a script has called a command that writes; reset it before you rely on it
 
@@ -29,8 +29,8 @@ type Entry struct {
 	footprint Footprint // reused, so that checking an item does not allocate
 }
 
-// ExemptFromPipeline marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the entry's limit, but
-// not toward the pipeline's.
+// ExemptFromPipeline marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the
+// entry's limit, but not toward the pipeline's.
 func (e *Entry) ExemptFromPipeline(units int64) { e.pipeline.work -= units }
 
 // ItemSeed returns the seed for the i-th of several items, given their common seed.

@@ -22,7 +22,7 @@ func (m *Machine) event(class call.EventClass, event string, db int, key []byte)
 	}
 }
 
-// reportAdded makes the databases report keys that are added to them, and commands those that they overwrite, if there is an observer.
+// reportAdded turns on the events for new and overwritten keys if there is an observer.
 // It must be called before each item, and after databases were added, replaced or swapped.
 func (m *Machine) reportAdded() {
 	m.state.Observed = m.events.observer != nil

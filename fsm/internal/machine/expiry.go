@@ -18,7 +18,7 @@ func Earlier(a, b int64) int64 {
 }
 
 // nextDue returns the earliest time at which something expires, in ms since the epoch, or 0 if nothing does. If active expiry is off, it
-// ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
+// ignores keys that have already expired, because entries do not delete them. Keys that are left over from a slot move are due at once.
 func (m *Machine) nextDue() (at int64) {
 	st := m.state
 	if st.Sweeping {
@@ -52,7 +52,7 @@ func (m *Machine) expireIfDue() {
 
 // expire lets the components remove what has expired. Then it deletes records of idempotent producers, keys and fields.
 func (m *Machine) expire() {
-	m.tell(func(h *Hooks) func() { return h.Expire })
+	m.callHooks(func(h *Hooks) func() { return h.Expire })
 	m.expireProducers(ExpirePerEntry)
 	if !m.state.ExpiresActively() {
 		return
@@ -86,8 +86,8 @@ func (m *Machine) expireFields(limit int) {
 	}
 }
 
-// expireProducers removes about limit records of idempotent producers that have expired. The next entry continues. Each Redis server does
-// that by its own clock, even a replica. So it goes on during a migration, and replicas are sent nothing.
+// expireProducers removes about limit records of idempotent producers that have expired. The next entry continues. Every Redis server,
+// even a replica, expires these records by its own clock. So this continues during a migration, and nothing is sent to replicas.
 func (m *Machine) expireProducers(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireProducers(m.state.Clock, limit, func(key []byte, s *stream.Stream, records int) {

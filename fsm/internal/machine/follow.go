@@ -3,12 +3,12 @@ package machine
 import "github.com/redraftdb/redraft/fsm/internal/call"
 
 // Follow runs a command as Read does. It returns nil if the command was answered. If there is nothing to read and the command may wait, as
-// XREAD BLOCK may, Follow returns what the command waits for. It first passes the same value to wait, under the write lock, so that no
-// change is missed.
+// XREAD BLOCK may, Follow returns what the command waits for. It first calls the function wait with that value, under the write lock,
+// so that no change is missed.
 //
-// Calls run one at a time. So an entry waits for at most one of them, and for one large command, however many clients there are.
+// Calls run one at a time. So however many clients there are, an entry waits for at most one small call and one large one.
 func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Reader)) call.Reader {
-	f := following{machine: m, call: c, elapsed: elapsed, seed: seed, wait: wait}
+	f := followRequest{machine: m, call: c, elapsed: elapsed, seed: seed, wait: wait}
 	tooLarge := f.runSmall()
 	if !tooLarge {
 		return f.reader
@@ -28,8 +28,8 @@ func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Rea
 	return f.reader
 }
 
-// following is one call of Follow.
-type following struct {
+// A followRequest holds the state of one call to Follow.
+type followRequest struct {
 	machine *Machine
 	call    *Call
 	elapsed int64
@@ -39,14 +39,14 @@ type following struct {
 }
 
 // runSmall runs the command with the budget of a short read, and reports whether that was too little.
-func (f *following) runSmall() (tooLarge bool) {
+func (f *followRequest) runSmall() (tooLarge bool) {
 	f.machine.reads.following.Lock()
 	defer f.machine.reads.following.Unlock()
 	return f.runLocked(false)
 }
 
 // runOnView runs the command as a large read. The command cannot begin to wait there.
-func (f *following) runOnView() {
+func (f *followRequest) runOnView() {
 	r := f.machine.newReader(true)
 	defer r.close()
 	f.reader = nil
@@ -56,9 +56,9 @@ func (f *following) runOnView() {
 	*f.call = calls[0]
 }
 
-// runLocked runs the command under the write lock. If large is set, the caller has the turn of a large read. Otherwise runLocked reports
-// whether the command was left unanswered because it is a large one.
-func (f *following) runLocked(large bool) (tooLarge bool) {
+// runLocked runs the command under the write lock. If large is set, the caller holds a place among the large reads. Otherwise runLocked
+// reports whether the command was left unanswered because it is a large one.
+func (f *followRequest) runLocked(large bool) (tooLarge bool) {
 	m, c := f.machine, f.call
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -74,7 +74,7 @@ func (f *following) runLocked(large bool) (tooLarge bool) {
 	ctx.Elapsed = f.elapsed
 	ctx.follower = &f.reader
 	ctx.Retries = !large
-	ctx.Budget = readAtOnce
+	ctx.Budget = shortReadWork
 	if large {
 		ctx.Budget = m.state.ReadWork()
 	}

@@ -12,12 +12,13 @@ import (
 // While the group does not own all slots (call.State.Guarded), a command is checked twice:
 //
 //  1. Before it runs, by the keys that it declares. If one of them is not served, the whole item or call is refused (SlotRefuser).
-//  2. At each lookup in package call. That finds the keys that are not declared, such as those of SORT BY, and those in another
+//  2. At each lookup in package call. That finds the keys that are not declared, such as keys that SORT BY reads, and keys in another
 //     database. The command answers with an error, because sending it to another group would not help.
 //
-// A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose map is
-// out of date sends it to group 0. So once slots have left, group 0 refuses it in an item or a transaction. In a script the command answers
-// with an error, in every group. Neither applies to an item that is meant for one group (logitem.Header.Partial).
+// A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose
+// cluster map is out of date sends such a command to group 0. So once slots have left, group 0 refuses it in an item or a transaction.
+// In a script the command answers with an error, in every group. Neither applies to an item that is meant for one group
+// (logitem.Header.Partial).
 
 // UsesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
 func UsesAllKeys(spec *command.Spec, db int) bool {
@@ -107,7 +108,7 @@ func (f *Footprint) addAllKeys(write bool) {
 	}
 }
 
-// addItem adds a command, or the commands that an internal one runs as a whole.
+// addItem adds a command, or, for an internal command, the nested commands that must all be served (ItemHooks.Guarded).
 func (f *Footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byte) {
 	if !spec.Is(command.Internal) {
 		f.AddCommand(spec, db, args)
@@ -137,6 +138,7 @@ func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byt
 	if !f.Refused {
 		return false
 	}
+	// Add the item a second time, now to record its slots.
 	f.slots = &e.refusals.slots
 	f.addItem(m, spec, h.DB, args)
 	e.refusals.any = true

@@ -23,7 +23,7 @@ type Hooks struct {
 	BeginEntry func()
 	// EndEntry is called after the last item.
 	EndEntry func()
-	// SkipEntry is called instead of these two for an entry that an operator has told the node to skip.
+	// SkipEntry is called instead of BeginEntry and EndEntry for an entry that an operator has told the node to skip.
 	SkipEntry func(name string)
 	// Publish is called at the end of an entry or a restore, before readers without the lock can see the new index. Published is called after
 	// they can.
@@ -43,7 +43,7 @@ type Hooks struct {
 	Writes *WriteHooks
 	// PrefetchKey returns the key that an item will look up, given its first argument. It is for items that wrap a client's command.
 	PrefetchKey func(item, first []byte) []byte
-	// KeysRead is called after a command of an entry has read keys for an author who caches them; see Entry.Author.
+	// KeysRead is called after a command of an entry has read keys for a client that caches them; see Entry.Author.
 	KeysRead func(spec *command.Spec, args [][]byte)
 
 	// DatabasesChanged is called for changes that concern many keys at once.
@@ -105,7 +105,7 @@ type WriteHooks struct {
 	// ChangeRepeated says that the last change counts n more times; see call.Context.TouchedNCompat.
 	ChangeRepeated func(n int)
 
-	// BeginCommand, EndHandler and EndCommand are for components that pass writes on. A component that sets one of the latter two must
+	// BeginCommand, EndHandler and EndCommand are for components that pass writes on. A component that sets EndHandler or EndCommand must
 	// also set BeginCommand. ended is false if the handler was stopped. replicated says whether the call.Replicator has run.
 	BeginCommand func(ctx *Context)
 	EndHandler   func(ctx *Context, ended bool)
@@ -121,15 +121,15 @@ type WriteHooks struct {
 	// Finish updates whatever is derived from the keys that the command has changed, before the next command can see it.
 	Finish func(ctx *Context)
 
-	// EndUnit ends a group of changes that consumers must apply together, and returns the work of that. active is set if active expiry
+	// EndUnit ends a group of changes that consumers must apply together, and returns the work that this took. active is set if active expiry
 	// has made the changes.
 	EndUnit func(active bool) (work int64)
 	// BetweenItems is called before the first item of an entry, and after each item.
 	BetweenItems func()
 }
 
-// followers keeps track of which WriteHooks must currently be called.
-type followers struct {
+// writeHookSet keeps track of which WriteHooks must currently be called.
+type writeHookSet struct {
 	all       []*WriteHooks
 	active    []*WriteHooks // those that are not idle
 	recording bool          // one of the active ones has BeginCommand
@@ -137,7 +137,7 @@ type followers struct {
 }
 
 // update asks each component whether it is idle. It may be called while a loop ranges over f.active.
-func (f *followers) update() {
+func (f *writeHookSet) update() {
 	f.scratch = f.scratch[:0]
 	for _, w := range f.all {
 		if w.Idle == nil || !w.Idle() {
@@ -151,8 +151,8 @@ func (f *followers) update() {
 	f.recording = slices.ContainsFunc(f.active, func(w *WriteHooks) bool { return w.BeginCommand != nil })
 }
 
-// tell calls the same hook of each component that has it.
-func (m *Machine) tell(hook func(h *Hooks) func()) {
+// callHooks calls the same hook of each component that has it.
+func (m *Machine) callHooks(hook func(h *Hooks) func()) {
 	for i := range m.hooks {
 		if do := hook(&m.hooks[i]); do != nil {
 			do()

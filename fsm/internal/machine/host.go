@@ -31,7 +31,7 @@ func (h host) CountExpiredField() { h.ctx.Machine.counters.fieldsExpiredByComman
 
 // RepeatChange implements call.Host.
 func (h host) RepeatChange(n int) {
-	for _, w := range h.ctx.Machine.followers.active {
+	for _, w := range h.ctx.Machine.writeHooks.active {
 		if w.ChangeRepeated != nil {
 			w.ChangeRepeated(n)
 		}
@@ -87,7 +87,7 @@ func (h host) Follow(r call.Reader) bool {
 
 // FirstChanged implements call.Host.
 func (h host) FirstChanged() []byte {
-	for _, w := range slices.Backward(h.ctx.Machine.followers.active) {
+	for _, w := range slices.Backward(h.ctx.Machine.writeHooks.active) {
 		if w.FirstChanged != nil {
 			return w.FirstChanged()
 		}
@@ -97,7 +97,7 @@ func (h host) FirstChanged() []byte {
 
 // SendKey implements call.Host.
 func (h host) SendKey(db int, key []byte) {
-	for _, w := range h.ctx.Machine.followers.active {
+	for _, w := range h.ctx.Machine.writeHooks.active {
 		if w.SendKey != nil {
 			w.SendKey(db, key)
 		}

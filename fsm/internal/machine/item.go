@@ -22,7 +22,7 @@ type ItemHooks struct {
 	Items func(args [][]byte) [][]byte
 	// Guarded returns the items among the arguments whose slots must all be served before any of them runs.
 	Guarded func(args [][]byte) [][]byte
-	// Footprint adds the slots and databases that the item uses besides those of its Guarded items.
+	// Footprint adds the slots and databases that the item uses beyond what its Guarded items use.
 	Footprint func(f *Footprint, args [][]byte)
 
 	// CountsAs are the flags that HasFlag reports for the item. StandsFor returns them instead if they depend on the arguments.
@@ -61,15 +61,15 @@ func Item(words ...string) []byte {
 	return logitem.Append(nil, 0, args)
 }
 
-// ReadItem decodes an item and finds its command, which may be one that only reads. It appends the arguments to room. It returns
+// ReadItem decodes an item and finds its command, which may be one that only reads. It appends the arguments to buf. It returns
 // an error if this version cannot run the item. It takes no lock.
-func (m *Machine) ReadItem(item []byte, room [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
-	return m.catalog.ReadItem(m.Settings().Databases, item, room)
+func (m *Machine) ReadItem(item []byte, buf [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
+	return m.catalog.ReadItem(m.Settings().Databases, item, buf)
 }
 
 // ReadItem is like Machine.ReadItem, but takes the number of databases.
-func (c *Catalog) ReadItem(databases int, item []byte, room [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
-	h, args, err = logitem.Read(item, room)
+func (c *Catalog) ReadItem(databases int, item []byte, buf [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
+	h, args, err = logitem.Read(item, buf)
 	if err != nil {
 		return nil, nil, h, err
 	}

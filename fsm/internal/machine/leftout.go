@@ -23,7 +23,7 @@ func (m *Machine) OnLeftOut(warn func(version int, what snapshot.LeftOut)) {
 	m.listeners.leftOut.Store(&warn)
 }
 
-// ReportLeftOut calls the function of OnLeftOut, unless nothing was left out.
+// ReportLeftOut calls the function that was passed to OnLeftOut, unless nothing was left out.
 func (m *Machine) ReportLeftOut(version int, what snapshot.LeftOut) {
 	if warn := m.listeners.leftOut.Load(); warn != nil && what != (snapshot.LeftOut{}) {
 		(*warn)(version, what)

@@ -30,11 +30,11 @@ type Machine struct {
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
 	entryWaits atomic.Int32 // callers of lockForEntry that are waiting for mu
 
-	state     *state.State
-	entry     Entry
-	followers followers
-	saving    saving
-	reads     reads
+	state      *state.State
+	entry      Entry
+	writeHooks writeHookSet
+	saving     saving
+	reads      reads
 
 	// What belongs to this node, and is not replicated.
 	published published
@@ -72,7 +72,7 @@ func (m *Machine) attach(instance Instance) {
 		m.prefetchKeys = append(m.prefetchKeys, hooks.PrefetchKey)
 	}
 	if hooks.Writes != nil {
-		m.followers.all = append(m.followers.all, hooks.Writes)
+		m.writeHooks.all = append(m.writeHooks.all, hooks.Writes)
 	}
 }
 

@@ -20,8 +20,8 @@ type memory struct {
 	untidy atomic.Bool        // there is work for Tidy
 }
 
-// roomIn returns how many more bytes of cells an arena of the given capacity can safely take. The cells may fill 7/8 of it, and their slabs
-// 15/16.
+// roomIn returns how many more bytes of cells an arena of the given capacity can safely take. The cells may fill 7/8 of the
+// capacity, and the slabs that hold them may fill 15/16.
 func roomIn(db *keyspace.Database, capacity int64) int64 {
 	s := db.Memory().Arena.Stats()
 	return min(capacity/8*7-s.Live, capacity/16*15-s.Mapped)

@@ -26,7 +26,7 @@ func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
 	}
 }
 
-// SlotsGained must be called after a change of the ownership has taken the slots of an attempt.
+// SlotsGained must be called after the group has taken ownership of an attempt's slots.
 func (m *Machine) SlotsGained(a ownership.Attempt) {
 	m.databasesChanged(DatabaseChange{Kind: SlotsGained, Attempt: a})
 }

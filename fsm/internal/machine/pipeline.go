@@ -9,14 +9,14 @@ import (
 // The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
 // two writes travels with them (logitem.Header.Travels).
 //
-// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two budgets of
-// work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
-// read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
+// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two work
+// budgets. When either is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs
+// a refused read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
 
 const (
 	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
 	travelWork = 1 << 15
-	// pipelineWork is the work of all items after which no further item starts: about 7,000 SETs of short strings, or 16 MiB.
+	// pipelineWork limits all items together, and no further item starts once it is reached: about 7,000 SETs of short strings, or 16 MiB.
 	pipelineWork = 1 << 18
 )
 
@@ -43,12 +43,12 @@ func MayTravel(spec *command.Spec) bool {
 	return spec.IsRead() && len(spec.Keys) > 0 && spec.Script == 0 && spec.Check == nil && !spec.Is(command.MayReplicate)
 }
 
-// runTravelling is Run for a read that travels.
+// runTravelling is Run for a read that travels in the log with its pipeline's writes. It limits the read to the rest of travelWork.
 func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
 	m := ctx.Machine
 	p := &m.entry.pipeline
-	whole := ctx.Budget
-	allowed := min(whole, travelWork-p.readWork)
+	fullBudget := ctx.Budget
+	allowed := min(fullBudget, travelWork-p.readWork)
 	ctx.Budget = allowed
 	ctx.Retries = true
 	ctx.Result.Hits = 0
@@ -58,7 +58,7 @@ func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
 	spent := allowed - ctx.Budget
 	p.readWork += spent
 	p.stopped = ctx.Again
-	ctx.Budget = whole - spent
+	ctx.Budget = fullBudget - spent
 	ctx.Retries = false
 	ctx.Again = false
 	if p.stopped {

@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// prefetchLeast is the smallest number of commands for which prefetching their keys saves time (BenchmarkRead, BenchmarkApply).
-const prefetchLeast = 4
+// minPrefetchItems is the smallest number of commands for which prefetching their keys saves time (BenchmarkRead, BenchmarkApply).
+const minPrefetchItems = 4
 
 // prefetchCalls loads the records of the first key of each call into the CPU cache. It looks for them in db. That is
 // useless for a call on another database, but harmless.

@@ -25,14 +25,14 @@ type published struct {
 	nodes      atomic.Pointer[[]state.NodeAddr]
 	clusterMap atomic.Pointer[clustermap.Map]
 	ownership  atomic.Pointer[ownership.State]
-	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
+	unloads    atomic.Int64 // incremented when Unload drops the keys and again when they are restored, so odd while unloaded
 
 	sharedVersion, scriptFlushes atomic.Uint64
 }
 
 // listeners are the functions that tell the node about changes. Each may be nil.
 type listeners struct {
-	access     func(earlier, now *Access)
+	access     func(earlier, current *Access)
 	clusterMap func(*clustermap.Map)
 	ownership  func(*ownership.State)
 	shared     func()
@@ -42,7 +42,7 @@ type listeners struct {
 
 // publish updates the copies of the state. The caller holds the write lock.
 func (m *Machine) publish() {
-	m.tell(func(h *Hooks) func() { return h.Publish })
+	m.callHooks(func(h *Hooks) func() { return h.Publish })
 	p, st := &m.published, m.state
 	p.index.Store(st.Index)
 	p.clock.Store(st.Clock)
@@ -57,7 +57,7 @@ func (m *Machine) publish() {
 		p.settings.Store(new(st.Settings))
 	}
 	m.publishShared()
-	m.tell(func(h *Hooks) func() { return h.Published })
+	m.callHooks(func(h *Hooks) func() { return h.Published })
 }
 
 // Publish updates the copies of the state after a change that the caller has made directly. It is for a machine that no other goroutine

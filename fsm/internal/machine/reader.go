@@ -8,7 +8,7 @@ import (
 // A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
 // reading.go has the rules.
 type reader struct {
-	ctx      *Context    // its state is that of the machine, or that of the view
+	ctx      *Context    // ctx.State is either the machine's state or the view's
 	view     *readView   // nil while the read lock is held
 	pending  []Call      // the running command, and those that must see the same state
 	together bool        // all commands must see the same state
@@ -19,8 +19,8 @@ type reader struct {
 	replies  int64       // bytes; see call.Context.KeepReply
 }
 
-// newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
-// locked and the node can still be closed.
+// newReader takes the read lock. If large is set, it first waits for a turn among the large reads. The caller defers close, so that a
+// panic leaves nothing locked and the node can still be closed.
 func (m *Machine) newReader(large bool) *reader {
 	ctx := m.reads.contexts.Get().(*Context)
 	ctx.reader = reader{ctx: ctx}
@@ -29,7 +29,7 @@ func (m *Machine) newReader(large bool) *reader {
 	}
 	m.mu.RLock()
 	ctx.setState(m.state)
-	ctx.Budget = readAtOnce
+	ctx.Budget = shortReadWork
 	ctx.Retries = true
 	return &ctx.reader
 }
@@ -52,7 +52,8 @@ func (r *reader) close() {
 	for _, db := range r.view.databases {
 		m.ReleaseDatabase(db)
 	}
-	r.view.databases, r.view.state.Databases = nil, nil // the garbage collection after Unload may come before this goroutine returns
+	// Drop the references now, because the garbage collection that follows Unload may run before this goroutine returns.
+	r.view.databases, r.view.state.Databases = nil, nil
 }
 
 // reserve implements call.Limiter.ReserveLocally. Contexts that no reader is using, as in Machine.Check, have no limit.
@@ -67,14 +68,14 @@ func (r *reader) reserve(bytes, allocated int64) bool {
 	return granted
 }
 
-// read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless they
-// must see the same state, it also stops at one that needs more than is left, and after one that has run on a view.
+// read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless
+// r.together is set, it also stops at a command that exceeds the remaining budget, and after a command that has run on a view.
 func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
 	ctx, m := r.ctx, r.ctx.Machine
 	stamp := ctx.Parameters.AccessedAt(ctx.State.Clock + elapsed)
 	for i := 0; i < len(calls) && r.mayContinue(); i++ {
 		c := &calls[i]
-		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
+		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= minPrefetchItems {
 			prefetchCalls(&ctx.prefetcher, ctx.State.Databases[c.DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
 		}
 		c.Refused = ctx.State.Guarded && refusesCall(ctx.State, c, false)
@@ -144,7 +145,7 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 	return true
 }
 
-// becomeLarge gives the pending commands a view, their turn, and the limit of large commands.
+// becomeLarge moves the pending commands to a view, waits for a turn, and raises their budget to the limit for large reads.
 func (r *reader) becomeLarge() {
 	ctx := r.ctx
 	ctx.Budget = ctx.State.ReadWork()
@@ -160,8 +161,8 @@ func (r *reader) becomeLarge() {
 	ctx.Supervise(r)
 }
 
-// awaitTurn gets a place, or sets failure. The caller does not hold the lock. The error is not TRYAGAIN, which would promise that the later
-// writes of a pipeline are not applied.
+// awaitTurn waits for a place among the large reads, and sets r.failure if it gets none. The caller does not hold the lock. The error
+// is not TRYAGAIN, which would promise that the later writes of a pipeline are not applied.
 func (r *reader) awaitTurn(q *turns.Queue) {
 	r.place = q.Wait()
 	if !r.place.Held() {
@@ -169,7 +170,7 @@ func (r *reader) awaitTurn(q *turns.Queue) {
 	}
 }
 
-// passTurn lets the next large read begin, if package turns allows it. If that sets failure, the caller must stop the running command.
+// passTurn lets the next large read begin, if package turns allows it. If it sets r.failure, the caller must stop the running command.
 func (r *reader) passTurn() {
 	displaced := r.place.Yield()
 	if displaced {
@@ -204,7 +205,8 @@ func (r *reader) endsForUnload() bool {
 	return r.unloaded
 }
 
-// unlock replaces the read lock by a view, unless that has happened or is not possible. No handler of a command on data may be running.
+// unlock takes a view and releases the read lock. It does nothing if the reader already has a view, or cannot get one. It must not be
+// called while a data command's handler is running.
 func (r *reader) unlock() {
 	if r.view != nil {
 		return

@@ -11,18 +11,18 @@ import (
 
 // Short reads hold the machine's lock, and entries wait for it. These rules keep that wait short:
 //
-//  1. A call of Read releases the lock when its commands have done readAtOnce units of work. A waiting entry is next, because new readers
+//  1. A call of Read releases the lock when its commands have done shortReadWork units of work. A waiting entry is next, because new readers
 //     queue behind it.
-//  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command: on a view
+//  2. A command that needs more than shortReadWork by itself is stopped before it answers, and run again as a large command: on a view
 //     (readView), without the lock. Large commands take turns, which bounds the CPU time and the memory that they take.
-//  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for scriptPatience.
+//  3. A transaction takes its view when it reaches shortReadWork, and a script when an entry has waited for it for scriptPatience.
 //     They still hold the lock then, so the view has the state that they have seen so far.
-//  4. A slow read passes on its turn and runs beside the next: a command after turnWork units, and a script at once. Package turns
-//     says what happens when there are too many.
+//  4. A slow read yields its turn, and runs alongside the next read. A command does so after turnWork units, and a script at once.
+//     Package turns says what happens when there are too many.
 
 const (
 	turnWork       = 5_000_000 // units, about 100 ms
-	readAtOnce     = 1_000_000 // units, about 20 ms
+	shortReadWork  = 1_000_000 // units, about 20 ms
 	scriptPatience = 2_000_000 // ns
 )
 
@@ -105,8 +105,9 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return b.done
 }
 
-// ReadTogether runs commands like Read, but all of them see the same state. It first calls proceed under the read lock. If that returns
-// false, so does ReadTogether, and no command runs. If one of the commands is refused, none runs either, and calls[0].Refused is set.
+// ReadTogether runs commands like Read, but all of them see the same state. It first calls proceed under the read lock. If proceed
+// returns false, ReadTogether returns false and runs nothing. If one of the commands is refused, it also runs nothing, and
+// calls[0].Refused is set.
 func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed func() bool) bool {
 	r := m.newReader(false)
 	defer r.close()
@@ -127,8 +128,8 @@ func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed
 	return true
 }
 
-// SetReadTimeout limits how long a large read waits for its turn while the queue does not move, before it fails. after returns a channel
-// that receives when a fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+// SetReadTimeout sets how long a large read may wait in a queue that does not move, before it fails. The function after returns a
+// channel that fires once the given fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
 	m.reads.large.After = after
 }
@@ -157,7 +158,7 @@ type readBatch struct {
 	refused  bool  // the next command is refused
 }
 
-// readSome runs commands of a batch until their work reaches readAtOnce, or one needs more than is left. If large is set, it runs
+// readSome runs commands of a batch until their work reaches shortReadWork, or one needs more than is left. If large is set, it runs
 // one large command.
 func (m *Machine) readSome(b *readBatch, large bool) {
 	r := m.newReader(large)

@@ -65,6 +65,6 @@ func (m *Machine) ReleaseDatabase(v *keyspace.View) {
 		defer m.measure() // there may be room again, or memory to compact
 		return v.Release(state.ReleaseAtOnce)
 	}
-	for step() {
+	for step() { // each step releases some memory, and reports whether more is left
 	}
 }

@@ -72,7 +72,7 @@ func TestEveryReadOnView(t *testing.T) {
 	}
 }
 
-// longRead is a command that needs more than readAtOnce, and answers with 1000.
+// longRead is a command that needs more than shortReadWork, and answers with 1000.
 func longRead(l *machinetest.Log) []string {
 	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
 	l.Ask("EVAL", "for i = 1, 1000 do redis.call('sadd', 's', i) end redis.call('set', 'k', 'old', 'px', 50)", "0")

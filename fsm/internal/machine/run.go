@@ -60,7 +60,7 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 	return ended
 }
 
-// ApplyInner runs an item that is an argument of the one that ctx runs. Its work counts as work of ctx. A blocking command may
+// ApplyInner runs an item that is an argument of the item that ctx is running. Its work is charged to ctx. A blocking command may
 // wait if origin is not nil. Calls must not be nested.
 func (ctx *Context) ApplyInner(item []byte, seed uint64, out reply.Sink, origin *logitem.Origin) {
 	inner := ctx.Machine.entry.inner
@@ -70,7 +70,7 @@ func (ctx *Context) ApplyInner(item []byte, seed uint64, out reply.Sink, origin 
 	ctx.Budget = inner.Budget
 }
 
-// handlerOf returns the handler of a command, or one that refuses it because the cluster follows another server.
+// handlerOf returns the handler of a command, or a handler that refuses the command if the cluster follows another server.
 func handlerOf(st *state.State, spec *command.Spec) call.Handler {
 	if st.Refuses(spec) != "" {
 		return refuseWhileFollowing
@@ -83,7 +83,7 @@ func refuseWhileFollowing(c *call.Context) { c.Out.Error(ContextOf(c).State.Refu
 // Run runs the handler of the command that the context was prepared for, and lets the components pass on what it has written. size is the
 // size of the arguments in bytes. Run returns false if the handler was stopped. Then the command was answered with an error, or Again is set.
 func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
-	f := &ctx.Machine.followers
+	f := &ctx.Machine.writeHooks
 	if !ctx.Writing || !f.recording {
 		return ctx.handle(do, size)
 	}
@@ -124,7 +124,7 @@ func (ctx *Context) runUnlimited(do call.Handler, size int) (ended bool) {
 	return ended
 }
 
-// handle runs a handler within the limits on work and memory. Its arguments and its result are those of Run.
+// handle runs a handler within the limits on work and memory. It has the same arguments and result as Run.
 func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
 	defer ctx.recoverStopped()
 	if ctx.caller != nil && ctx.view() != nil { // each command of a script has its own budget
@@ -135,7 +135,7 @@ func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
 	}
 	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
 	if ctx.Writing {
-		for _, w := range ctx.Machine.followers.active {
+		for _, w := range ctx.Machine.writeHooks.active {
 			if w.Afford != nil {
 				w.Afford(ctx)
 			}
@@ -151,7 +151,7 @@ func (ctx *Context) Finish() {
 	if !ctx.Writing {
 		return
 	}
-	for _, w := range ctx.Machine.followers.active {
+	for _, w := range ctx.Machine.writeHooks.active {
 		if w.Finish != nil {
 			w.Finish(ctx)
 		}

@@ -7,10 +7,10 @@ import (
 
 // A script that only reads may run for any length of time. The methods in this file let it do so without holding up entries.
 
-// Overdue is called from time to time while a script runs. It lets entries pass a script that only reads, and reports whether the script
-// must stop:
+// Overdue is called from time to time while a script runs. If the script only reads, Overdue moves it to a view so that waiting
+// entries can proceed. It reports whether the script must stop, which is the case if:
 //
-//   - Too much time has passed since the first of these entries: as long as lua-max-steps instructions take, and at least a second.
+//   - Too much time has passed since the first entry arrived. The limit is the time for lua-max-steps instructions, or a second if longer.
 //     Otherwise an endless script would keep old data in memory, and keep the node busy.
 //   - It has lost its place among the large reads.
 //   - The machine has been unloaded.

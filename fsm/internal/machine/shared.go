@@ -103,7 +103,7 @@ func (m *Machine) SharedItem() (item []byte, version uint64) {
 
 // BeginsSharedItem reports whether data is the beginning of an item that SharedItem has returned.
 func BeginsSharedItem(data []byte) bool {
-	const db, args = 0, 3
+	const db, args = 0, 3 // an item begins with its database and its number of arguments
 	return bytes.HasPrefix(data, wire.AppendBytes([]byte{db, args}, nameShared))
 }
 

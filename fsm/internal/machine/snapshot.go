@@ -31,23 +31,23 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	if err := m.checkFreeze(); err != nil {
 		return nil, nil, err
 	}
-	of := m.state
+	frozenState := m.state
 	changes := m.counters.changes.Load()
-	v := of.Freeze()
+	v := frozenState.Freeze()
 	m.beginSaving(v)
 	write = func(w io.Writer) error {
-		m.tell(func(h *Hooks) func() { return h.Saving })
+		m.callHooks(func(h *Hooks) func() { return h.Saving })
 		if err := v.Write(w); err != nil {
 			return err
 		}
-		m.saved(of, changes)
+		m.saved(frozenState, changes)
 		return nil
 	}
 	return write, func() { m.Release(v) }, nil
 }
 
-// FreezeVisible takes a view of the keys that clients can see. It first calls look under the write lock, and fails if that does. Such a
-// view counts as a snapshot that is being written, until Release is called.
+// FreezeVisible takes a view of the keys that clients can see. It first calls look under the write lock, and returns any error from it.
+// Such a view counts as a snapshot that is being written, until Release is called.
 func (m *Machine) FreezeVisible(look func(st *state.State) error) (*state.View, error) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
@@ -82,12 +82,12 @@ func (m *Machine) beginSaving(v *state.View) {
 	}
 }
 
-// saved subtracts the changes that a snapshot contains from those that INFO reports as not saved. It does nothing if Restore has
+// saved subtracts the changes that a snapshot contains from the unsaved changes that INFO reports. It does nothing if Restore has
 // replaced the state since, because the count has restarted.
-func (m *Machine) saved(of *state.State, changes uint64) {
+func (m *Machine) saved(frozenState *state.State, changes uint64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if m.state == of {
+	if m.state == frozenState {
 		m.counters.changes.Add(-changes)
 	}
 }
@@ -145,18 +145,18 @@ func (m *Machine) Replace(next *state.State) {
 	m.publishNodes()
 	m.publishMap()
 	m.publishAccess()
-	m.tell(func(h *Hooks) func() { return h.ParametersChanged })
+	m.callHooks(func(h *Hooks) func() { return h.ParametersChanged })
 	if m.listeners.restored != nil {
 		m.listeners.restored()
 	}
 	m.publishOwnership()
-	m.tell(func(h *Hooks) func() { return h.Replaced })
+	m.callHooks(func(h *Hooks) func() { return h.Replaced })
 	m.counters.changes.Store(0)
 	m.publish()
 }
 
 // Reload writes the state to a snapshot in memory, and replaces the state with what it reads from there. That must not change any data,
-// so nobody is informed. Reload first calls check, and fails if that does. It holds the lock all the time.
+// so nobody is informed. Reload first calls check, and returns any error from it. It holds the lock throughout.
 func (m *Machine) Reload(check func(st *state.State) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -203,7 +203,7 @@ func (m *Machine) Unload() {
 	}
 	m.published.unloads.Add(1)
 	m.state.Unload()
-	m.tell(func(h *Hooks) func() { return h.Unloaded })
+	m.callHooks(func(h *Hooks) func() { return h.Unloaded })
 }
 
 // awaitViews waits until no read runs on a view.

@@ -33,7 +33,7 @@ type Stats struct {
 
 	EvictedScripts      uint64 // scripts of EVAL that have made room for others, since the process began
 	ExpiredFields       uint64 // fields of hashes deleted because they had expired, since the process began
-	ExpiredFieldsActive uint64 // those of them that active expiry has deleted
+	ExpiredFieldsActive uint64 // how many of ExpiredFields active expiry has deleted
 
 	Indexes IndexStats
 }

@@ -5,10 +5,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// stopwatch measures how long commands run. It calls a clock that the server has set (Machine.Time). Only this node's statistics
-// use the results, and nothing that is replicated.
+// stopwatch measures how long commands run. It calls a clock that the server has set (Machine.Time). The results go only into this
+// node's statistics, and never affect replicated state.
 type stopwatch struct {
-	now    func() int64 // ns since any moment; nil if nothing is measured
+	now    func() int64 // ns since an arbitrary start; nil if nothing is measured
 	lapped int64        // the time at which the last measured item ended
 	stale  bool         // something that is not measured has run since then
 	event  func(name string, ns int64)
@@ -18,7 +18,7 @@ type stopwatch struct {
 // the time in ns. For a transaction it is called after each command, and at the end with the remaining time.
 type Timed interface{ Took(ns int64) }
 
-// Time sets the clock by which commands are measured. now returns ns since any moment. event is called under the machine's
+// Time sets the clock by which commands are measured. now returns ns since an arbitrary start. event is called under the machine's
 // lock with the time of other work: "expire-cycle" is the deletion of expired keys by an entry.
 func (m *Machine) Time(now func() int64, event func(name string, ns int64)) {
 	m.mu.Lock()
@@ -67,6 +67,6 @@ func (w *stopwatch) timeExpire(expire func()) int64 {
 	return took
 }
 
-// measures reports whether reads of a command are measured. Fast ones are not, because reading the clock twice costs more than
-// the command.
+// measures reports whether reads of a command are measured. Commands with the flag Fast are not, because reading the clock twice costs
+// more than the command.
 func (w *stopwatch) measures(spec *command.Spec) bool { return w.now != nil && !spec.Is(command.Fast) }

@@ -56,7 +56,7 @@ func LongStream(l *Log, rnd *rand.Rand, key string, n int) {
 	}
 }
 
-// DocumentOf returns a document with n objects, in which the paths of ModuleArgument find something.
+// DocumentOf returns a document with n objects, in which the paths that ModuleArgument returns have matches.
 func DocumentOf(n int) string {
 	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
 }

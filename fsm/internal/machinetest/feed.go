@@ -61,7 +61,8 @@ func CommandsOf(r *changefeed.Record) (all [][][]byte) {
 	return all
 }
 
-// Text takes the changes. "," separates the commands of a change, "&" the changes of a unit, and ";" units.
+// Text calls Take, and formats the changes. "," separates the commands of a change, "&" separates the changes of a unit, and ";"
+// separates units.
 func (l *FeedLog) Text() (text string) {
 	for i, r := range l.Take() {
 		if r.Back > 0 {

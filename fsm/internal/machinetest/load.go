@@ -40,7 +40,7 @@ func LoadFile(t *testing.T, o fsm.LoadOptions, file []byte, commands ...string) 
 	return l, s, err
 }
 
-// FileOfRedis returns an RDB file of another server, whose entries write writes.
+// FileOfRedis returns an RDB file as another server would produce it. The function write supplies its contents.
 func FileOfRedis(t *testing.T, write func(out *snapshot.Writer)) []byte {
 	var b bytes.Buffer
 	out := snapshot.NewWriter(&b)

@@ -110,7 +110,7 @@ func (l *Log) Ask(words ...string) string {
 	return out.String()
 }
 
-// Apply applies an entry. If that is too much work for one entry, it applies the remaining items in others.
+// Apply applies an entry. If that is too much work for one entry, it applies the remaining items in further entries.
 func (l *Log) Apply(sinks []reply.Sink, items ...[]byte) {
 	l.Index++
 	local := make([]any, len(sinks))
@@ -154,11 +154,11 @@ func (l *Log) LimitWork(units int) {
 // Expect applies each item in an entry of its own. Each answer must contain want.
 func (l *Log) Expect(want string, items ...[]byte) {
 	l.T.Helper()
-	for i, it := range items {
+	for i, item := range items {
 		var out reply.Recorder
-		l.Apply([]reply.Sink{&out}, it)
+		l.Apply([]reply.Sink{&out}, item)
 		if !strings.Contains(out.String(), want) {
-			l.T.Fatalf("item %d, %.60q: got %s, want %s", i, it, out.String(), want)
+			l.T.Fatalf("item %d, %.60q: got %s, want %s", i, item, out.String(), want)
 		}
 	}
 }

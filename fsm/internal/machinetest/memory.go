@@ -23,15 +23,15 @@ func (f *FreeBytes) Unreserve(bytes int64) { f.Reserved -= bytes }
 
 // Admit applies an item as the leader proposes it when the data may grow to limit bytes, and returns the reply. A node that has loaded a
 // snapshot must get the same result.
-func (l *Log) Admit(it []byte, limit int64) string {
+func (l *Log) Admit(item []byte, limit int64) string {
 	l.T.Helper()
-	if l.M.NeedsLimit(it) {
-		it = fsm.Limited(it, limit, "")
+	if l.M.NeedsLimit(item) {
+		item = fsm.Limited(item, limit, "")
 	}
 	restored := l.Twin()
-	got, other := Replies(l, [][]byte{it}), Replies(restored, [][]byte{it})
+	got, other := Replies(l, [][]byte{item}), Replies(restored, [][]byte{item})
 	if got != other || l.Work() != restored.Work() || l.DataBytes() != restored.DataBytes() || !bytes.Equal(l.Image(), restored.Image()) {
-		l.T.Errorf("%.60q: a restored node differs; the replies are %.200q and %.200q", it, got, other)
+		l.T.Errorf("%.60q: a restored node differs; the replies are %.200q and %.200q", item, got, other)
 	}
 	return got
 }

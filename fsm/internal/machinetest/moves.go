@@ -37,21 +37,21 @@ func SlotsOf(keys ...string) (set slots.Set) {
 }
 
 // MoveAnswer applies an item of a move.
-func (l *Log) MoveAnswer(it []byte) ownership.Answer {
+func (l *Log) MoveAnswer(item []byte) ownership.Answer {
 	var out reply.Recorder
-	l.Apply([]reply.Sink{&out}, it)
+	l.Apply([]reply.Sink{&out}, item)
 	a, _ := ownership.ParseStatus(strings.Trim(out.String(), "+\n"))
 	return a
 }
 
 // MoveStep applies an item of a move, which must be valid and get the answer want.
-func (l *Log) MoveStep(want ownership.Answer, it []byte) {
+func (l *Log) MoveStep(want ownership.Answer, item []byte) {
 	l.T.Helper()
-	if err := l.M.CheckItem(it); err != nil {
+	if err := l.M.CheckItem(item); err != nil {
 		l.T.Fatal(err)
 	}
-	if got := l.MoveAnswer(it); got != want {
-		l.T.Fatalf("%.40q: got %v, want %v", it, got, want)
+	if got := l.MoveAnswer(item); got != want {
+		l.T.Fatalf("%.40q: got %v, want %v", item, got, want)
 	}
 }
 
@@ -74,18 +74,18 @@ func BeginMove(from, to *Log, set slots.Set) *Move {
 // Next returns the sender's next item, or nil if nothing is waiting.
 func (v *Move) Next(maxBytes int) []byte {
 	v.Source.T.Helper()
-	it, err := v.Sender.Next(maxBytes)
+	item, err := v.Sender.Next(maxBytes)
 	if err != nil {
 		v.Source.T.Fatal(err)
 	}
-	return it
+	return item
 }
 
 // Send sends all keys that are waiting.
 func (v *Move) Send() *Move {
 	v.Source.T.Helper()
-	for it := v.Next(4096); it != nil; it = v.Next(4096) {
-		v.Target.MoveStep(ownership.OK, it)
+	for item := v.Next(4096); item != nil; item = v.Next(4096) {
+		v.Target.MoveStep(ownership.OK, item)
 	}
 	return v
 }
@@ -132,11 +132,12 @@ func LargeKeys() (keys []string) {
 	return keys
 }
 
-// FillLarge makes those of LargeKeys anew that are missing, small, huge, or of another type. The second key of each group gets deadlines.
+// FillLarge recreates each of LargeKeys that is missing, too small, too large, or of the wrong type. The second key of each group gets
+// deadlines.
 func (l *Log) FillLarge() {
 	long := strings.Repeat("v", 70)
 	for i, key := range LargeKeys() {
-		db, group := l.State().Databases[0], key[3:len(key)-2]
+		db, group := l.State().Databases[0], key[3:len(key)-2] // the key is {x}GROUP:N
 		typ := cmp.Or(map[string]string{"hyperloglog": "string", "sorted-set": "zset"}[group], group)
 		if ref, found := db.Find([]byte(key)); found && ref.Type().String() == typ && db.Size(ref) > SmallPage && db.Size(ref) < 99*SmallPage {
 			continue
@@ -188,13 +189,14 @@ func (l *Log) Stored(key string) []byte {
 	return file
 }
 
-// CatchUp sends all that waits, and compares keys. It returns the bytes that it has sent. cause is for the message of a failure.
+// CatchUp sends everything that is pending, and compares the keys on both sides. It returns the bytes that it has sent. cause is for
+// the message of a failure.
 func (v *Move) CatchUp(cause any, keys ...string) (sent int) {
 	v.Source.T.Helper()
-	for it := v.Next(SmallPage); it != nil; it = v.Next(SmallPage) {
-		sent += len(it)
-		if v.Target.MoveAnswer(it) != ownership.OK {
-			v.Source.T.Fatalf("after %.100q the target refuses %.300q", cause, it)
+	for item := v.Next(SmallPage); item != nil; item = v.Next(SmallPage) {
+		sent += len(item)
+		if v.Target.MoveAnswer(item) != ownership.OK {
+			v.Source.T.Fatalf("after %.100q the target refuses %.300q", cause, item)
 		}
 	}
 	for _, key := range keys {
@@ -205,7 +207,7 @@ func (v *Move) CatchUp(cause any, keys ...string) (sent int) {
 	return sent
 }
 
-// BeginLargeMove begins to move LargeKeys. The target has other parameters than the source, and its clock is a day ahead.
+// BeginLargeMove begins to move LargeKeys. The target's parameters differ from the source's, and its clock is a day ahead.
 func BeginLargeMove(t *testing.T) *Move {
 	from := NewLatestLog(t)
 	to := NewDataLog(from, 1)
@@ -230,7 +232,7 @@ func CommandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []s
 			return []byte(key)
 		case spec.InModule():
 			return ModuleArgument(rnd.IntN, spec, a)
-		case group == "stream", group == "hyperloglog":
+		case group == "stream", group == "hyperloglog": // left to DifferentialArgument
 		case spec.Name == "zremrangebylex" && rnd.IntN(2) == 0:
 			return fmt.Appendf(nil, "[%d", rnd.IntN(99))
 		case a.Name == "stop" && group == "list":
@@ -255,7 +257,7 @@ func (v *Move) Disturb(rnd *rand.Rand, specs []*command.Spec) {
 	l, spec := v.Source, specs[rnd.IntN(len(specs))]
 	l.Stamp += int64(rnd.IntN(40))
 	args, _ := CommandOnLarge(rnd, spec)
-	it := logitem.Append(nil, 0, args)
+	item := logitem.Append(nil, 0, args)
 	n := rnd.IntN(40)
 	switch {
 	case n == 0:
@@ -270,15 +272,16 @@ func (v *Move) Disturb(rnd *rand.Rand, specs []*command.Spec) {
 		l.Apply(nil, logitem.Append(nil, 1, args))
 	case n == 4:
 		evict := fsm.Evict(0, Args(LargeKeys()[rnd.IntN(len(LargeKeys())):][:1]))
-		[]*Log{v.Source, v.Target}[rnd.IntN(2)].Apply(nil, evict)
+		side := []*Log{v.Source, v.Target}[rnd.IntN(2)]
+		side.Apply(nil, evict)
 	case n < 9:
-		l.Apply(nil, fsm.Transaction(nil, nil, [][]byte{it, it}))
+		l.Apply(nil, fsm.Transaction(nil, nil, [][]byte{item, item}))
 	case n < 14:
 		script := Args([]string{"EVAL", "redis.pcall(unpack(ARGV)) redis.pcall(unpack(ARGV))", "0"})
 		l.Apply(nil, logitem.Append(nil, 0, append(script, args...)))
 	case spec.Is(command.Blocking) && spec.IsWrite():
 		l.Apply(nil, fsm.Blocking(logitem.Origin{Node: "n", Session: l.Index, Request: 1}, 0, args))
 	default:
-		l.Apply(nil, it)
+		l.Apply(nil, item)
 	}
 }

@@ -26,23 +26,22 @@ type ItemWrapper struct {
 	watched  []byte // keys that were watched some entries ago
 }
 
-// Wrap returns the items of an entry: those in items, partly wrapped, and sometimes others that the server
-// creates.
+// Wrap returns the items for an entry. It wraps some of the given items, and sometimes adds an item that a server would create.
 func (w *ItemWrapper) Wrap(items [][]byte) [][]byte {
 	var out, together [][]byte
-	for _, it := range items {
+	for _, item := range items {
 		if w.Rand.IntN(6) == 0 {
-			it = w.script(it)
+			item = w.script(item)
 		}
-		if w.mayWait(it) && w.Rand.IntN(4) > 0 {
+		if w.mayWait(item) && w.Rand.IntN(4) > 0 {
 			w.requests++
 			o := logitem.Origin{Node: fmt.Sprintf("n%d", w.Rand.IntN(3)), Incarnation: uint64(w.Rand.IntN(2)), Session: 1, Request: w.requests}
-			it = logitem.Append(nil, 0, [][]byte{[]byte("redraft-blocking"), o.Append(nil), it})
+			item = logitem.Append(nil, 0, [][]byte{[]byte("redraft-blocking"), o.Append(nil), item})
 		} else if w.Rand.IntN(4) == 0 {
-			together = append(together, it)
+			together = append(together, item)
 			continue
 		}
-		out = append(out, it)
+		out = append(out, item)
 	}
 	if len(together) > 0 {
 		out = append(out, fsm.Transaction(nil, w.watched, together))
@@ -75,9 +74,9 @@ func (w *ItemWrapper) Wrap(items [][]byte) [][]byte {
 	return out
 }
 
-// mayWait reports whether an item may be that of a waiting client.
-func (w *ItemWrapper) mayWait(it []byte) bool {
-	spec, _, _, err := w.Log.Core().Catalog().ReadItem(16, it, nil)
+// mayWait reports whether an item holds a blocking write.
+func (w *ItemWrapper) mayWait(item []byte) bool {
+	spec, _, _, err := w.Log.Core().Catalog().ReadItem(16, item, nil)
 	return err == nil && spec.Is(command.Blocking|command.Write)
 }
 
@@ -91,10 +90,10 @@ func (w *ItemWrapper) lookup(db int, key []byte) (exists, expired bool) {
 	return exists, exists && st.HasExpired(ref)
 }
 
-// script returns an item with a script that runs the command of it. The script is sent with EVAL, or called by its
+// script wraps an item's command in a script. The script is sent with EVAL, or called by its
 // digest.
-func (w *ItemWrapper) script(it []byte) []byte {
-	h, args, err := logitem.Read(it, nil)
+func (w *ItemWrapper) script(item []byte) []byte {
+	h, args, err := logitem.Read(item, nil)
 	if err != nil {
 		w.Log.T.Fatal(err)
 	}
@@ -296,16 +295,16 @@ func RandomKeyOf(rnd *rand.Rand, group string) []byte {
 	if (IsZSetGroup(group) || group == "generic" && rnd.IntN(5) == 0) && rnd.IntN(30) != 0 {
 		return randomZSetKey(rnd)
 	}
-	const each = 8 // keys of a type; what is left is for strings
+	const keysPerType = 8 // keys per type; the remaining keys are strings
 	types := []string{"hash", "list", "set", "hyperloglog"}
 	i := rnd.IntN(differentialKeys)
 	at := slices.Index(types, group)
 	switch {
-	case rnd.IntN(30) == 0:
+	case rnd.IntN(30) == 0: // keep a key of any type
 	case at >= 0:
-		i = at*each + rnd.IntN(each)
+		i = at*keysPerType + rnd.IntN(keysPerType)
 	case group == "string", group == "bitmap":
-		i = len(types)*each + rnd.IntN(differentialKeys-len(types)*each)
+		i = len(types)*keysPerType + rnd.IntN(differentialKeys-len(types)*keysPerType)
 	}
 	return fmt.Appendf(nil, "key:%d", i)
 }
@@ -344,7 +343,7 @@ func RandomFloat(rnd *rand.Rand) []byte {
 	return fmt.Appendf(nil, "%g", rnd.Float64())
 }
 
-// RandomText returns a random value: a number, a string with a length near that at which the encoding changes, or
+// RandomText returns a random value: a number, a string whose length is near an encoding's limit, or
 // a very long string.
 func RandomText(rnd *rand.Rand) []byte {
 	switch rnd.IntN(8) {
@@ -424,12 +423,11 @@ func CollectionCommand(rnd *rand.Rand, tag string) []string {
 	return words
 }
 
-// GrowStreams adds the commands that make streams and their pending entries longer several times more, so that
-// they run more often.
+// GrowStreams appends extra copies of the commands that add stream entries and pending entries, so that they are chosen more often.
 func GrowStreams(specs []*command.Spec, times int) []*command.Spec {
-	often := map[string]int{"xadd": 15, "xreadgroup": 4, "xgroup|create": 2, "xclaim": 1, "xautoclaim": 1, "xack": 1, "xdel": 1}
+	weights := map[string]int{"xadd": 15, "xreadgroup": 4, "xgroup|create": 2, "xclaim": 1, "xautoclaim": 1, "xack": 1, "xdel": 1}
 	for _, s := range slices.Clone(specs) {
-		for range times * often[s.FullName()] {
+		for range times * weights[s.FullName()] {
 			specs = append(specs, s)
 		}
 	}
@@ -440,7 +438,7 @@ func GrowStreams(specs []*command.Spec, times int) []*command.Spec {
 // IDs are from small sets, so that commands often find one. Times are 0 or so long that the duration of the test
 // does not matter.
 func StreamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
-	one := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
+	pick := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
 	switch a.Name {
 	case "group", "groupname":
 		return fmt.Appendf(nil, "g%d", rnd.IntN(2))
@@ -453,15 +451,15 @@ func StreamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 	case "field":
 		return fmt.Appendf(nil, "f%d", rnd.IntN(4)/3)
 	case "min-idle-time":
-		return one("0", "0", "1000000", "1000000000000")
+		return pick("0", "0", "1000000", "1000000000000")
 	case "pid", "iid":
-		return one("a", "b", "c", "d", "")
+		return pick("a", "b", "c", "d", "")
 	case "duration", "maxsize":
-		return one("0", "1", "2", "100", "10001")
+		return pick("0", "1", "2", "100", "10001")
 	case "ms":
-		return one("0", "5000000")
+		return pick("0", "5000000")
 	case "count":
-		return one("1", "2", "5", "10", "1000", "0", "-1")
+		return pick("1", "2", "5", "10", "1000", "0", "-1")
 	case "entries_read", "entries_added":
 		return fmt.Appendf(nil, "%d", rnd.IntN(300)-1)
 	case "max_deleted_entry_id", "last-id", "id", "stream-id":
@@ -479,9 +477,9 @@ func StreamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 		return nil
 	}
 	if rnd.IntN(3) == 0 {
-		return one("-", "+", "(60", "0")
+		return pick("-", "+", "(60", "0")
 	}
-	return append(one("", "", "("), streamID(rnd, nil)...)
+	return append(pick("", "", "("), streamID(rnd, nil)...)
 }
 
 // streamID returns a random ID. For XADD, it is usually greater than all others.

@@ -52,11 +52,11 @@ func StartRedis(t testing.TB, dir string) string {
 // StartServer is StartRedis for the program at path.
 func StartServer(t testing.TB, path, dir string) string {
 	t.Helper()
-	short, err := os.MkdirTemp("", "fsm") // because the path of a socket must be short
+	socketDir, err := os.MkdirTemp("", "fsm") // because the path of a socket must be short
 	if err != nil {
 		t.Fatal(err)
 	}
-	socket := filepath.Join(short, "s")
+	socket := filepath.Join(socketDir, "s")
 	server := exec.Command(path, "--port", "0", "--unixsocket", socket, "--save", "", "--dir", dir,
 		"--enable-debug-command", "yes", "--loglevel", "warning", "--rdbchecksum", "yes")
 	var log strings.Builder
@@ -69,7 +69,7 @@ func StartServer(t testing.TB, path, dir string) string {
 	t.Cleanup(func() {
 		_ = server.Process.Kill()
 		<-ended
-		_ = os.RemoveAll(short)
+		_ = os.RemoveAll(socketDir)
 	})
 	redistest.Eventually(t, "redis-server to reply", func() bool {
 		select {
@@ -108,7 +108,7 @@ func DialRedis(t testing.TB, socket string) *RedisClient {
 	return &RedisClient{T: t, Conn: c, In: bufio.NewReader(c)}
 }
 
-// Queue adds a request to those that Send sends.
+// Queue buffers a request until Send is called.
 func (r *RedisClient) Queue(words ...string) {
 	r.out = fmt.Appendf(r.out, "*%d\r\n", len(words))
 	for _, w := range words {

@@ -64,7 +64,7 @@ func (l *ReplicationLog) Sent() string {
 			words[i], _ = Unquote(word.String())
 		}
 		if words[0] == "RESTORE" {
-			words[3] = fmt.Sprint("v", words[3][len(words[3])-10])
+			words[3] = fmt.Sprint("v", words[3][len(words[3])-10]) // a payload ends with 2 bytes of version and 8 of checksum
 		}
 		commands = append(commands, strings.Join(words, " "))
 	}
@@ -72,7 +72,7 @@ func (l *ReplicationLog) Sent() string {
 	return strings.Join(commands, "; ")
 }
 
-// ExpectStream runs the commands in front of each arrow, which semicolons separate, and compares the stream with what follows the arrow.
+// ExpectStream runs a script whose lines have the form "commands → expected stream". Semicolons separate the commands.
 // "+n" in place of a command lets n ms pass.
 func (l *ReplicationLog) ExpectStream(script string) {
 	l.T.Helper()

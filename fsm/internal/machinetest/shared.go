@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
 )
 
-// NewCopyLog returns the log of a data group without slots. Its first entry has given it another seed than group 0 has.
+// NewCopyLog returns the log of a data group without slots. Its first entry has given it a seed that differs from group 0's.
 func NewCopyLog(t *testing.T) *Log {
 	l := NewLog(t)
 	l.M, l.Index = fsm.NewDataMachine(1), 1000
@@ -19,11 +19,11 @@ func NewCopyLog(t *testing.T) *Log {
 // CopySharedFrom applies the shared state of group 0.
 func (l *Log) CopySharedFrom(root *Log) {
 	l.T.Helper()
-	it, version := root.M.SharedItem()
-	if err := l.M.CheckItem(it); err != nil {
+	item, version := root.M.SharedItem()
+	if err := l.M.CheckItem(item); err != nil {
 		l.T.Fatal(err)
 	}
-	l.Expect(fmt.Sprintf(":%d\n", version), it)
+	l.Expect(fmt.Sprintf(":%d\n", version), item)
 	l.RequireSharedOf(root)
 }
 
@@ -57,7 +57,7 @@ func NewDataLog(root *Log, group int) *Log {
 	return l
 }
 
-// TwoGroups returns group 0 with all slots, and a data group with none.
+// TwoGroups returns group 0 with all slots, and a data group without slots.
 func TwoGroups(t *testing.T) (a, b *Log) {
 	a = NewLatestLog(t)
 	return a, NewDataLog(a, 1)

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ThreadTime returns the processor time of this thread in ns.
+// ThreadTime returns this thread's CPU time in ns.
 func ThreadTime() int64 {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &ts); err != nil {
@@ -16,15 +16,15 @@ func ThreadTime() int64 {
 	return ts.Nano()
 }
 
-// LeastTime runs do several times and returns its lowest processor time in ns.
+// LeastTime runs do several times and returns its lowest CPU time in ns.
 func LeastTime(times int, do func()) int64 {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	least := int64(math.MaxInt64)
+	best := int64(math.MaxInt64)
 	for range times {
 		from := ThreadTime()
 		do()
-		least = min(least, ThreadTime()-from)
+		best = min(best, ThreadTime()-from)
 	}
-	return least
+	return best
 }

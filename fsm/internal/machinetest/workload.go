@@ -18,7 +18,7 @@ import (
 )
 
 // A Workload is a machine with large values, on which the time of commands is measured. Database 1 has a copy of
-// each value. It replaces the value in database 0 after a command has changed that.
+// each value. The copy is used to restore the value in database 0 after a command has changed it.
 type Workload struct {
 	*Log
 	Keys map[string][]string // by the group of their commands
@@ -95,11 +95,11 @@ func (w *Workload) each(group, key string, add func(i int) []string) {
 	w.Keys[group] = append(w.Keys[group], key)
 	var words []string
 	for i := range w.size {
-		one := add(i)
+		line := add(i)
 		if len(words) == 0 {
-			words = []string{one[0], key}
+			words = []string{line[0], key}
 		}
-		words = append(words, one[1:]...)
+		words = append(words, line[1:]...)
 		if group == "stream" || i%1000 == 999 || i == w.size-1 {
 			w.Do(reply.Discard, words...)
 			words = nil
@@ -124,9 +124,9 @@ func (w *Workload) Restore(keys ...string) {
 	}
 }
 
-// argument returns a random argument with which a command has much work.
+// argument returns a random argument that makes a command do a lot of work.
 func (w *Workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
-	one := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
+	oneOf := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
 	numbers := []string{"0", "1", "-1", "1000000000", fmt.Sprint(w.size / 2), fmt.Sprint(-w.size / 2)}
 	group := spec.Group
 	if strings.HasPrefix(spec.Name, "geo") {
@@ -141,42 +141,42 @@ func (w *Workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argumen
 		if strings.HasPrefix(a.Name, "dest") || a.Name == "dst" || a.Name == "newkey" {
 			return []byte("destination")
 		}
-		return one(keys...)
+		return oneOf(keys...)
 	}
 	if b := ModuleArgument(rnd.IntN, spec, a); b != nil {
 		return b
 	}
 	if group == "stream" {
-		if b := w.streamArgument(spec, a, one); b != nil {
+		if b := w.streamArgument(spec, a, oneOf); b != nil {
 			return b
 		}
 	}
 	switch a.Name {
 	case "pattern":
-		return one("*", "*1*2*3*4*5*6", "string*")
+		return oneOf("*", "*1*2*3*4*5*6", "string*")
 	case "cursor", "min-idle-time", "ms":
-		return one("0")
+		return oneOf("0")
 	case "timeout":
-		return one("0.01")
+		return oneOf("0.01")
 	case "serialized-value":
 		return w.payload
 	case "ttl":
-		return one("0")
+		return oneOf("0")
 	case "subcommand":
-		return one("GETREG", "TODENSE", "ENCODING")
+		return oneOf("GETREG", "TODENSE", "ENCODING")
 	case "radius", "width", "height":
-		return one("10000")
+		return oneOf("10000")
 	case "longitude", "latitude":
-		return one("1")
+		return oneOf("1")
 	case "min", "start":
-		return one("0", "-inf", "-")
+		return oneOf("0", "-inf", "-")
 	case "max", "stop", "end":
-		return one("-1", "+inf", "+")
+		return oneOf("-1", "+inf", "+")
 	case "pivot":
 		return fmt.Appendf(nil, "element:%d", rnd.IntN(w.size))
 	case "field":
 		if strings.HasPrefix(spec.Name, "hincr") {
-			return one("number")
+			return oneOf("number")
 		}
 		return fmt.Appendf(nil, "field:%d", rnd.IntN(w.size))
 	case "element":
@@ -186,30 +186,30 @@ func (w *Workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argumen
 	case strings.HasPrefix(a.Name, "member"):
 		return fmt.Appendf(nil, "member:%d", rnd.IntN(w.size))
 	case a.Type == usage.Integer:
-		return one(numbers...)
+		return oneOf(numbers...)
 	case a.Type == usage.Double:
-		return one("-inf", "+inf", "1")
+		return oneOf("-inf", "+inf", "1")
 	}
 	return nil
 }
 
 // streamArgument is argument for commands on streams.
-func (w *Workload) streamArgument(spec *command.Spec, a *usage.Argument, one func(...string) []byte) []byte {
+func (w *Workload) streamArgument(spec *command.Spec, a *usage.Argument, oneOf func(...string) []byte) []byte {
 	switch a.Name {
 	case "group", "groupname":
-		return one("g0")
+		return oneOf("g0")
 	case "consumer", "consumername":
-		return one("c0")
+		return oneOf("c0")
 	case "start", "end", "id", "threshold", "last-id", "stream-id":
 		switch {
 		case spec.Name == "xadd":
-			return one("2-*")
+			return oneOf("2-*")
 		case spec.Name == "xsetid":
-			return one("3-1")
+			return oneOf("3-1")
 		case strings.HasPrefix(spec.Name, "xread"):
-			return one("0", ">", "1-1")
+			return oneOf("0", ">", "1-1")
 		}
-		return one("0", "1", "+", "-", fmt.Sprint("1-", w.size/2))
+		return oneOf("0", "1", "+", "-", fmt.Sprint("1-", w.size/2))
 	}
 	return nil
 }
@@ -219,10 +219,10 @@ func (w *Workload) Invoke(rnd *rand.Rand, spec *command.Spec) [][]byte {
 	if args := w.moduleCall(rnd.IntN, spec); args != nil {
 		return args
 	}
-	const more = 20
+	const repeats = 20
 	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte { return w.argument(rnd, spec, a) })
-	if rnd.IntN(3) == 0 && spec.Accepts(len(args)+more) {
-		args = append(args, slices.Repeat(args[len(args)-1:], more)...)
+	if rnd.IntN(3) == 0 && spec.Accepts(len(args)+repeats) {
+		args = append(args, slices.Repeat(args[len(args)-1:], repeats)...)
 	}
 	return args
 }

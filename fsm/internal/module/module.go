@@ -26,8 +26,8 @@ type Value interface {
 
 // A Creatable is a Value that an ordinary command can create. The change feed shows other values as payloads of RESTORE.
 type Creatable interface {
-	// CreateCommand returns the command that stores the value at a key that does not exist. One more argument follows args: last
-	// emits it in pieces, and may be called more than once.
+	// CreateCommand returns the command that stores the value at a key that does not exist. The command's final argument is not in args.
+	// The function last emits it in pieces, and may be called more than once.
 	CreateCommand(key []byte) (name string, args [][]byte, last func(emit func([]byte)))
 }
 

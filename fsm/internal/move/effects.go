@@ -18,18 +18,19 @@ type effect struct {
 	size     int64    // of the items, in bytes
 	clock    int64
 	settings *settings
-	work     int64   // that it took at the source
-	after    summary // of the key
+	work     int64   // what the command cost at the source
+	after    summary // the key's state after the command
 }
 
 func (e *effect) cost() int64 { return e.size + e.work }
 
 func (e *effect) memory() int64 {
-	const itself = 128
-	return itself + e.size
+	const overhead = 128
+	return overhead + e.size
 }
 
-// addEffects adds the first of the effects, as many as fit into one record, and returns their number.
+// addEffects adds as many of the leading effects as fit into one record, and returns their number. If the first effect is too large even
+// for an empty page, it gets that page to itself.
 func (p *Page) addEffects(key string, all []effect) (n int) {
 	for room := p.room(); n < len(all) && all[n].settings == all[0].settings && all[n].cost() <= room; n++ {
 		room -= all[n].cost()
@@ -144,12 +145,12 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 	for _, args := range commands {
 		e.size += int64(logitem.Size(args))
 	}
-	cheaperAnew := e.after.size < max(minEffectKey, 2*e.size, t.cost+e.cost())
-	if cheaperAnew || q.Backlog()+e.memory() > q.maxBacklog {
+	cheaperToResend := e.after.size < max(minEffectKey, 2*e.size, t.cost+e.cost())
+	if cheaperToResend || q.Backlog()+e.memory() > q.maxBacklog {
 		return false
 	}
-	if now := settingsOf(c.State.Level, c.Parameters); r.settings == nil || *r.settings != now {
-		r.settings = new(now)
+	if current := settingsOf(c.State.Level, c.Parameters); r.settings == nil || *r.settings != current {
+		r.settings = new(current)
 	}
 	e.settings = r.settings
 	for _, args := range commands {

@@ -38,7 +38,7 @@ func (t *Target) loadModule(r *record) bool {
 		return false
 	}
 	_, ok := codec.AddPiece(r.db.WritableModule(r.ref), r.Rest(), r.db.Memory(), work)
-	ref, _ := r.db.Find(r.key) // a fork has a new one
+	ref, _ := r.db.Find(r.key) // WritableModule may have forked the value, which invalidates r.ref
 	r.db.Resized(ref)
 	return ok
 }

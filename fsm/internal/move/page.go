@@ -63,10 +63,10 @@ func (p *Page) Close() (file, access, records []byte, err error) {
 
 func (p *Page) room() int64 { return p.size - p.used - int64(len(p.records)) }
 
-// fits reports whether there is room for a cost. An empty page has room for any.
+// fits reports whether there is room for a cost. An empty page accepts any cost.
 func (p *Page) fits(cost int64) bool { return p.Empty() || cost <= p.room() }
 
-// addWhole adds a key, or that it does not exist.
+// addWhole adds a key's whole value, or a deletion if the key does not exist.
 func (p *Page) addWhole(db *keyspace.Database, ref keyspace.Ref, key []byte) {
 	if p.batch == nil {
 		p.batch = keyspace.NewBatch()
@@ -81,9 +81,9 @@ func (p *Page) addWhole(db *keyspace.Database, ref keyspace.Ref, key []byte) {
 
 // wholeCost returns the cost of sending a key again. The key may have been deleted.
 func wholeCost(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
-	const deletion = 32
+	const deletionCost = 32
 	if !ref.Found() {
-		return deletion + int64(len(key))
+		return deletionCost + int64(len(key))
 	}
 	return db.Size(ref)
 }
@@ -91,7 +91,7 @@ func wholeCost(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
 // record adds a record. body adds its content with the methods below.
 func (p *Page) record(k kind, key string, body func()) {
 	p.records = binary.LittleEndian.AppendUint64(wire.AppendBytes(append(p.records, byte(k)), key), 0)
-	start := len(p.records)
+	start := len(p.records) // the 8 bytes before start are a placeholder for the body's length
 	body()
 	binary.LittleEndian.PutUint64(p.records[start-8:], uint64(len(p.records)-start))
 }

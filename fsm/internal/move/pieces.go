@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A reading is a key that is being sent in pieces. It reads from a view, so it needs no lock.
-type reading struct {
+// A pieceReader tracks a key that is being sent in pieces. It reads from a view, so it needs no lock.
+type pieceReader struct {
 	view    *keyspace.View
 	summary summary
 	next    *cutter // nil after the last piece
@@ -28,13 +28,13 @@ type cutter struct {
 	then func() *cutter
 }
 
-func beginReading(db *keyspace.Database, ref keyspace.Ref) *reading {
+func newPieceReader(db *keyspace.Database, ref keyspace.Ref) *pieceReader {
 	view, frozen := db.FreezeReadable()
-	return &reading{view: view, summary: summaryOf(db, ref), next: cutterOf(frozen, ref), left: db.Size(ref)}
+	return &pieceReader{view: view, summary: summaryOf(db, ref), next: cutterOf(frozen, ref), left: db.Size(ref)}
 }
 
 // addPieces adds pieces until the page is full or the key is complete.
-func (r *reading) addPieces(p *Page, key string) {
+func (r *pieceReader) addPieces(p *Page, key string) {
 	before := p.room()
 	p.records = slices.Grow(p.records, int(max(0, before)+p.size/8)) // the last element exceeds the room
 	for room := true; room && r.next != nil; room = p.room() > 0 {

@@ -13,21 +13,21 @@ type Queue struct {
 
 	order   []*task
 	byKey   map[string]*task // the tasks in order
-	current *task            // has left order, and is partly sent; nil for none
+	current *task            // removed from order, and partly sent; nil for none
 	backlog int64            // bytes of all effects
-	spent   []*keyspace.View // that wait to be released
+	spent   []*keyspace.View // views that the caller must release; see SpentViews
 
-	rounds  int  // that are complete
+	rounds  int  // completed rounds
 	inRound bool // Fill has begun a round that is not counted yet
-	left    int  // tasks of order that the current round has still to begin
+	left    int  // tasks in order that the current round has yet to begin
 }
 
 // A task is what has to be sent for a key: effects or, if there are none, the key itself.
 type task struct {
 	key     string
 	effects []effect
-	cost    int64    // of the effects
-	pieces  *reading // not nil once the key is sent in pieces
+	cost    int64        // of the effects
+	pieces  *pieceReader // not nil once the key is sent in pieces
 }
 
 // NewQueue returns an empty queue. With wholeOnly it sends neither pieces nor effects.
@@ -115,7 +115,7 @@ func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) 
 	return true
 }
 
-// Fill adds what waits to a page, after the scan has ended. It may freeze db, so nobody else may do that during the call.
+// Fill adds queued tasks to a page, after the scan has ended. It may freeze db, so nobody else may do that during the call.
 func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 	if t := q.current; t != nil && t.pieces != nil && t.pieces.next == nil {
 		q.endCurrent()
@@ -160,7 +160,7 @@ func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	case q.needsPieces(db, ref, p):
 		more = due && p.fits(1)
 		if more {
-			t.pieces = beginReading(db, ref)
+			t.pieces = newPieceReader(db, ref)
 			q.current = q.pop()
 			p.record(kindBegin, t.key, func() {})
 		}
@@ -220,7 +220,7 @@ func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKe
 	return tasks, cost, largestKey
 }
 
-// Clear drops all tasks. SpentViews must follow.
+// Clear drops all tasks. The caller must then call SpentViews.
 func (q *Queue) Clear() {
 	if q.current != nil {
 		q.endCurrent()

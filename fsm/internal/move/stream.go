@@ -51,7 +51,7 @@ func (r *record) changeStream(change func(*stream.Stream) bool) bool {
 	s := old.Writable(r.db.Memory())
 	ok := change(s)
 	r.work += int64(s.Groups())
-	if s != old { // both calls visit the groups
+	if s != old { // PutStream and Resized both visit the groups, which is the work counted above
 		r.db.PutStream(r.key, s, r.deadline)
 	} else {
 		r.db.Resized(r.ref)

@@ -83,7 +83,7 @@ func (t *Target) load(r *record) bool {
 }
 
 // loaderOf returns the function that loads a kind of piece, and the type of its key. The function is nil for an unknown kind. It leaves
-// a valid key or none, even if it returns false because the piece is damaged.
+// the key either valid or absent, even if it returns false because the piece is damaged.
 func (t *Target) loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 	switch k {
 	case kindString:

@@ -13,11 +13,11 @@ type record []byte
 
 const headSize = tokenSize + 8
 
-func appendRecord(dst []byte, t *Token, made int64, encoded []byte) []byte {
-	return wire.AppendBytes(binary.LittleEndian.AppendUint64(append(dst, t[:]...), uint64(made)), encoded)
+func appendRecord(dst []byte, t *Token, createdAt int64, encoded []byte) []byte {
+	return wire.AppendBytes(binary.LittleEndian.AppendUint64(append(dst, t[:]...), uint64(createdAt)), encoded)
 }
 
-// cut returns the first of some valid records, and the others.
+// cut splits the first record off a sequence of valid records.
 func cut(records []byte) (r record, rest []byte) {
 	size, n := binary.Uvarint(records[headSize:])
 	end := headSize + n + int(size)
@@ -32,7 +32,7 @@ func beginsWithRecord(b []byte) bool {
 	_, ok := ParseToken(b[:tokenSize])
 	r := wire.NewReader(b[headSize:])
 	encoded := r.Bytes()
-	if !ok || r.Failed() || record(b).made() < 0 {
+	if !ok || r.Failed() || record(b).createdAt() < 0 {
 		return false
 	}
 	return len(encoded) == 0 || Replay(encoded, reply.Discard)
@@ -40,7 +40,7 @@ func beginsWithRecord(b []byte) bool {
 
 func (r record) token() *Token { return (*Token)(r) }
 
-func (r record) made() int64 { return int64(binary.LittleEndian.Uint64(r[tokenSize:])) }
+func (r record) createdAt() int64 { return int64(binary.LittleEndian.Uint64(r[tokenSize:])) }
 
 func (r record) reply() []byte {
 	_, n := binary.Uvarint(r[headSize:])

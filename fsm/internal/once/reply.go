@@ -162,7 +162,7 @@ func (r *Recorder) Push(n int) {
 // RESP3 implements reply.Sink.
 func (r *Recorder) RESP3() bool { return r.resp3 }
 
-// Double implements reply.Sink. All NaNs become one, because their bits depend on the CPU.
+// Double implements reply.Sink. It replaces every NaN with the same NaN, because their bits depend on the CPU.
 func (r *Recorder) Double(f float64) {
 	if math.IsNaN(f) {
 		f = math.NaN()
@@ -208,9 +208,9 @@ func (r *Recorder) BulkPieces(size int, pieces iter.Seq[[]byte]) {
 // Replay writes an encoded reply to out. It reports whether the bytes were exactly one reply.
 func Replay(encoded []byte, out reply.Sink) bool {
 	in := wire.NewReader(encoded)
-	for missing := 1; missing > 0; missing-- {
+	for pending := 1; pending > 0; pending-- {
 		elements, ok := replayCall(&in, out)
-		missing += elements
+		pending += elements
 		if !ok {
 			return false
 		}

@@ -53,11 +53,12 @@ func (s *Store) InSlot(slot int) int {
 }
 
 // Oldest returns the time of the record that Expire removes next. The Store must not be empty.
-func (s *Store) Oldest() int64 { return record(s.blocks[0]).made() }
+func (s *Store) Oldest() int64 { return record(s.blocks[0]).createdAt() }
 
+// fragment returns the 32-bit hash under which the index stores a token.
 func (s *Store) fragment(t *Token) uint32 { return uint32(xxh3.HashSeed(t[:userAt], s.seed)) }
 
-// ref returns what the index has for blocks[i].
+// ref returns the value that the index stores for blocks[i]: the block's number, wrapped to 31 bits, plus 1.
 func (s *Store) ref(i int) uint32 { return uint32(s.first+i)&refMask + 1 }
 
 // A Use says what a token was used for.
@@ -70,22 +71,22 @@ const (
 	ForThis
 )
 
-// Find looks for a token among the records that are newer than expired. With ForThis it returns the encoded reply.
+// Find looks for a token among the records that are newer than the time cutoff. With ForThis it returns the encoded reply.
 //
 // Several records may have the client's token: two groups may have taken it before their slots came together, or it was used again after
 // it had expired. The newest one with the same commands counts.
-func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
-	newest := expired
+func (s *Store) Find(t *Token, cutoff int64) (encoded []byte, use Use) {
+	newest := cutoff
 	s.index.Find(s.fragment(t), func(ref uint32) bool {
 		var r record
 		for rest := s.blocks[(ref-s.ref(0))&refMask]; len(rest) > 0; {
 			r, rest = cut(rest)
 			switch {
-			case r.token().id() != t.id() || r.made() <= newest:
+			case r.token().id() != t.id() || r.createdAt() <= newest: // another token, or too old
 			case *r.token() == *t:
 				encoded = r.reply()
 				use = ForThis
-				newest = r.made()
+				newest = r.createdAt()
 			default:
 				use = max(use, ForOthers)
 			}
@@ -96,7 +97,7 @@ func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
 }
 
 // Add adds a record. It copies its arguments.
-func (s *Store) Add(t *Token, made int64, encoded []byte) {
+func (s *Store) Add(t *Token, createdAt int64, encoded []byte) {
 	fragment := s.fragment(t)
 	size := headSize + binary.MaxVarintLen32 + len(encoded)
 	last := len(s.blocks) - 1
@@ -106,7 +107,7 @@ func (s *Store) Add(t *Token, made int64, encoded []byte) {
 		last++
 	}
 	before := len(s.blocks[last])
-	s.blocks[last] = appendRecord(s.blocks[last], t, made, encoded)
+	s.blocks[last] = appendRecord(s.blocks[last], t, createdAt, encoded)
 	s.index.Insert(fragment, s.ref(last), func(uint32) bool { return false }, 0)
 	s.inSlot[t.Slot()]++
 	s.bytes += int64(len(s.blocks[last]) - before + indexBytes)
@@ -139,10 +140,10 @@ func (s *Store) trim() {
 	}
 }
 
-// Expire removes at most limit records from the front that are not newer than expired. So a record that has come from another group waits
-// for those that were here before it.
-func (s *Store) Expire(expired int64, limit int) {
-	for ; limit > 0 && len(s.blocks) > 0 && s.Oldest() <= expired; limit-- {
+// Expire removes at most limit records from the front whose time is cutoff or earlier. So a record from another group cannot expire
+// before the records that were already here.
+func (s *Store) Expire(cutoff int64, limit int) {
+	for ; limit > 0 && len(s.blocks) > 0 && s.Oldest() <= cutoff; limit-- {
 		var r record
 		r, s.blocks[0] = cut(s.blocks[0])
 		s.uncount(0, r)
@@ -174,7 +175,8 @@ func (s *Store) Sweep(set *slots.Set, limit int) {
 	s.trim()
 }
 
-// sweepBlock is Sweep for blocks[i], and returns the number of removed records. It copies the others, because a View may see them.
+// sweepBlock is Sweep for blocks[i], and returns the number of removed records. It copies the remaining records, because a View may
+// share the block.
 func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 	var kept []byte
 	block, copied := s.blocks[i], 0
@@ -196,7 +198,8 @@ func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 
 var errDamaged = errors.New("the record of a token is damaged")
 
-// Load adds records of a View or an Outbox. Unless allowed is nil, they must be in these slots. After an error it may have added some.
+// Load adds records of a View or an Outbox. Unless allowed is nil, they must belong to the slots in it. After an error it may have
+// added some.
 func (s *Store) Load(records []byte, allowed *slots.Set) error {
 	for len(records) > 0 {
 		if !beginsWithRecord(records) || allowed != nil && !record(records).token().in(allowed) {
@@ -204,7 +207,7 @@ func (s *Store) Load(records []byte, allowed *slots.Set) error {
 		}
 		var r record
 		r, records = cut(records)
-		s.Add(r.token(), r.made(), r.reply())
+		s.Add(r.token(), r.createdAt(), r.reply())
 	}
 	return nil
 }

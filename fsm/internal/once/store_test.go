@@ -46,7 +46,7 @@ func TestStore(t *testing.T) {
 		compareFind(t, &s, model, token, expired)
 		switch rnd.IntN(100) {
 		case 0, 1, 2:
-			for s.Expire(expired, limit); limit > 0 && len(model) > 0 && model[0].made() <= expired; limit-- {
+			for s.Expire(expired, limit); limit > 0 && len(model) > 0 && model[0].createdAt() <= expired; limit-- {
 				model = model[1:]
 			}
 		case 3:
@@ -77,9 +77,9 @@ func TestStore(t *testing.T) {
 func compareFind(t *testing.T, s *Store, model []record, token *Token, expired int64) {
 	want, wantUse := []byte(nil), Unused
 	for _, r := range model {
-		if r.made() > expired && *r.token() == *token {
+		if r.createdAt() > expired && *r.token() == *token {
 			want, wantUse = r.reply(), ForThis
-		} else if r.made() > expired && r.token().id() == token.id() {
+		} else if r.createdAt() > expired && r.token().id() == token.id() {
 			wantUse = max(wantUse, ForOthers)
 		}
 	}

@@ -30,11 +30,11 @@ const NoSlot = command.Slots
 
 // NewToken returns a Token without commands. identity is acl.User.Identity.
 func NewToken(name []byte, user string, identity uint64) (t Token) {
-	id, ofUser := xxh3.Hash128(name), xxh3.HashStringSeed(user, identity)
+	id, userHash := xxh3.Hash128(name), xxh3.HashStringSeed(user, identity)
 	binary.LittleEndian.PutUint64(t[:], id.Lo)
 	binary.LittleEndian.PutUint64(t[8:], id.Hi)
-	binary.LittleEndian.PutUint32(t[userAt:], uint32(ofUser))
-	binary.LittleEndian.PutUint64(t[commandsAt:], ofUser)
+	binary.LittleEndian.PutUint32(t[userAt:], uint32(userHash))
+	binary.LittleEndian.PutUint64(t[commandsAt:], userHash)
 	binary.LittleEndian.PutUint16(t[slotAt:], NoSlot)
 	return t
 }
@@ -48,7 +48,7 @@ func ParseToken(b []byte) (t *Token, ok bool) {
 	return t, t.Slot() <= NoSlot
 }
 
-// AddCommand adds a command in a database. args are those after its name.
+// AddCommand adds a command in a database. args excludes the command's name.
 func (t *Token) AddCommand(db int, name string, args [][]byte) {
 	sum := xxh3.HashStringSeed(name, binary.LittleEndian.Uint64(t[commandsAt:])^uint64(db)<<32^uint64(len(args)))
 	for _, a := range args {

@@ -22,7 +22,7 @@ func (v View) Encode(write func(records []byte)) {
 	}
 }
 
-// take removes records from the front, and appends the wanted ones to dst until that has at least size bytes.
+// take removes records from the front, and appends the wanted ones to dst until dst has at least size bytes.
 func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 	for len(v.blocks) > 0 && len(dst) < size {
 		rest := v.blocks[0]
@@ -46,16 +46,16 @@ func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 // records were added since. TakeBacklog may run in parallel with Add. Nothing else is synchronized.
 type Outbox struct {
 	slots      slots.Set
-	expired    int64
+	cutoff     int64
 	backlog    View
 	fresh      View
 	unsent     int64 // bytes of the backlog; an estimate in the first round
 	freshBytes int64
 }
 
-// Outbox returns an Outbox whose backlog has the records of some slots that are newer than expired.
-func (s *Store) Outbox(set slots.Set, expired int64) *Outbox {
-	o := &Outbox{slots: set, expired: expired}
+// Outbox returns an Outbox whose backlog has those records in the given slots that are newer than the time cutoff.
+func (s *Store) Outbox(set slots.Set, cutoff int64) *Outbox {
+	o := &Outbox{slots: set, cutoff: cutoff}
 	if n := s.count(&set); n > 0 {
 		o.backlog = s.Freeze()
 		o.unsent = s.bytes / int64(s.Len()) * int64(n)
@@ -64,7 +64,7 @@ func (s *Store) Outbox(set slots.Set, expired int64) *Outbox {
 }
 
 // Add is called after Store.Add. It ignores tokens of other slots.
-func (o *Outbox) Add(t *Token, made int64, encoded []byte) {
+func (o *Outbox) Add(t *Token, createdAt int64, encoded []byte) {
 	if !t.in(&o.slots) {
 		return
 	}
@@ -73,11 +73,11 @@ func (o *Outbox) Add(t *Token, made int64, encoded []byte) {
 	}
 	last := &o.fresh.blocks[len(o.fresh.blocks)-1]
 	before := len(*last)
-	*last = appendRecord(*last, t, made, encoded)
+	*last = appendRecord(*last, t, createdAt, encoded)
 	o.freshBytes += int64(len(*last) - before)
 }
 
-func (o *Outbox) wants(r record) bool { return r.token().in(&o.slots) && r.made() > o.expired }
+func (o *Outbox) wants(r record) bool { return r.token().in(&o.slots) && r.createdAt() > o.cutoff }
 
 // TakeBacklog removes about size bytes of the backlog, and returns them. It returns nil if the backlog is empty.
 func (o *Outbox) TakeBacklog(size int) []byte {

@@ -60,10 +60,10 @@ func Core() []*parameter.Spec {
 		{Name: nestedExpire, Kind: parameter.Bool, Default: "yes", Level: call.LevelRedis8,
 			Help: "whether SCAN and RANDOMKEY may delete expired keys in a transaction or a script"},
 		{Name: importMode, Kind: parameter.Bool, Default: "no", Level: call.LevelRedis8,
-			Help: "keep expired keys for the tools that have sent CLIENT IMPORT-SOURCE ON, and evict nothing"},
+			Help: "disable active expiry and eviction during an import; clients that sent CLIENT IMPORT-SOURCE ON can still see expired keys"},
 		{Name: MinReplicas, Aliases: []string{"min-slaves-to-write"}, Kind: parameter.Int, Default: "0", Max: math.MaxInt32,
-			Help: "number of followers with data that the leader must be in contact with to accept writes; 0 for no minimum. " +
-				"A majority of the voters has every write in any case"},
+			Help: "minimum number of followers that must have the data and be in contact with the leader for it to accept writes; " +
+				"0 for no minimum. Every write reaches a majority of the voters regardless"},
 		{Name: MaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: math.MaxInt32,
 			Help: "a follower counts for min-replicas-to-write if it was in contact within this many seconds; 0 disables min-replicas-to-write"},
 		{Name: replicaVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4", "8.6"}, Level: call.LevelMigration,
@@ -112,7 +112,7 @@ func (v *Values) deriveCore() {
 	data.ActiveExpire = v.Int(ActiveExpire) == 1
 }
 
-// parseRedisVersion returns the number for a value of repl-redis-version.
+// parseRedisVersion converts "major.minor" to 100*major + minor, such as 704 for "7.4".
 func parseRedisVersion(text string) int {
 	major, minor, _ := strings.Cut(text, ".")
 	a, _ := strconv.Atoi(major)
@@ -120,9 +120,9 @@ func parseRedisVersion(text string) int {
 	return 100*a + b
 }
 
-// RequiredReplicas returns the condition under which the leader accepts writes: it has been in contact with at least this many followers
-// within this many seconds. least is 0 if there is no condition.
-func (v *Values) RequiredReplicas() (least int, seconds int64) {
+// RequiredReplicas returns how many followers the leader must have heard from, and within how many seconds, to accept writes. followers
+// is 0 if there is no such requirement.
+func (v *Values) RequiredReplicas() (followers int, seconds int64) {
 	seconds = v.Int(MaxLag)
 	if seconds == 0 {
 		return 0, 0

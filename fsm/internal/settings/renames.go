@@ -18,7 +18,7 @@ func renamesParameter() *parameter.Spec {
 		Help:  `gives a command another name for clients and scripts, or disables it with ""; may be repeated; see rename-command-override`}
 }
 
-// renameLine quotes the words of a line. A flag may still have the quotes of an empty name.
+// renameLine quotes the words of a line. An empty name that comes from a command-line flag may still be wrapped in quotes.
 func renameLine(words []string) string {
 	var line []byte
 	for _, w := range words {
@@ -30,7 +30,7 @@ func renameLine(words []string) string {
 	return strings.TrimSpace(string(line))
 }
 
-// checkRenames uses no table of commands, because that differs between versions.
+// checkRenames checks only the syntax. It does not consult the command table, because the table differs between versions.
 func checkRenames(value string) (string, error) {
 	value = strings.Trim(value, " \n")
 	_, err := command.ParseRenames(value, nil)

@@ -1,8 +1,8 @@
 // Package settings has the replicated parameters: those that affect what commands do.
 //
-// A [Table] lists the parameters of a machine: the ones in this package, which the core and the data types read, and those of the
-// components. [Values] has a value for each. The values are part of the replicated state, so they are the same on every node at the same
-// index of the log. CONFIG SET proposes an entry. The configuration file and the command line only set the values of a new cluster.
+// A [Table] lists the parameters of a machine: this package's, which the core and the data types read, and the components'. [Values]
+// has a value for each. The values are part of the replicated state, so they are the same on every node at the same index of the log.
+// CONFIG SET proposes an entry. The configuration file and the command line only set the values of a new cluster.
 //
 // A version of the program refuses snapshots with a parameter that it does not know, so every new parameter needs a feature level
 // (parameter.Spec.Level).
@@ -20,7 +20,7 @@ type Table struct {
 	position map[string]int // in specs, by name
 }
 
-// NewTable returns a table of specs, which must include those of Core.
+// NewTable returns a table of specs, which must include the result of Core.
 func NewTable(specs []*parameter.Spec) *Table {
 	t := &Table{specs: specs, position: make(map[string]int, len(specs))}
 	for i, spec := range specs {

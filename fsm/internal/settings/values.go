@@ -42,7 +42,7 @@ func (v *Values) Int(name string) int64 { return v.numbers[v.positionOf(name)] }
 // Bool returns the value of a parameter that is either yes or no.
 func (v *Values) Bool(name string) bool { return v.Text(name) == "yes" }
 
-// Text returns the value of a parameter that always has one.
+// Text returns the value of a parameter. It is for parameters that always have a value; see Lookup for the others.
 func (v *Values) Text(name string) string { return v.inForce(v.positionOf(name)) }
 
 // positionOf returns the position of a parameter that the code refers to. Such a parameter must be declared.

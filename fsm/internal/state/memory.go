@@ -39,7 +39,8 @@ func (st *State) MeasureMemory(use *keyspace.MemoryUse) {
 	}
 	*use = keyspace.MemoryUse{}
 	for i := range st.schema.Sections {
-		switch s := &st.schema.Sections[i]; {
+		s := &st.schema.Sections[i]
+		switch {
 		case s.AddMemory != nil:
 			s.AddMemory(st, use)
 		case s.Bytes != nil:

@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// SharedCounters say how new the shared state is. They are 0 below call.LevelGroups. The indexes are those of group 0, even in a data group.
+// SharedCounters say how new the shared state is. They are 0 below call.LevelGroups. The indexes refer to group 0's log, even in a data
+// group.
 type SharedCounters struct {
 	Version       uint64 // index of the last change
 	UsersAt       uint64 // index of the last change of the users

@@ -21,7 +21,7 @@ func (st *State) SetOwnership(o *ownership.State) {
 // restrict passes the ownership on to database 0. It must be called whenever that database has been replaced.
 func (st *State) restrict() {
 	if st.Guarded {
-		st.Databases[0].Partition() // it visits all deadlines, which must not happen at Freeze, when writes wait
+		st.Databases[0].Partition() // do it now: it visits all deadlines, which is too slow once a move has frozen the slots
 	}
 	st.Databases[0].Restrict(st.Ownership.Owned, st.Ownership.Writable())
 }

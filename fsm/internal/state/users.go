@@ -25,7 +25,7 @@ func AppendUser(dst []byte, u *acl.User) []byte {
 func ReadUser(users *acl.Users, name string, b []byte) error {
 	r := wire.NewReader(b)
 	generation, identity := r.Uvarint(), uint64(0)
-	if r.Len() > 0 && b[len(b)-r.Len()] == identityMark {
+	if r.Len() > 0 && b[len(b)-r.Len()] == identityMark { // peek at the next byte
 		r.Byte()
 		identity = r.Uvarint()
 	}

@@ -99,7 +99,7 @@ func (v *View) ReleaseSections() {
 // ReleaseAll releases a view that was taken and read without giving up the write lock.
 func (v *View) ReleaseAll() {
 	for _, db := range v.Databases {
-		for db.Release(ReleaseAtOnce) {
+		for db.Release(ReleaseAtOnce) { // until nothing is left
 		}
 	}
 	v.ReleaseSections()

@@ -11,13 +11,13 @@ import (
 // ErrTooMuchWork begins the error of a command that exceeds its limit. Redis does not have it.
 const ErrTooMuchWork = "ERR the command needs more work than max-command-work allows, and has changed nothing"
 
-// TooMuchWork returns the error for a command that exceeds limit by lacking units. A script can store the text, so it depends on
+// TooMuchWork returns the error for a command whose work exceeds limit by excess units. A script can store the text, so it depends on
 // the feature level.
-func (st *State) TooMuchWork(limit, lacking int64) string {
+func (st *State) TooMuchWork(limit, excess int64) string {
 	if st.Level < call.LevelSizes {
 		return ErrTooMuchWork
 	}
-	return fmt.Sprintf("%s: at least %d units, and the limit is %d", ErrTooMuchWork, uint64(limit)+uint64(lacking), limit)
+	return fmt.Sprintf("%s: at least %d units, and the limit is %d", ErrTooMuchWork, uint64(limit)+uint64(excess), limit)
 }
 
 // ItemWork returns the limit for an item of an entry.
@@ -36,8 +36,8 @@ func (st *State) EntryWork() int64 {
 	if st.Level < call.LevelSizes {
 		return st.ItemWork() / 10
 	}
-	const most = 10_000_000 // about 200 ms
-	return min(st.ItemWork()/10, most)
+	const maxEntryWork = 10_000_000 // about 200 ms
+	return min(st.ItemWork()/10, maxEntryWork)
 }
 
 // ReadWork returns the limit for a read that has no view. No other node runs it, so the feature level does not matter. Scripts
@@ -48,10 +48,10 @@ func (st *State) ReadWork() int64 { return max(st.Settings.CommandWork, st.Setti
 // ItemWork, and from call.LevelSizes on by at most workPerFurtherBytes.
 func (st *State) LongItemWork(size int) int64 {
 	const bytesPerWorkLimit, workPerFurtherBytes = 16 << 20, 100_000_000
-	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
-	each := min(st.ItemWork(), call.UnboundedWork/times)
+	chunks := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
+	perChunk := min(st.ItemWork(), call.UnboundedWork/chunks)
 	if st.Level < call.LevelSizes {
-		return each * times
+		return perChunk * chunks
 	}
-	return each + (times-1)*min(each, workPerFurtherBytes)
+	return perChunk + (chunks-1)*min(perChunk, workPerFurtherBytes)
 }

@@ -1,17 +1,19 @@
 // Package turns decides which long reads run. That bounds the CPU and memory that they use.
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
-//  2. A read that proves slow passes on the turn, and runs beside the next one. At most MostSlow reads do so; a further one keeps the turn.
+//  2. A read that proves slow passes on the turn, and runs beside the next one. Once MostSlow reads have done so, the next slow read
+//     keeps the turn.
 //  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. If a slow read
 //     has kept the turn, one of the running reads must then stop. That does not count as an advance for the reads that are still waiting, so
 //     they can displace further endless reads in time.
 //  4. A read that has waited for the whole timeout gives up.
 //
-// Without rule 3, MostSlow+1 endless reads would make all others time out. It spares a queue that advances, because in a burst of finite
-// reads each would otherwise stop the one before it.
+// Without rule 3, MostSlow+1 endless reads would make all others time out. The rule does not apply while the queue advances. Otherwise,
+// in a burst of finite reads, each read would stop the one before it.
 //
-// Rule 3 stops the oldest read if that has run for as long as the queue has stood still. Otherwise endless reads would keep their places for
-// good, and finite ones would fight over the last. If all running reads are newer, it stops the newest, which loses the least work.
+// Rule 3 stops the oldest read if it has run for as long as the queue has stood still. Otherwise endless reads would keep their places
+// forever, and finite reads would compete for the last place. If all running reads are newer, it stops the newest, which loses the
+// least work.
 //
 // Only reads on one node take turns, so nothing here affects replicated state.
 package turns
@@ -29,14 +31,14 @@ const ticks = 10
 
 // A Queue manages the places of long reads. Any goroutine may use it.
 type Queue struct {
-	// After returns a channel that receives when a fraction of the timeout has passed. By default there is no timeout. It must not change
-	// while the Queue is in use.
+	// After returns a channel that fires once the given fraction of the timeout has passed. By default there is no timeout. It must not
+	// change while the Queue is in use.
 	After func(fraction float64) <-chan time.Time
 
 	mu       Locker  // guards the following fields and the fields of the reads
 	started  uint64  // number of reads that have been given the turn
 	withTurn *read   // nil while the turn is free
-	kept     bool    // withTurn is slow
+	kept     bool    // withTurn is slow, but had to keep the turn (rule 2)
 	slow     []*read // reads that have passed on the turn, oldest first
 	waiting  []*read // oldest first
 }
@@ -178,7 +180,7 @@ func (p *Place) Yield() (displaced bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case q.withTurn != p.read:
+	case q.withTurn != p.read: // the read has already passed on the turn, or lost it
 	case len(q.slow) < MostSlow:
 		q.slow = append(q.slow, p.read)
 		q.passTurn()

@@ -13,7 +13,7 @@ import (
 )
 
 func databaseCommands() []*command.Spec {
-	all := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
+	allShards := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "dbsize", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinSum},
@@ -23,12 +23,12 @@ func databaseCommands() []*command.Spec {
 		{Name: "flushdb", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinOK},
 			Summary: "Delete all keys of the database", Flags: command.Write | command.WholeDatabase,
-			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: machine.Handler(flushdbCommand),
+			Categories: command.CatKeyspace | command.CatDangerous, Tips: allShards, Handler: machine.Handler(flushdbCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: call.InDatabase0}},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Spread:  command.Spread{Scope: command.ScopeAllDatabases, Join: command.JoinOK},
 			Summary: "Delete all keys of all databases", Flags: command.Write | command.WholeDatabase,
-			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: machine.Handler(flushallCommand),
+			Categories: command.CatKeyspace | command.CatDangerous, Tips: allShards, Handler: machine.Handler(flushallCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: func(int) bool { return true }}},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
 			Spread:  command.Spread{Scope: command.ScopeShared, CrossesDatabase0: swapsDatabase0, NamesDatabases: true},

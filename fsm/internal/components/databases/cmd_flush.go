@@ -56,7 +56,7 @@ func flush(ctx *machine.Context, name string, from, to int) {
 		from = 1
 	}
 	if from == 0 && st.Guarded {
-		ctx.Machine.ChangeOwnership(func(o *ownership.State) { o.Flush() }) // in the stage Given the command was refused
+		ctx.Machine.ChangeOwnership(func(o *ownership.State) { o.Flush() }) // the stage is not Given, or the command would have been refused
 	}
 	if from == 0 && !namesSlots && st.HasAllKeys() { // as in Redis. For a sharded cluster, see search.DropIndexes
 		search.DropAll(st)

@@ -24,8 +24,8 @@ type Flush struct {
 	Command    string `json:"command"`               // with its databases, such as "FLUSHDB of database 3"
 	Keys       uint64 `json:"keys"`                  // how many it has deleted or swapped
 	ScriptUser string `json:"script_user,omitempty"` // the user whose script has called the command, if any
-	// Part is set if the command concerns database 0 of a sharded cluster, so that other groups apply it too. Slots are then those that
-	// it has emptied in this group.
+	// Part is set if the command concerns database 0 of a sharded cluster, so that other groups apply it too. Slots then lists the
+	// slots that it has emptied in this group.
 	Part  bool      `json:"part,omitempty"`
 	Slots slots.Set `json:"slots,omitzero"`
 }
@@ -47,7 +47,7 @@ type Flushes struct {
 	item  int    // the position of its item
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Flushes component.
 func Of(m *machine.Machine) *Flushes { return machine.Find[*Flushes](m) }
 
 // Hooks implements machine.Instance.

@@ -47,7 +47,7 @@ func Policy(values *settings.Values) eviction.Policy {
 }
 
 // Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns no keys if the policy
-// protects them all, in a migration, and in import mode. elapsed is as for machine.Machine.Read; random choices depend on seed.
+// protects them all, if a migration is running, or if import mode is on. elapsed is as for machine.Machine.Read; random choices depend on seed.
 func Choose(m *machine.Machine, chooser *eviction.Chooser, elapsed int64, seed uint64, need int64) []eviction.Victim {
 	m.RLock()
 	defer m.RUnlock()

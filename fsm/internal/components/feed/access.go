@@ -50,8 +50,8 @@ func (f ChangeFeed) Position() changefeed.Position {
 	return p
 }
 
-// Page copies about count of the keys that wants accepts, starting at from. It reads a view, so entries do not wait for it. ok is false if
-// the place is not in this group, or the machine is unloaded.
+// Page copies about count keys, chosen by the function wants, starting at the place from. It reads a view, so entries do not wait for
+// it. ok is false if the place is not in this group, or the machine is unloaded.
 func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Chooser) (p changefeed.Page, ok bool) {
 	return f.PageBySize(from, count, wants, func([]byte, int64) bool { return true })
 }

@@ -1,7 +1,7 @@
 // Package feed records the change feed: what each entry does to the keys.
 //
-// How far the feed reaches is replicated state, so that offsets mean the same on all members of a group. The records are not: each node
-// passes them to its own changefeed.Sink. Package capture makes the records, and package changefeed has their format.
+// How far the feed reaches is replicated state, so that offsets mean the same on all members of a group. The records are not
+// replicated: each node passes them to its own changefeed.Sink. Package capture makes the records, and package changefeed has their format.
 package feed
 
 import (
@@ -78,7 +78,7 @@ type Feed struct {
 	recorder capture.Recorder
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Feed component.
 func Of(m *machine.Machine) *Feed { return machine.Find[*Feed](m) }
 
 // Hooks implements machine.Instance.
@@ -110,7 +110,7 @@ func (f *Feed) beginEntry() {
 	f.recorder.BeginEntry(&st.State, extentOf(st), retention(&st.Settings))
 }
 
-// endEntry ends the recording. Then it lets the feed follow changes-keep-bytes and the feature level, which the entry may have changed.
+// endEntry ends the recording. Then it adjusts the feed to changes-keep-bytes and the feature level, which the entry may have changed.
 func (f *Feed) endEntry() {
 	st := f.machine.State()
 	x := extentOf(st)

@@ -44,7 +44,7 @@ func spublishCommand(ctx *machine.Context) {
 
 // publish answers with the number of subscribers that receive the message. In a script it answers with 0, because a script must have
 // the same result on all nodes, and each node knows only approximately how many subscribers the others have. The same goes
-// for a command with a token.
+// for a command with a RAFT ONCE token.
 func publish(ctx *machine.Context, shard bool) {
 	if ctx.State.Level >= call.LevelAllWork {
 		countPublication(ctx)

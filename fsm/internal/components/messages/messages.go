@@ -53,7 +53,7 @@ type Messages struct {
 	silentUpTo     uint64 // see TellAfter
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Messages component.
 func Of(m *machine.Machine) *Messages { return machine.Find[*Messages](m) }
 
 // Hooks implements machine.Instance.

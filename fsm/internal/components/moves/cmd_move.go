@@ -29,7 +29,7 @@ func moveCommands() []*command.Spec {
 		return &command.Spec{Name: name, Usage: "step", Group: "server", Level: call.LevelGroups, Summary: summary, Flags: flags,
 			Handler: machine.Handler(do.handle), Hooks: machine.ItemHooks{Unlimited: true}}
 	}
-	page := machine.ItemHooks{Unlimited: true, BringsKeys: true, CountsAs: command.Write | command.DenyOOM}
+	pageHooks := machine.ItemHooks{Unlimited: true, BringsKeys: true, CountsAs: command.Write | command.DenyOOM}
 	return []*command.Spec{
 		step(nameLeave, "Begin an attempt to move slots away", leaveStep),
 		step(nameFreeze, "Refuse writes to the slots that leave", plainStep((*ownership.State).Freeze)),
@@ -45,13 +45,13 @@ func moveCommands() []*command.Spec {
 			Flags:   flags, Handler: machine.Handler(fenceCommand), Hooks: machine.ItemHooks{Unlimited: true}},
 		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: call.LevelGroups,
 			Summary: "Store keys of slots that arrive",
-			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: page},
+			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: pageHooks},
 		{Name: nameMoveRecords, Usage: "head file access records", Group: "server", Level: call.LevelSizes,
 			Summary: "Store keys, pieces of keys and effects of slots that arrive",
-			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: page},
+			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: pageHooks},
 		{Name: nameMoveTokens, Usage: "head file access records tokens", Group: "server", Level: call.LevelOnce,
 			Summary: "Store keys, records and tokens of slots that arrive",
-			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: page},
+			Flags:   flags, Handler: machine.Handler(moveKeysCommand), Hooks: pageHooks},
 		{Name: nameSeal, Group: "server", Level: call.LevelGroups, Summary: "Refuse all slots for ever", Flags: flags,
 			Handler: machine.Handler(sealCommand), Hooks: machine.ItemHooks{Unlimited: true}},
 	}

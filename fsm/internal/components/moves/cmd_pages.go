@@ -73,7 +73,7 @@ func moveKeysCommand(ctx *machine.Context) {
 // loadPage stores the tokens and the whole keys of a page, and then applies its records. It returns false if something is damaged.
 func loadPage(ctx *machine.Context, page [][]byte, arriving *slots.Set) bool {
 	m, st := ctx.Machine, ctx.State
-	file, access := page[0], page[1]
+	file, access := page[0], page[1] // page[2] holds the records and page[3] the tokens, if present
 	hasRecords := len(page) > 2
 	if len(page) > 3 && page[3] != nil {
 		ctx.SpendUnchecked(int64(len(page[3])))

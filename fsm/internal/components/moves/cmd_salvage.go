@@ -13,9 +13,9 @@ import (
 
 const nameFence = "redraft-move-fence"
 
-// Fence returns the item for ownership.State.Fence, to be applied by the group with the number to. ParseFenced reads its status.
-func Fence(source, to int, known uint64) []byte {
-	return stepItem(nameFence, ownership.Attempt{From: source, To: to, Number: known + 1, Slots: slots.All()}, ownership.Receipt{})
+// Fence returns the item for ownership.State.Fence, to be applied by the group target. ParseFenced reads its status.
+func Fence(source, target int, known uint64) []byte {
+	return stepItem(nameFence, ownership.Attempt{From: source, To: target, Number: known + 1, Slots: slots.All()}, ownership.Receipt{})
 }
 
 func fenceCommand(ctx *machine.Context) {

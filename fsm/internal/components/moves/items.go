@@ -35,7 +35,7 @@ func Retake(a ownership.Attempt) []byte { return stepItem(nameRetake, a, ownersh
 // Arrive returns the item for ownership.State.Arrive. It also answers Busy until a data group has the shared state.
 func Arrive(a ownership.Attempt) []byte { return stepItem(nameArrive, a, ownership.Receipt{}) }
 
-// Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock forward to the receipt's.
+// Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock forward to r.Clock.
 func Take(a ownership.Attempt, r ownership.Receipt) []byte { return stepItem(nameTake, a, r) }
 
 // CancelArrival returns the item for ownership.State.CancelArrival.

@@ -59,7 +59,7 @@ type Moves struct {
 	random     random.Source
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Moves component.
 func Of(m *machine.Machine) *Moves { return machine.Find[*Moves](m) }
 
 // Hooks implements machine.Instance.

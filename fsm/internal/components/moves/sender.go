@@ -38,7 +38,7 @@ type Sender struct {
 	closed   bool
 }
 
-// Send returns a Sender for an attempt whose Leave this machine has applied. The caller must close it.
+// Send returns a Sender for an attempt. The machine must have applied the attempt's Leave item. The caller must close the Sender.
 func Send(m *machine.Machine, a ownership.Attempt) (*Sender, error) {
 	m.Lock()
 	defer m.Unlock()
@@ -95,7 +95,8 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 
 // fill fills a page under the read lock. It returns the tokens that go with it, and the views that are no longer needed.
 //
-// Each round begins with the tokens that waited at its start. Newer ones get half of each page, so that they cannot keep a round from ending.
+// Each round begins with the tokens that waited at its start. Newer tokens get only half of each page, so that they cannot keep a round
+// from ending.
 func (s *Sender) fill(p *move.Page, maxBytes int) (encodedTokens []byte, spent []*keyspace.View, err error) {
 	backlog := s.tokens.TakeBacklog(maxBytes) // without the lock, because it has to skip the tokens of all other slots
 	s.machine.RLock()

@@ -112,7 +112,7 @@ func (r *Replicas) sendChanges() {
 	u.clear()
 }
 
-// sendKey sends the value of a key with its deadline, or that the key does not exist.
+// sendKey sends the value of a key with its deadline, or DEL if the key does not exist.
 func (r *Replicas) sendKey(number int, key []byte) {
 	st := r.machine.State()
 	s, db := &st.Replication, st.Databases[number]
@@ -121,7 +121,7 @@ func (r *Replicas) sendKey(number int, key []byte) {
 		s.Command(number, "DEL", key)
 		return
 	}
-	fits := s.Fits(db.Size(ref)) // if not, this has ended the stream
+	fits := s.Fits(db.Size(ref)) // if the value is too large, Fits ends the stream
 	if fits {
 		payload := r.machine.AppendPayload(nil, db, ref, st.Settings.Data.StreamRDBVersion())
 		s.Command(number, "RESTORE", key, call.Decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL"))

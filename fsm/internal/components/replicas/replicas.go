@@ -2,7 +2,7 @@
 //
 // Every node produces the same bytes while it applies entries, so a replica can continue with any node. The position of the stream is
 // replicated state (call.State.Replication; package replication has the format). The stream is off until a replica connects, and is turned
-// off again when no node has had one for repl-backlog-ttl.
+// off again when no node has had a replica for repl-backlog-ttl.
 //
 // A command says how it is sent with a call.Replicator. For changes that no Replicator covers, this package sends the keys' new values.
 package replicas
@@ -71,7 +71,7 @@ type Replicas struct {
 	sent replication.Position                         // where the last call of send has ended
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Replicas component.
 func Of(m *machine.Machine) *Replicas { return machine.Find[*Replicas](m) }
 
 // Hooks implements machine.Instance.
@@ -85,7 +85,7 @@ func (r *Replicas) Hooks() machine.Hooks {
 		Writes: &machine.WriteHooks{
 			Idle:         func() bool { return !r.stream().On() && r.unsent.isEmpty() },
 			KeyChanged:   r.keyChanged,
-			BeginCommand: func(*machine.Context) { r.sendChanges() }, // of the command that runs this one
+			BeginCommand: func(*machine.Context) { r.sendChanges() }, // the changes of the enclosing command, if any
 			EndCommand:   r.endCommand,
 			FirstChanged: func() []byte { return r.unsent.keys[0].name },
 			SendKey:      r.sendKey,
@@ -138,7 +138,7 @@ func (r *Replicas) OnReplication(send func(from replication.Position, data []byt
 	send(r.sent, nil)
 }
 
-// passOn passes on what has happened to the stream since the last call.
+// passOn reports the stream's new bytes, or a jump in its position, to the function set by OnReplication.
 func (r *Replicas) passOn() {
 	from, data := r.stream().Take()
 	if r.send != nil && (len(data) > 0 || from != r.sent) {

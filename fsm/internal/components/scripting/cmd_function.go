@@ -16,17 +16,17 @@ import (
 
 func functionCommands() []*command.Spec {
 	const (
-		calls = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
-		usage = "function numkeys [key [key ...]] [arg [arg ...]]"
-		most  = "Depends on the function that is executed."
+		callFlags  = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
+		usage      = "function numkeys [key [key ...]] [arg [arg ...]]"
+		complexity = "Depends on the function that is executed."
 	)
 	return []*command.Spec{
-		{Name: "fcall", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function of a library",
-			Flags: calls | command.MayReplicate, Keys: command.KeyNum(2, command.RW|command.Access|command.Update),
+		{Name: "fcall", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: complexity, Summary: "Call a function of a library",
+			Flags: callFlags | command.MayReplicate, Keys: command.KeyNum(2, command.RW|command.Access|command.Update),
 			Handler: machine.Handler(fcallCommand), Script: command.ByFunction,
-			Differs: "The variables of the library do not keep what earlier calls have set."},
-		{Name: "fcall_ro", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function that does not write",
-			Flags: calls | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: machine.Handler(fcallCommand),
+			Differs: "A library's variables do not keep their values between calls."},
+		{Name: "fcall_ro", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: complexity, Summary: "Call a function that does not write",
+			Flags: callFlags | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: machine.Handler(fcallCommand),
 			Script: command.ByFunction},
 		{Name: "function", Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.",
 			Spread:  command.Spread{Scope: command.ScopeShared},
@@ -36,11 +36,11 @@ func functionCommands() []*command.Spec {
 
 func functionSubcommands() []*command.Spec {
 	const (
-		flags = command.NoScript
-		write = flags | command.Write | command.AllGroups
-		all   = "request_policy:all_shards"
+		flags     = command.NoScript
+		write     = flags | command.Write | command.AllGroups
+		allShards = "request_policy:all_shards"
 	)
-	everywhere := []string{all, "response_policy:all_succeeded"}
+	everywhere := []string{allShards, "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "delete", Usage: "library-name", Since: "7.0.0", Complexity: "O(1)", Summary: "Delete a library and its functions",
 			Flags: write, Tips: everywhere, Handler: machine.Handler(functionDeleteCommand), Replicate: call.Replicator(call.OnlySince70),
@@ -50,7 +50,8 @@ func functionSubcommands() []*command.Spec {
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Delete all libraries",
 			Flags: write, Tips: everywhere, Handler: machine.Handler(functionFlushCommand), Replicate: call.Replicator(call.OnlySince70)},
 		{Name: "kill", Since: "7.0.0", Complexity: "O(1)", Summary: "Stop a function that has been running for too long",
-			Flags: flags | command.AllowBusy, Tips: []string{all, "response_policy:one_succeeded"}, Handler: machine.Handler(nodeOnlyCommand)},
+			Flags: flags | command.AllowBusy, Tips: []string{allShards, "response_policy:one_succeeded"},
+			Handler: machine.Handler(nodeOnlyCommand)},
 		{Name: "list", Usage: "[LIBRARYNAME library-name-pattern:string] [WITHCODE]", Since: "7.0.0", Complexity: "O(N) for N functions",
 			Summary: "List libraries and their functions", Flags: flags, Tips: []string{"nondeterministic_output_order"},
 			Handler: machine.Handler(functionListCommand)},
@@ -62,7 +63,8 @@ func functionSubcommands() []*command.Spec {
 			Summary: "Load libraries that FUNCTION DUMP returned", Flags: write | command.DenyOOM, Tips: everywhere,
 			Check: machine.Checker(checkFunctionRestore), Handler: machine.Handler(functionRestoreCommand), Hooks: machine.ItemHooks{Repeated: repeatedRestore}},
 		{Name: "stats", Since: "7.0.0", Complexity: "O(1)", Summary: "Return the function that is running, and the number of functions and libraries",
-			Flags: flags | command.AllowBusy, Tips: []string{"nondeterministic_output", all, "response_policy:special"}, Handler: machine.Handler(nodeOnlyCommand)},
+			Flags: flags | command.AllowBusy, Tips: []string{"nondeterministic_output", allShards, "response_policy:special"},
+			Handler: machine.Handler(nodeOnlyCommand)},
 		command.HelpSub("7.0.0", call.Handler(call.Help)),
 	}
 }
@@ -87,8 +89,8 @@ func fcallCommand(ctx *machine.Context) {
 	runLua(ctx, true, readOnly, flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
 		outcome := e.CallFunction(f.Library, f.Name, c, ctx.Out)
 		if ctx.Writing && c.Limits.Large {
-			// The library's steps count for the entry, because a node may have to run it. But they add nothing to the replies or
-			// to the data, so they do not end a pipeline.
+			// A node may have to load the library first, so those steps count toward the entry's work limit. They produce no
+			// replies or data, so they don't count toward the pipeline's limit.
 			ctx.Machine.Entry().ExemptFromPipeline(e.LibrarySteps())
 		}
 		return outcome
@@ -134,38 +136,39 @@ func functionLoadCommand(ctx *machine.Context) {
 		ctx.Out.Error(problem)
 		return
 	}
-	setFunctions(ctx, libraries)
+	setLibrariesIfWriting(ctx, libraries)
 	ctx.Out.Text(loaded.Name)
 }
 
-// loadLibrary returns a copy of the set to, plus the library that source defines. It counts the work of compiling the source, running it,
+// loadLibrary returns a copy of libs with the library defined by source added. It counts the work of compiling the source, running it,
 // and changing the set.
-func loadLibrary(ctx *machine.Context, e *lua.Engine, to *scripts.Libraries, source []byte, replace bool, log func(level int, text string)) (*scripts.Libraries, *lua.Library, error) {
+func loadLibrary(ctx *machine.Context, e *lua.Engine, libs *scripts.Libraries, source []byte, replace bool,
+	log func(level int, text string)) (*scripts.Libraries, *lua.Library, error) {
 	limitSteps := ctx.State.Level >= call.LevelAllWork
 	h, _ := lua.ParseHeader(source) // Load reports the error
-	ctx.Spend(workCompile(len(source)) + 2*changeWork(ctx, to, to.Named(h.Name)))
+	ctx.Spend(workCompile(len(source)) + 2*changeWork(ctx, libs, libs.Named(h.Name)))
 	e.ResetSteps() // a rejected source does not run, and must not be charged for an earlier script
-	with, loaded, err := to.Load(e, source, replace, limitSteps, log)
+	updated, loaded, err := libs.Load(e, source, replace, limitSteps, log)
 	if limitSteps {
 		ctx.Spend(e.CompileSteps())
 	}
 	ctx.Spend(e.StepsUsed())
 	if ctx.State.Level >= call.LevelSizes {
-		ctx.Spend(changeWork(ctx, to, loaded))
+		ctx.Spend(changeWork(ctx, libs, loaded))
 	}
-	return with, loaded, err
+	return updated, loaded, err
 }
 
 // changeWork returns the work of adding a library to a set, or of removing it. l may be nil.
 func changeWork(ctx *machine.Context, ls *scripts.Libraries, l *lua.Library) int64 {
-	const path = 100 // copying a path of a tree
+	const workPerPath = 100 // the set is a persistent tree, so each change copies one path from the root
 	switch {
 	case ctx.State.Level < call.LevelSizes:
 		return copyWork(ls)
 	case l == nil:
 		return 0
 	}
-	return path * int64(1+len(l.Functions))
+	return workPerPath * int64(1+len(l.Functions))
 }
 
 // copyWork returns the work of copying a set of libraries.
@@ -186,16 +189,16 @@ func onEngine(ctx *machine.Context, do func(e *lua.Engine) error) (problem strin
 	return ""
 }
 
-// setFunctions replaces the libraries of group 0, if the command writes.
-func setFunctions(ctx *machine.Context, f *scripts.Libraries) {
+// setLibrariesIfWriting replaces the libraries of group 0, and marks the shared state as changed. It does nothing outside an entry.
+func setLibrariesIfWriting(ctx *machine.Context, f *scripts.Libraries) {
 	if ctx.Writing {
-		replaceFunctions(ctx, f)
+		storeLibraries(ctx, f)
 		ctx.State.SharedChanged()
 	}
 }
 
-// replaceFunctions replaces the libraries, and notes that for replicas.
-func replaceFunctions(ctx *machine.Context, f *scripts.Libraries) {
+// storeLibraries replaces the libraries, and notes that for replicas.
+func storeLibraries(ctx *machine.Context, f *scripts.Libraries) {
 	storeOf(ctx.State).libraries = f
 	replicas.Of(ctx.Machine).LibrariesChanged(f)
 	ctx.Result.Changes++
@@ -209,7 +212,7 @@ func functionDeleteCommand(ctx *machine.Context) {
 		return
 	}
 	ctx.Spend(changeWork(ctx, libraries, libraries.Named(name)))
-	setFunctions(ctx, libraries.Without(name))
+	setLibrariesIfWriting(ctx, libraries.Without(name))
 	Of(ctx.Machine).deleted.add(name)
 	ctx.Out.Status("OK")
 }
@@ -221,7 +224,7 @@ func functionFlushCommand(ctx *machine.Context) {
 	case len(ctx.Args) == 3 && !isFlushMode(ctx.Args[2]):
 		ctx.Out.Error(errFunctionFlush)
 	default:
-		setFunctions(ctx, new(scripts.Libraries))
+		setLibrariesIfWriting(ctx, new(scripts.Libraries))
 		ctx.Out.Status("OK")
 	}
 }
@@ -269,7 +272,7 @@ func functionRestoreCommand(ctx *machine.Context) {
 		ctx.Out.Error(problem)
 		return
 	}
-	setFunctions(ctx, libraries)
+	setLibrariesIfWriting(ctx, libraries)
 	ctx.Out.Status("OK")
 }
 

@@ -51,9 +51,9 @@ func repeatedDelete(ctx *machine.Context) bool {
 type deletedLibraries []string
 
 func (d *deletedLibraries) add(name string) {
-	const most = 64
+	const maxNames = 64
 	*d = append(*d, name)
-	if len(*d) > most {
+	if len(*d) > maxNames {
 		*d = slices.Delete(*d, 0, 1)
 	}
 }

@@ -108,12 +108,12 @@ func checkWaitTimeout(ctx *machine.Context, arg []byte) bool {
 // InfoInScript is INFO with the sections that are the same on all nodes.
 func InfoInScript(_ *Host, ctx *machine.Context) {
 	wanted := func(section string) bool {
-		all := len(ctx.Args) == 1
+		selected := len(ctx.Args) == 1
 		for _, a := range ctx.Args[1:] {
-			all = all || command.IsWord(a, strings.ToUpper(section)) || command.IsWord(a, "ALL") ||
+			selected = selected || command.IsWord(a, strings.ToUpper(section)) || command.IsWord(a, "ALL") ||
 				command.IsWord(a, "EVERYTHING") || command.IsWord(a, "DEFAULT")
 		}
-		return all
+		return selected
 	}
 	var sections []string
 	if wanted("server") {

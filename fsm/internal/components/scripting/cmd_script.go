@@ -18,22 +18,22 @@ const (
 
 func scriptCommands() []*command.Spec {
 	const (
-		eval  = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
-		write = eval | command.MayReplicate
-		read  = eval | command.ReadOnly
-		most  = "Depends on the script that is executed."
+		eval       = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
+		write      = eval | command.MayReplicate
+		read       = eval | command.ReadOnly
+		complexity = "Depends on the script that is executed."
 	)
 	const source, digest = "script numkeys [key [key ...]] [arg [arg ...]]", "sha1 numkeys [key [key ...]] [arg [arg ...]]"
 	keys := command.KeyNum(2, command.RW|command.Access|command.Update)
 	keysRead := command.KeyNum(2, command.RO|command.Access)
 	return []*command.Spec{
-		{Name: "eval", Usage: source, Group: "scripting", Since: "2.6.0", Complexity: most,
+		{Name: "eval", Usage: source, Group: "scripting", Since: "2.6.0", Complexity: complexity,
 			Summary: "Run a Lua script", Flags: write, Keys: keys, Handler: machine.Handler(evalCommand), Script: command.BySource},
-		{Name: "evalsha", Usage: digest, Group: "scripting", Since: "2.6.0", Complexity: most,
+		{Name: "evalsha", Usage: digest, Group: "scripting", Since: "2.6.0", Complexity: complexity,
 			Summary: "Run a Lua script from the script cache", Flags: write, Keys: keys, Handler: machine.Handler(evalshaCommand), Script: command.ByDigest},
-		{Name: "eval_ro", Usage: source, Group: "scripting", Since: "7.0.0", Complexity: most,
+		{Name: "eval_ro", Usage: source, Group: "scripting", Since: "7.0.0", Complexity: complexity,
 			Summary: "Run a Lua script that does not write", Flags: read, Keys: keysRead, Handler: machine.Handler(evalCommand), Script: command.BySource},
-		{Name: "evalsha_ro", Usage: digest, Group: "scripting", Since: "7.0.0", Complexity: most,
+		{Name: "evalsha_ro", Usage: digest, Group: "scripting", Since: "7.0.0", Complexity: complexity,
 			Summary: "Run a Lua script from the script cache that does not write", Flags: read, Keys: keysRead, Handler: machine.Handler(evalshaCommand), Script: command.ByDigest},
 		{Name: "script", Group: "scripting", Since: "2.6.0", Summary: "Manage the script cache", Sub: scriptSubcommands(),
 			Spread: command.Spread{Scope: command.ScopeShared}},
@@ -68,7 +68,7 @@ func scriptSubcommands() []*command.Spec {
 			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: machine.Handler(scriptLoadCommand)},
 		{Name: "show", Usage: "sha1", Since: "8.0.0", Complexity: "O(N) for N bytes of the script", Level: call.LevelRedis8,
 			Summary: "Return the source of a script in the script cache", Flags: flags | command.Stale, Handler: machine.Handler(scriptShowCommand),
-			Differs: "It is a command of Valkey."},
+			Differs: "It is a Valkey command."},
 		command.HelpSub("5.0.0", call.Handler(call.Help)),
 	}
 }
@@ -140,7 +140,7 @@ func keepScriptCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// keepScript adds a script of EVAL to the cache, and counts those that it evicts.
+// keepScript adds a script of EVAL to the cache, and counts the scripts that this evicts.
 func keepScript(ctx *machine.Context, s *lua.Script) {
 	cache := &storeOf(ctx.State).cache
 	if cache.Find([]byte(s.SHA)) != nil {
@@ -173,7 +173,7 @@ func evalCommand(ctx *machine.Context) {
 			ctx.Result.Unfinished = true
 		}
 	}
-	if ctx.State.Foreign { // the server will send EVALSHA, so the script must stay in the cache
+	if ctx.State.Foreign { // the source server will send EVALSHA, so the script must stay in the cache
 		storeOf(ctx.State).cache.AddLoaded(s, true)
 	}
 	evaluate(ctx, s, numkeys)
@@ -181,7 +181,8 @@ func evalCommand(ctx *machine.Context) {
 
 // evalshaCommand runs a script from the cache.
 func evalshaCommand(ctx *machine.Context) {
-	if len(ctx.Args[1]) != 40 {
+	const digestLen = 40 // a SHA-1 in hexadecimal
+	if len(ctx.Args[1]) != digestLen {
 		ctx.Out.Error(ErrNoScript)
 		return
 	}
@@ -210,8 +211,8 @@ func compile(ctx *machine.Context, source []byte) (*lua.Script, error) {
 // workCompile returns the work of compiling a source of size bytes, not counting the lookup of names.
 func workCompile(size int) int64 { return 500 + 20*int64(size) }
 
-// scriptKeys parses the number of a script's arguments that are keys, or answers with an error: with notNumber if it is not
-// an integer.
+// scriptKeys parses the number of a script's arguments that are keys, or answers with an error. notNumber is the error
+// for an argument that is not an integer.
 func scriptKeys(ctx *machine.Context, notNumber string) (int, bool) {
 	n, ok := number.ParseInt(ctx.Args[2])
 	switch {

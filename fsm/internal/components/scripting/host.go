@@ -21,7 +21,7 @@ type Host struct {
 	answer lua.CommandReply // receives the reply of the command that the script is calling
 
 	readOnly bool              // the script must not write
-	shortage headroom.Shortage // what the leader is short of: the first write must not need it
+	shortage headroom.Shortage // what the leader is short of; if set, the first write must not be a DenyOOM command
 	wrote    bool              // the script has called a command that writes
 	room     int64             // bytes that the leader's limit leaves for the script, if that is less than lua-max-memory; otherwise 0
 	lateness machine.Lateness  // of a script that only reads

@@ -10,11 +10,11 @@ import (
 )
 
 // allowed checks whether the user of a script may run a command with these arguments. If not, problem is the error for the
-// script. The ACL rules are replicated state, so all nodes decide alike.
+// script. The ACL rules are replicated state, so all nodes make the same decision.
 //
-// Because a user may have many rules, the check counts as work. If work is greater than most, the check was stopped without a
+// Because a user may have many rules, the check counts as work. If work exceeds limit, the check was stopped without a
 // decision.
-func (h *Host) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
+func (h *Host) allowed(spec *command.Spec, args [][]byte, limit int64) (v acl.Decision, problem string, work int64) {
 	if h.ctx.State.Foreign {
 		return v, "", 0
 	}
@@ -23,9 +23,9 @@ func (h *Host) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Dec
 		v, problem = h.checkScript(spec, args, &left)
 		return v, problem, 0
 	}
-	left := acl.Budget(most)
+	left := acl.Budget(limit)
 	v, problem = h.checkScript(spec, args, &left)
-	return v, problem, most - int64(left)
+	return v, problem, limit - int64(left)
 }
 
 // checkScript compares a command of a script with its user's rules, as the feature level demands.
@@ -40,12 +40,12 @@ func (h *Host) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) 
 // denied calls allowed for a command that the script is about to run, and returns the error if the user may not run it. It also
 // calls the hook ScriptHooks.Denied. If it sets h.inner.Again, the script must run again.
 func (h *Host) denied(spec *command.Spec, args [][]byte, out lua.CommandReply) string {
-	ctx, most := h.ctx, h.callWork(out)
-	v, problem, work := h.allowed(spec, args, most)
+	ctx, limit := h.ctx, h.callWork(out)
+	v, problem, work := h.allowed(spec, args, limit)
 	out.Work(work)
-	if work > most {
+	if work > limit {
 		h.inner.Again = ctx.Retries
-		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-most)
+		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-limit)
 	}
 	if hook := h.scripting.hooks.Denied; hook != nil && v.Reason != acl.Allowed && machine.ClientOf(ctx.Out) != reply.Discard {
 		hook(ctx.User, v, spec, args)
@@ -60,9 +60,9 @@ func (h *Host) CheckPermission(args [][]byte, left int64) (known, permitted bool
 	if found != command.Found || spec.Is(command.Internal) || !h.ctx.State.Introduced(spec) {
 		return false, false, 0
 	}
-	most := min(left, h.ctx.State.ReadWork())
-	_, problem, work := h.allowed(spec, args, most)
-	if work > most {
+	limit := min(left, h.ctx.State.ReadWork())
+	_, problem, work := h.allowed(spec, args, limit)
+	if work > limit {
 		work = left + 1 // this ends the script
 	}
 	return true, problem == "", work

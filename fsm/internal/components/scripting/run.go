@@ -21,9 +21,9 @@ func runScript(ctx *machine.Context, s *lua.Script, readOnly bool, numkeys int) 
 
 // runLua runs a script or, if function is set, a function of a library. It calls do to start it.
 func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numkeys int, do func(*lua.Engine, lua.Call) lua.Outcome) {
-	short := shortageFor(ctx, flags)
-	if short != headroom.NoShortage && flags.Declared && !flags.NoWrites {
-		ctx.Out.Error(short.Refusal(&ctx.Machine.Entry().Growth))
+	shortage := shortageFor(ctx, flags)
+	if shortage != headroom.NoShortage && flags.Declared && !flags.NoWrites {
+		ctx.Out.Error(shortage.Refusal(&ctx.Machine.Entry().Growth))
 		return
 	}
 	ctx.Reads = false // see Host.trackRead
@@ -34,7 +34,7 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 	h.ctx = ctx
 	h.db = ctx.DBNumber
 	h.readOnly = readOnly || flags.NoWrites
-	h.shortage = short
+	h.shortage = shortage
 	if ctx.Writing && s.hooks.Began != nil {
 		s.hooks.Began(function, ctx.Args)
 		defer s.hooks.Ended()
@@ -63,12 +63,12 @@ func shortageFor(ctx *machine.Context, flags lua.Flags) headroom.Shortage {
 	if !ctx.Writing {
 		return headroom.NoShortage
 	}
-	short := ctx.Machine.Entry().Shortage
-	outOfSpace := short == headroom.OutOfSpace && ctx.CountsAll()
+	shortage := ctx.Machine.Entry().Shortage
+	outOfSpace := shortage == headroom.OutOfSpace && ctx.CountsAll()
 	if flags.AllowOOM && !outOfSpace {
 		return headroom.NoShortage
 	}
-	return short
+	return shortage
 }
 
 // scriptLimits returns the limits of a script. As in Redis, a script that only reads may run until it is killed, because only
@@ -107,7 +107,7 @@ func edition(st *state.State) lua.Edition {
 // scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the room, because the script may also
 // store as much. A script always gets a minimum, so that it can still delete keys when memory is full.
 func scriptRoom(ctx *machine.Context) int64 {
-	const least = 8 << 20 // bytes
+	const minRoom = 8 << 20 // bytes
 	if !ctx.Writing {
 		return math.MaxInt64
 	}
@@ -115,7 +115,7 @@ func scriptRoom(ctx *machine.Context) int64 {
 	if room == headroom.UnlimitedRoom {
 		return math.MaxInt64
 	}
-	return max(room/2, least)
+	return max(room/2, minRoom)
 }
 
 // scriptLog returns this node's log, or nil if the script does not run for a client of this node.

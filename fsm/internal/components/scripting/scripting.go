@@ -5,7 +5,7 @@
 // (machine.Call.Abandoned), and the node proposes the whole script as an item ([ForScript]).
 //
 // In a sharded cluster, all groups get the libraries with the shared state. The scripts themselves are not copied: the cache of a data
-// group has those that EVAL has run there.
+// group holds the scripts that EVAL has run there.
 //
 // Package lua has the interpreter, and package scripts has the cache and the libraries.
 package scripting
@@ -87,7 +87,7 @@ type Scripting struct {
 	evicted   uint64 // scripts of EVAL that have made room for others
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Scripting component.
 func Of(m *machine.Machine) *Scripting { return machine.Find[*Scripting](m) }
 
 // Hooks implements machine.Instance.
@@ -140,7 +140,7 @@ func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (
 	flushesBefore := ctx.State.Shared.ScriptFlushes
 	return func() {
 		if libraries != own.libraries {
-			replaceFunctions(ctx, libraries)
+			storeLibraries(ctx, libraries)
 		}
 		if ctx.State.Shared.ScriptFlushes != flushesBefore {
 			own.cache = scripts.Cache{}
@@ -148,11 +148,12 @@ func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (
 	}, nil
 }
 
-// fork gives a view all libraries, and those of the cached scripts that the calls name.
+// fork gives a view all libraries, and the cached scripts that the calls refer to.
 func (s *Scripting) fork(fork *state.State, calls []machine.Call) {
 	var digests [][]byte
 	for i := range calls {
-		switch c := &calls[i]; {
+		c := &calls[i]
+		switch {
 		case c.Spec.Script == command.BySource:
 			digests = append(digests, ScriptDigest(c.Args[1]))
 		case c.Spec.Script == command.ByDigest:

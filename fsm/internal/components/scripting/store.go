@@ -88,19 +88,19 @@ func reloadLibrary(st *state.State, source []byte) (err error) {
 }
 
 // ImportLibrary adds a library of an RDB file to the first state of a cluster. A library from another server is loaded by the rules of the
-// newest feature level, as if a client had sent it. A library from a snapshot of redraft keeps its old rules. After an error, the state has
+// newest feature level, as if a client had sent it. A library from a redraft snapshot keeps its old rules. After an error, the state has
 // not changed.
 func ImportLibrary(st *state.State, engine *lua.Engine, source []byte) (err error) {
 	s := storeOf(st)
-	var with *scripts.Libraries
-	if st.Format == 0 {
+	var updated *scripts.Libraries
+	if st.Format == 0 { // redraft did not write the file
 		engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true, Lenient: true, Large: true, Edition: edition(st)})
-		with, _, err = s.libraries.Load(engine, source, false, true, nil)
+		updated, _, err = s.libraries.Load(engine, source, false, true, nil)
 	} else {
-		with, err = s.libraries.Reload(engine, source, s.steps)
+		updated, err = s.libraries.Reload(engine, source, s.steps)
 	}
 	if err == nil {
-		s.libraries = with
+		s.libraries = updated
 	}
 	return err
 }

@@ -72,7 +72,7 @@ func followCommand(ctx *machine.Context) {
 		ctx.Out.Error(errFollowKeys)
 	default:
 		*s = Source{SourcePosition: SourcePosition{Generation: st.Index}, Stage: SourceWaiting, Addr: addr}
-		waiting.Of(ctx.Machine).EndAll(errBecameReplica) // they would pop elements that the source still has
+		waiting.Of(ctx.Machine).EndAll(errBecameReplica) // blocked commands would pop elements that the source still has
 		ctx.Out.Status("OK")
 	}
 }
@@ -136,7 +136,7 @@ func (a *stepArguments) db(st *state.State) int {
 }
 
 // stepHandler returns the handler of a step. It calls do with the remaining arguments if the machine is at the expected position.
-// do reports whether they were valid.
+// do reports whether the arguments were valid.
 func stepHandler(do func(ctx *machine.Context, s *Source, a *stepArguments) bool) call.Handler {
 	return machine.Handler(func(ctx *machine.Context) {
 		s := In(ctx.State)

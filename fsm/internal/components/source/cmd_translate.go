@@ -26,8 +26,8 @@ type ForeignStream struct {
 // InMulti reports whether the stream is between MULTI and EXEC. If it ends there, the commands since MULTI have no effect.
 func (f *ForeignStream) InMulti() bool { return f.inMulti }
 
-// Translate converts the next command of a stream to the items that must now run together. There are none for a command that
-// changes no data, and none between MULTI and EXEC. The items share no memory with args. The error names a command that this version
+// Translate converts the next command of a stream to the items that must now run together. It returns no items for a command
+// that changes no data, or between MULTI and EXEC. The items share no memory with args. The error names a command that this version
 // cannot run, or that the current feature level does not have. Translate does not lock the machine.
 func Translate(m *machine.Machine, f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	return translateAt(m, m.Level(), f, args)
@@ -38,7 +38,7 @@ func translateAt(m *machine.Machine, level uint64, f *ForeignStream, args [][]by
 	if len(args) == 0 {
 		return nil, nil
 	}
-	if level >= call.LevelModules { // below it, the indexes of the snapshot are left out too
+	if level >= call.LevelModules { // at lower levels, the snapshot's search indexes are left out too
 		args, err = foreign.Unwrap(args)
 		if err != nil {
 			return nil, err
@@ -100,8 +100,9 @@ func foreignItem(m *machine.Machine, level uint64, db int, args [][]byte) ([]byt
 		args, db = plain, 0 // Redis finds its indexes from any database
 	}
 	spec, found := m.Commands().Lookup(args)
-	if real := m.Settings().Renames.Translate(args); found == command.Unknown && real != nil { // Redis passes a renamed command on by its new name
-		args = real
+	original := m.Settings().Renames.Translate(args)
+	if found == command.Unknown && original != nil { // Redis replicates a renamed command under its new name
+		args = original
 		spec, found = m.Commands().Lookup(args)
 	}
 	switch {

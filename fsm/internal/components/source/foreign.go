@@ -12,7 +12,7 @@ import (
 // A foreign command comes from another server: from its replication stream, or from its append-only file. It has run there already, and
 // must have the same effect here. So it runs as on a Redis replica, while call.State.Foreign is set:
 //
-//   - No key or field has expired, and a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
+//   - Nothing counts as expired, and even a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
 //   - ACL rules, maxmemory and max-command-work do not apply.
 //   - The leader's limit on memory applies only to search indexes (machine.Entry.FirstGrowth).
 //   - A script still has the limits lua-max-steps and lua-max-memory, because one that never ends would stop every node.

@@ -40,11 +40,12 @@ func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
 }
 
-// Stream returns the step that marks the data as complete, and continues with the stream to.ID at to.Offset. It also copies DB, Skipped
-// and Generation from to. The generation must be a number that was never used.
-func (p SourcePosition) Stream(to Source) []byte {
-	next := strconv.FormatUint(to.Generation, 10)
-	return machine.Item(p.words(nameSourceStream, next, decimalText(to.Offset), strconv.Itoa(to.DB), decimalText(to.Skipped), to.ID)...)
+// Stream returns the step that marks the data as complete, and continues with the stream target.ID at target.Offset. It also copies
+// DB, Skipped and Generation from target. The generation must be a number that was never used.
+func (p SourcePosition) Stream(target Source) []byte {
+	next := strconv.FormatUint(target.Generation, 10)
+	return machine.Item(p.words(nameSourceStream, next, decimalText(target.Offset), strconv.Itoa(target.DB), decimalText(target.Skipped),
+		target.ID)...)
 }
 
 // Stop returns the step that stops the migration. The reason must not be empty.

@@ -1,13 +1,13 @@
 // Package source lets the cluster follow a Redis server, its source, in a live migration.
 //
 // The leader talks to the source (package server/migrator), and proposes what it gets. The progress is replicated state, so that the next
-// leader can continue. While there is a source, only its commands change the data:
+// leader can continue. While there is a source, only the source's commands change the data:
 //
-//   - Writes of clients are refused, even those that are already in the log.
+//   - Clients' writes are refused, even those that are already in the log.
 //   - Nothing is evicted, and nothing is deleted because it has expired. Clients do not see what has expired.
 //   - Reads are refused while the data is incomplete.
 //
-// The commands of an append-only file run in the same way as those of a source; see foreign.go.
+// The commands of an append-only file run in the same way as a source's commands; see foreign.go.
 package source
 
 import (
@@ -58,13 +58,13 @@ func parameters() []*parameter.Spec {
 				"cluster port of the members in join also uses its own value to ask them as a client"},
 		{Name: ParamSkipUnsupported, Kind: parameter.Bool, Default: "no", Level: call.LevelMigration,
 			Help: "after REPLICAOF: skip and count the other server's keys whose data type redraft lacks, instead of stopping"},
-		// With OwnFirst it can be set for a migration that runs while the cluster is upgraded to its level.
+		// OwnFirst lets a node use its own value, for a migration that runs before the cluster has reached this feature level.
 		{Name: ParamOneShard, Kind: parameter.Bool, Default: "no", Flags: parameter.OwnFirst, Level: call.LevelSafeguards,
 			Help: "after REPLICAOF: follow a node of a Redis Cluster that does not have all slots, and copy only its shard, instead of stopping"},
 	}
 }
 
-// In returns the source of a state.
+// In returns the Source that is stored in st.
 func In(st *state.State) *Source { return state.Of[Source](st) }
 
 // Migration is the component's instance.
@@ -74,7 +74,7 @@ type Migration struct {
 	published atomic.Pointer[Source]
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Migration component.
 func Of(m *machine.Machine) *Migration { return machine.Find[*Migration](m) }
 
 // Hooks implements machine.Instance.
@@ -89,8 +89,8 @@ func (mg *Migration) Hooks() machine.Hooks {
 func (mg *Migration) Source() *Source { return mg.published.Load() }
 
 func (mg *Migration) publish() {
-	now := In(mg.machine.State())
-	if old := mg.published.Load(); old == nil || *old != *now {
-		mg.published.Store(new(*now))
+	current := In(mg.machine.State())
+	if old := mg.published.Load(); old == nil || *old != *current {
+		mg.published.Store(new(*current))
 	}
 }

@@ -53,7 +53,7 @@ func Unwrap(item []byte) []byte {
 	if !HasToken(item) {
 		return item
 	}
-	var room [4][]byte
+	var room [4][]byte // the name, the token, the protocol and the wrapped item
 	_, args, _ := logitem.Read(item, room[:0])
 	if len(args) != len(room) {
 		return item
@@ -61,7 +61,8 @@ func Unwrap(item []byte) []byte {
 	return args[3]
 }
 
-// prefetchKey implements machine.Hooks.PrefetchKey. It runs for every item, so it first looks at the length, which is cheap.
+// prefetchKey implements machine.Hooks.PrefetchKey. It returns the first key of the item that a token wraps. It runs for every item, so
+// it starts with a cheap check: whether the first argument has the length of a Token.
 func prefetchKey(item, first []byte) []byte {
 	if len(first) != len(Token{}) {
 		return first
@@ -154,7 +155,7 @@ func (t *Tokens) runFirst(ctx *machine.Context, token *once.Token) {
 	run.ctx.Apply(ctx.Args[3], uint64(ctx.Random), run)
 	ctx.Budget = run.ctx.Budget
 	if !run.wasRefused(entry.ScriptWrote) {
-		t.removeExpired(2) // so that tokens are removed faster than they are added
+		t.removeExpired(2) // two for each new token, so that tokens are removed faster than they are added
 		t.store().Add(token, ctx.State.Clock, run.Encoded())
 		for _, o := range t.outboxes {
 			o.Add(token, ctx.State.Clock, run.Encoded())

@@ -23,8 +23,8 @@ func (t *Tokens) due() int64 {
 
 // expiresAtEveryEntry reports whether every entry removes expired tokens.
 //
-// Below call.LevelProduction, machine.Hooks.Expire does that. Because of slack, it removes tokens before they are due, which breaks the
-// rule of that hook, and lets the members of a group differ.
+// Below call.LevelProduction, machine.Hooks.Expire removes them instead. Because of slack, it can remove tokens before the time that
+// due reports. That breaks the hook's contract, and lets the members of a group diverge.
 func (t *Tokens) expiresAtEveryEntry() bool {
 	return t.machine.State().Level >= call.LevelProduction && seeded.Bug != seeded.EarlyTokenExpiry
 }

@@ -12,7 +12,8 @@ import (
 // A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
 type Token once.Token
 
-// NewToken returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. Add must follow.
+// NewToken returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. The caller must
+// then call Add for each command.
 func NewToken(name []byte, user string, identity uint64) Token {
 	return Token(once.NewToken(name, user, identity))
 }
@@ -54,7 +55,7 @@ func (t *Token) Draft(resp3 bool, inner logitem.Draft) logitem.Draft {
 	return logitem.Draft{Args: [][]byte{[]byte(nameOnce), t[:], {protocolByte(resp3)}}, Inner: []logitem.Draft{inner}}
 }
 
-// AppendItem appends the item of Draft to dst. following is for logitem.Header.
+// AppendItem appends the item of Draft to dst. following becomes logitem.Header.Following.
 func (t *Token) AppendItem(dst []byte, following int, resp3 bool, inner []byte) []byte {
 	return logitem.Header{Following: following}.Append(dst, [][]byte{[]byte(nameOnce), t[:], {protocolByte(resp3)}, inner})
 }

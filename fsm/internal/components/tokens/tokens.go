@@ -1,7 +1,7 @@
 // Package tokens implements RAFT ONCE: a write with a token is applied at most once, however often a client retries it.
 //
 // The client's node wraps the write in an item with a [Token]. The first such item runs the write, and stores its reply under the token.
-// Later ones get that reply. Tokens expire after once-keep-seconds. A token belongs to the slot of the write's first key, and moves with it.
+// Retries get that reply. Tokens expire after once-keep-seconds. A token belongs to the slot of the write's first key, and moves with it.
 //
 // Package once has the store and its format.
 package tokens
@@ -25,7 +25,8 @@ const (
 	paramKeep   = "once-keep-seconds"
 	fieldTokens = "redraft-tokens"
 
-	// slack is the time in ms for which an expired token may stay in memory. So tokens cause about one entry per second at most.
+	// slack is the time in ms for which an expired token may stay in memory. It limits the log entries that
+	// exist only to expire tokens to about one per second.
 	slack = 1000
 )
 
@@ -63,7 +64,7 @@ func freeze(st *state.State) state.Frozen {
 	}}
 }
 
-// Load adds tokens that a snapshot or an Outbox has encoded. Unless allowed is nil, they must belong to these slots.
+// Load adds tokens that a snapshot or an Outbox has encoded. Unless allowed is nil, they must belong to the slots in it.
 func Load(st *state.State, records []byte, allowed *slots.Set) error {
 	return storeOf(st).Load(records, allowed)
 }
@@ -83,7 +84,7 @@ type Tokens struct {
 	bytes    atomic.Int64   // see Bytes
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Tokens component.
 func Of(m *machine.Machine) *Tokens { return machine.Find[*Tokens](m) }
 
 // Hooks implements machine.Instance.

@@ -46,7 +46,7 @@ func SetNode(id, addr string) []byte { return machine.Item(nameNode, id, addr) }
 func ForgetNode(id string) []byte { return machine.Item(nameForget, id) }
 
 // ChangeMap returns the item that changes the cluster map. It is for group 0, which must have call.LevelGroups. The item answers with the
-// new epoch, or with an error that is "ERR " and the text of the error of clustermap.Map.Apply.
+// new epoch, or with "ERR " followed by the error from clustermap.Map.Apply.
 func ChangeMap(c clustermap.Change) []byte { return machine.Item(nameMap, string(c.Encode())) }
 
 func nodeCommand(ctx *machine.Context) {

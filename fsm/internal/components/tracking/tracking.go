@@ -21,7 +21,7 @@ func Component() machine.Component {
 // A Tracker learns which keys change, for clients of this node that cache what they have read. Its methods are called one at a
 // time, in the order of the log and under the machine's lock. Their arguments are valid during the call.
 //
-// Read reports only commands of entries. For those of machine.Machine.Read there is machine.Call.Then, which is called under the lock, too.
+// Read reports only commands that run in entries. Other reads are reported by machine.Call.Then, which is also called under the lock.
 // So a key cannot change after it was read and before the Tracker knows of the read.
 type Tracker interface {
 	// Changed is called when a key of any database has changed or was deleted. author is the client that has changed it. It is
@@ -42,7 +42,7 @@ type Tracking struct {
 	tracker Tracker // nil for none
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Tracking component.
 func Of(m *machine.Machine) *Tracking { return machine.Find[*Tracking](m) }
 
 // Track sets the tracker; nil for none.

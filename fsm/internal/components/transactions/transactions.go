@@ -1,9 +1,10 @@
 // Package transactions implements MULTI, EXEC and WATCH.
 //
 // A transaction is one item, so nothing can happen between its commands. Watching takes two steps, because the watching client is known
-// only to its own node, but all nodes must decide alike:
+// only to its own node, but all nodes must make the same decision:
 //
-//  1. The client's node follows the watched keys itself (watch.Watchers), up to the index at which it proposes the transaction ([Transactions.Vouch]).
+//  1. The client's node tracks the watched keys itself (watch.Watchers), up to the index at which it proposes the transaction
+//     ([Transactions.Vouch]).
 //  2. The item carries the keys and that index. All nodes compare them with the latest changes of keys, which are replicated state
 //     (watch.Changes).
 package transactions
@@ -52,7 +53,7 @@ type Transactions struct {
 	watchers watch.Watchers // of this node
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Transactions component.
 func Of(m *machine.Machine) *Transactions { return machine.Find[*Transactions](m) }
 
 // Hooks implements machine.Instance.

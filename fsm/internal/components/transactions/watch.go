@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Watch adds keys of a database to those that w watches. A key that the machine does not own counts as changed.
+// Watch makes w watch the named keys of a database. A key that the machine does not own counts as changed.
 func (t *Transactions) Watch(w *watch.Watcher, db int, names [][]byte) {
 	t.machine.Lock()
 	defer t.machine.Unlock()
@@ -49,8 +49,8 @@ func (t *Transactions) CountWatched(w *watch.Watcher) int {
 // CountAllWatched returns how many different keys the clients of this node watch. The caller holds the lock.
 func (t *Transactions) CountAllWatched() int { return t.watchers.Len() }
 
-// Vouch returns the keys that w watches, encoded for Transaction. same is false if one of them has changed or expired.
-func (t *Transactions) Vouch(w *watch.Watcher) (watched []byte, same bool) {
+// Vouch returns the keys that w watches, encoded for Transaction. unchanged is false if one of them has changed or expired.
+func (t *Transactions) Vouch(w *watch.Watcher) (watched []byte, unchanged bool) {
 	t.machine.RLock()
 	defer t.machine.RUnlock()
 	st := t.machine.State()

@@ -18,7 +18,7 @@ import (
 )
 
 // An item that is too large for an entry goes through the log in parts, which the state collects as an upload (package upload). No
-// command sees an upload. A last item removes the upload, and runs its bytes as an item.
+// command sees an upload. A final item deletes the upload, and runs the original item that the parts add up to.
 const (
 	namePart      = "redraft-part"
 	nameRunParts  = "redraft-run-parts"
@@ -37,7 +37,7 @@ const (
 
 // The leader sees only parts, so from call.LevelSizes on they name the class of the whole item.
 const (
-	classGrows  = "grows"  // a write that needs memory; also the class of parts without one
+	classGrows  = "grows"  // a write that needs memory; also the default, for parts that name no class
 	classWrites = "writes" // any other write, or a script
 	classOther  = "other"  // for example PUBLISH
 )
@@ -67,7 +67,7 @@ func watchedByUpload(args [][]byte) []byte { return optionalArg(args, 4) }
 
 func partCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
-	last := machine.ItemHooks{StandsFor: classAt(3), NeverInParts: true, CarriesShortage: true,
+	lastHooks := machine.ItemHooks{StandsFor: classAt(3), NeverInParts: true, CarriesShortage: true,
 		Footprint: func(f *machine.Footprint, args [][]byte) { transactions.AddWatched(f, watchedByUpload(args)) },
 		Check: func(m *machine.Machine, args [][]byte) error {
 			return transactions.CheckWatched(m, watchedByUpload(args))
@@ -77,7 +77,7 @@ func partCommands() []*command.Spec {
 			Summary: "Add a part to an upload", Flags: flags, Handler: machine.Handler(partCommand),
 			Hooks: machine.ItemHooks{StandsFor: classAt(5), NeverInParts: true}},
 		{Name: nameRunParts, Usage: "id checksum [class watched]", Group: "server", Level: call.LevelMigration,
-			Summary: "Apply the item that an upload contains", Flags: flags, Handler: machine.Handler(runPartsCommand), Hooks: last},
+			Summary: "Apply the item that an upload contains", Flags: flags, Handler: machine.Handler(runPartsCommand), Hooks: lastHooks},
 		{Name: nameDropParts, Usage: "id", Group: "server", Level: call.LevelMigration,
 			Summary: "Drop an upload", Flags: flags, Handler: machine.Handler(dropPartsCommand),
 			Hooks: machine.ItemHooks{NeverInParts: true}},
@@ -85,14 +85,15 @@ func partCommands() []*command.Spec {
 }
 
 func partCommand(ctx *machine.Context) {
-	size, isSize := number.ParseInt(ctx.Args[2])
-	offset, isOffset := number.ParseInt(ctx.Args[3])
+	size, sizeOK := number.ParseInt(ctx.Args[2])
+	offset, offsetOK := number.ParseInt(ctx.Args[3])
 	err := upload.ErrInvalid
-	if isSize && isOffset && ctx.State.Level >= call.LevelMigration {
+	if sizeOK && offsetOK && ctx.State.Level >= call.LevelMigration {
 		p := upload.Part{ID: string(ctx.Args[1]), Size: size, Offset: offset, Data: ctx.Args[4]}
 		p.Ballast = offset == 0 && string(optionalArg(ctx.Args, 5)) == classGrows && Of(ctx.Machine).wantsBallast(p)
 		limit := MaxBytes(&ctx.State.Settings)
-		if offset == 0 && ctx.Machine.Group() != 0 && machine.BeginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
+		if offset == 0 && ctx.Machine.Group() != 0 && machine.BeginsSharedItem(p.Data) {
+			// The shared state is exempt from the limit. Otherwise a data group could not even receive a higher limit.
 			limit = math.MaxInt64
 		}
 		err = setOf(ctx.State).Add(p, ctx.Now, limit)
@@ -140,7 +141,7 @@ func runUpload(ctx *machine.Context, whole upload.Whole) {
 		ctx.Out.Error(errPartsInvalid)
 		return
 	}
-	db, long := longArgument(m, spec, h.DB, args, keptFrom(size))
+	db, long := longArgument(m, spec, h.DB, args, minInPlaceLen(size))
 
 	growth := &m.Entry().Growth
 	if spec.Is(command.Internal) && !machine.ItemHooksOf(spec).CarriesShortage {
@@ -181,19 +182,19 @@ func copiesOfUpload(st *state.State, becomesValue bool) (copies int64) {
 	return copies
 }
 
-// keptFrom returns the minimum length of a value that is stored in place, instead of being copied out of an upload of size bytes. Such a
+// minInPlaceLen returns the minimum length of a value that is stored in place, instead of being copied out of an upload of size bytes. Such a
 // value keeps the whole upload in memory, so it must be nearly all of it.
-func keptFrom(size int) int { return size / 16 * 15 }
+func minInPlaceLen(size int) int { return size / 16 * 15 }
 
-// longArgument returns an argument of a command on data whose length is least or more, and that command's database. It looks into
+// longArgument returns a data command's first argument of at least minLen bytes, and that command's database. It looks into
 // transactions, but not into scripts, which could use an argument again after they have stored and changed it.
-func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte, least int) (*keyspace.Database, []byte) {
+func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte, minLen int) (*keyspace.Database, []byte) {
 	if items := machine.ItemHooksOf(spec).Items; items != nil {
 		args = items(args)
 	} else if spec.Is(command.Internal) || spec.Script != 0 {
 		return nil, nil
 	}
-	i := slices.IndexFunc(args, func(a []byte) bool { return len(a) >= least })
+	i := slices.IndexFunc(args, func(a []byte) bool { return len(a) >= minLen })
 	if i < 0 {
 		return nil, nil
 	}
@@ -204,7 +205,7 @@ func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte,
 	if err != nil {
 		return nil, nil
 	}
-	return longArgument(m, spec, h.DB, args, least)
+	return longArgument(m, spec, h.DB, args, minLen)
 }
 
 // mayRunUpload is like machine.Machine.CheckItem for the item that an upload contains. No node has checked that item before it got into the

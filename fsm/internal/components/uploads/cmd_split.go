@@ -64,7 +64,7 @@ func uploadClass(m *machine.Machine, whole *logitem.Draft, size int) string {
 	return classOther
 }
 
-// anyCommand reports whether f is true of the command of an item, or of one within it.
+// anyCommand reports whether f is true for the item's command, or for any command nested in it.
 func anyCommand(m *machine.Machine, d *logitem.Draft, f func(spec *command.Spec, args [][]byte) bool) bool {
 	if spec, found := m.Commands().Lookup(d.Args); found == command.Found && f(spec, d.Args) {
 		return true

@@ -1,9 +1,10 @@
-// Package uploads carries items that are too large for one entry through the log.
+// Package uploads carries oversized items through the log. An item is one command in a log entry.
 //
-// The proposing node cuts such an item into parts ([Upload]). Each part is an item of its own, and the state collects them as an upload,
-// which no command can see. A last item removes the upload, and runs its bytes as an item. An upload that is never completed expires.
+// The proposing node cuts an item that is too large for one entry into parts ([Upload]). Each part is an item of its own, and the state
+// collects them as an upload, which no command can see. A final command reassembles the parts, runs the original item, and deletes the
+// upload. An upload that is never completed expires.
 //
-// Package upload has the store and its format.
+// The parts are stored and encoded by a separate package, fsm/upload.
 package uploads
 
 import (
@@ -74,7 +75,7 @@ type Uploads struct {
 	spare   atomic.Int64 // see SetSpareMemory
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Uploads component.
 func Of(m *machine.Machine) *Uploads { return machine.Find[*Uploads](m) }
 
 // Hooks implements machine.Instance.
@@ -95,7 +96,13 @@ func (u *Uploads) Bytes() int64 { return u.bytes.Load() }
 // SetSpareMemory says how many more bytes the process may use. This affects only how uploads are allocated, never a result.
 func (u *Uploads) SetSpareMemory(bytes int64) { u.spare.Store(bytes) }
 
-// wantsBallast reports whether the item that begins with a part will probably be copied, and there is plenty of memory.
+// wantsBallast reports whether to reserve memory for a copy of an upload, given its first part. That pays off if memory is plentiful,
+// and the data will probably be copied out of the upload.
 func (u *Uploads) wantsBallast(first upload.Part) bool {
-	return first.Size < u.spare.Load()/8 && logitem.CutArgument(first.Data) < uint64(keptFrom(int(first.Size)))
+	hasRoom := first.Size < u.spare.Load()/8
+	if !hasRoom {
+		return false
+	}
+	argLen := logitem.CutArgument(first.Data) // the full length of the argument in which the part ends
+	return argLen < uint64(minInPlaceLen(int(first.Size)))
 }

@@ -33,7 +33,7 @@ func userCommands() []*command.Spec {
 		{Name: nameDeleteUser, Usage: "name [name ...]", Group: "server", Summary: "Delete users",
 			Flags: flags, Handler: machine.Handler(deleteUserCommand)},
 		{Name: nameUsers, Usage: "name words [name words ...]", Group: "server", Summary: "Replace all users",
-			Flags: flags, Check: machine.Checker(checkUsers), Handler: machine.Handler(usersCommand)},
+			Flags: flags, Check: machine.Checker(checkUsers), Handler: machine.Handler(replaceUsersCommand)},
 	}
 }
 
@@ -138,17 +138,17 @@ func deleteUserCommand(ctx *machine.Context) {
 	ctx.Out.Int(int64(n))
 }
 
-// readUsers returns the users in the arguments of redraft-users. Those that are in kept keep their generations, and the
-// others get the given one.
-func readUsers(ctx *machine.Context, kept *acl.Users, generation uint64) (*acl.Users, error) {
+// readUsers returns the users in the arguments of redraft-users. A user that also exists in existing keeps its generation. The
+// others get newGeneration.
+func readUsers(ctx *machine.Context, existing *acl.Users, newGeneration uint64) (*acl.Users, error) {
 	users := acl.New()
 	for i := 1; i+1 < len(ctx.Args); i += 2 {
-		name, its := string(ctx.Args[i]), generation
-		if earlier := kept.Named(name); earlier != nil {
-			its = earlier.Generation()
+		name, generation := string(ctx.Args[i]), newGeneration
+		if earlier := existing.Named(name); earlier != nil {
+			generation = earlier.Generation()
 		}
 		spendWords(ctx, ctx.Args[i+1])
-		u, err := acl.ReadUser(name, its, ctx.Args[i+1])
+		u, err := acl.ReadUser(name, generation, ctx.Args[i+1])
 		if err != nil {
 			return nil, err
 		}
@@ -164,12 +164,12 @@ func checkUsers(ctx *machine.Context) (problem string) {
 	return ""
 }
 
-func usersCommand(ctx *machine.Context) {
-	kept := acl.New()
+func replaceUsersCommand(ctx *machine.Context) {
+	existing := acl.New()
 	if ctx.Dialect().ACL.LoadKeepsClients {
-		kept = ctx.State.Users
+		existing = ctx.State.Users
 	}
-	users, err := readUsers(ctx, kept, ctx.Random.Uint64())
+	users, err := readUsers(ctx, existing, ctx.Random.Uint64())
 	if err != nil {
 		ctx.Out.Error("ERR " + err.Error())
 		return

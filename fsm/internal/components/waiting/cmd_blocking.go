@@ -97,7 +97,8 @@ func checkBlocking(m *machine.Machine, args [][]byte) error {
 	return checkMayWait(m, m.Settings().Databases, args[2])
 }
 
-// checkMayWait returns an error unless an item contains a command that may wait. Its database must be below databases.
+// checkMayWait returns an error unless an item contains a command that may wait. The item's database number must be less than
+// databases.
 func checkMayWait(m *machine.Machine, databases int, item []byte) error {
 	spec, _, _, err := m.Catalog().ReadItem(databases, item, nil)
 	if err == nil && !spec.Is(command.Blocking|command.Write) {
@@ -127,7 +128,8 @@ func unblockCommand(ctx *machine.Context) {
 		return
 	}
 	w := Of(ctx.Machine)
-	switch how := string(ctx.Args[2]); {
+	how := string(ctx.Args[2])
+	switch {
 	case how == UnblockError:
 		w.end(c, func(out reply.Sink) { out.Error(errUnblocked) })
 	case how == UnblockRefusal && ctx.State.Level >= call.LevelGroups:

@@ -16,7 +16,7 @@ func (w *Waiting) markAway(node string) {
 	w.waiters.checkAway(w.blocked())
 }
 
-// returned lets the commands of a node's clients be served again. Those of the node's other incarnations end.
+// returned lets the commands of a node's clients be served again. Commands from the node's other incarnations end.
 func (w *Waiting) returned(node string, incarnation uint64) {
 	w.DropNode(node, incarnation)
 	for _, c := range w.blocked().Return(node, incarnation) {
@@ -26,7 +26,7 @@ func (w *Waiting) returned(node string, incarnation uint64) {
 	}
 }
 
-// DropNode ends the commands of a node's clients without a reply. If except is not 0, those of this incarnation go on waiting. The caller
+// DropNode ends the commands of a node's clients without a reply. If except is not 0, commands from that incarnation keep waiting. The caller
 // holds the write lock.
 func (w *Waiting) DropNode(node string, except uint64) {
 	w.dropSelected(func(o *logitem.Origin) bool { return o.Node == node && (except == 0 || o.Incarnation != except) })
@@ -72,7 +72,7 @@ func Deadlines(m *machine.Machine, node string) int {
 	return n
 }
 
-// AwaitedKeys returns for how many different keys the blocked commands of a node's clients wait. needed counts the keys whose deletion
+// AwaitedKeys returns the number of distinct keys that a node's clients are blocked on. needed counts the keys whose deletion
 // ends a wait. The caller holds the lock.
 func AwaitedKeys(st *state.State, node string) (awaited, needed int) {
 	isNeeded := map[blocked.Key]bool{}

@@ -76,7 +76,7 @@ func (w *Waiting) deleteIfExpired(key blocked.Key) {
 	}
 }
 
-// serve runs a blocked command again, but lets it look at only one of its keys. If that has nothing for it, the command goes on waiting.
+// serve runs a blocked command again, but lets it look at only one of its keys. If that key has no data for it, the command keeps waiting.
 func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
 	st, entry := w.machine.State(), w.machine.Entry()
 	entry.Author = &c.Origin
@@ -102,9 +102,9 @@ func (w *Waiting) end(c *blocked.Command, answer func(out reply.Sink)) {
 }
 
 // EndAll ends the wait of all blocked commands with an error. The caller holds the write lock.
-func (w *Waiting) EndAll(text string) {
+func (w *Waiting) EndAll(problem string) {
 	for _, c := range w.blocked().Select(anyOrigin) {
-		w.end(c, func(out reply.Sink) { out.Error(text) })
+		w.end(c, func(out reply.Sink) { out.Error(problem) })
 	}
 }
 
@@ -132,7 +132,7 @@ func (w *Waiting) drop(c *blocked.Command) {
 	w.waiters.lost(c.Origin)
 }
 
-// dropSelected drops the commands whose origin a condition selects.
+// dropSelected drops the commands for whose origin selects returns true.
 func (w *Waiting) dropSelected(selects func(*logitem.Origin) bool) {
 	for _, c := range w.blocked().Select(selects) {
 		w.drop(c)

@@ -24,11 +24,11 @@ type Tail struct {
 
 // tails are the Tails of this node that wait.
 type tails struct {
-	all    []*Tail
-	byKey  map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in call.Reader.Keys
-	ready  blocked.Keys                  // keys that have changed
-	every  bool                          // ready contains all keys that clients wait for
-	budget int64                         // the work, in units, that the current entry may still spend on answering clients
+	all      []*Tail
+	byKey    map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in call.Reader.Keys
+	ready    blocked.Keys                  // keys that have changed
+	allReady bool                          // ready contains all keys that clients wait for
+	budget   int64                         // the work, in units, that the current entry may still spend on answering clients
 }
 
 func (l *tails) add(t *Tail) {
@@ -38,13 +38,13 @@ func (l *tails) add(t *Tail) {
 	}
 	for i, k := range t.reader.Keys() {
 		key := blocked.Key{DB: t.Call.DB, Name: string(k)}
-		order := l.byKey[key]
-		if order == nil {
-			order = map[*Tail]int{}
-			l.byKey[key] = order
+		keyIndexes := l.byKey[key]
+		if keyIndexes == nil {
+			keyIndexes = map[*Tail]int{}
+			l.byKey[key] = keyIndexes
 		}
-		if _, twice := order[t]; !twice {
-			order[t] = i
+		if _, duplicate := keyIndexes[t]; !duplicate {
+			keyIndexes[t] = i
 		}
 	}
 }
@@ -75,10 +75,10 @@ func (l *tails) touched(key blocked.Key) {
 
 // touchedAll is touched for every key that clients wait for.
 func (l *tails) touchedAll() {
-	if l.every || len(l.all) == 0 {
+	if l.allReady || len(l.all) == 0 {
 		return
 	}
-	l.every = true
+	l.allReady = true
 	for _, t := range l.all {
 		for _, key := range t.reader.Keys() {
 			l.ready.Add(blocked.Key{DB: t.Call.DB, Name: bigcopy.String(key)})
@@ -135,7 +135,7 @@ func (w *Waiting) refuseTailsIf(selects func(db int, key []byte) bool) {
 
 // serveTails answers the clients that wait for ready keys. A reply contains entries of only one stream.
 func (w *Waiting) serveTails() {
-	w.tails.every = false
+	w.tails.allReady = false
 	for _, key := range w.tails.ready.Take() {
 		for t, i := range w.tails.byKey[key] {
 			answered := w.serveTail(t, i)

@@ -35,7 +35,7 @@ func (w *Waiting) Await(waiter *Waiter) {
 	w.waiters.add(waiter)
 }
 
-// Sent says that the waiter's command is part of the entry at index, which this node may not have applied yet.
+// Sent records that the waiter's command is part of the entry at index, which this node may not have applied yet.
 func (w *Waiting) Sent(waiter *Waiter, index uint64) {
 	w.machine.Lock()
 	defer w.machine.Unlock()
@@ -51,8 +51,8 @@ func (w *Waiting) Leave(waiter *Waiter) (answered bool) {
 	return waiter.answered
 }
 
-// OnAway sets the function that is called when the commands of this node's clients are no longer served. NodeReturned changes that. The
-// function is called under the machine's lock. It must be set before the first Await.
+// OnAway sets the function that is called when the commands of this node's clients are no longer served. They are served again after
+// NodeReturned. The function is called under the machine's lock. It must be set before the first Await.
 func (w *Waiting) OnAway(f func()) { w.waiters.away = f }
 
 // OnUnawaited sets the function that is called when a command begins to wait and has no Waiter on this node: its client is on another node,
@@ -69,8 +69,8 @@ type waiters struct {
 }
 
 // checkAway calls away if a client of this node waits and is not served.
-func (l *waiters) checkAway(now *blocked.Commands) {
-	if len(l.all) > 0 && l.away != nil && now.IsAway(l.all[0].Origin.Node, l.all[0].Origin.Incarnation) {
+func (l *waiters) checkAway(commands *blocked.Commands) {
+	if len(l.all) > 0 && l.away != nil && commands.IsAway(l.all[0].Origin.Node, l.all[0].Origin.Incarnation) {
 		l.away()
 	}
 }
@@ -147,15 +147,15 @@ func (l *waiters) failMissed(w *Waiter, applied uint64) {
 	}
 }
 
-// restored updates the waiters after a snapshot has replaced the state. now is the new state.
-func (l *waiters) restored(now *state.State) {
+// restored updates the waiters after a snapshot has replaced the state. next is the new state.
+func (l *waiters) restored(next *state.State) {
 	for _, w := range slices.Clone(l.all) {
-		was := w.blocked
-		w.blocked = now.Blocked.Of(w.Origin) != nil
-		if was && !w.blocked {
-			w.index = now.Index
+		wasBlocked := w.blocked
+		w.blocked = next.Blocked.Of(w.Origin) != nil
+		if wasBlocked && !w.blocked {
+			w.index = next.Index
 		}
-		l.failMissed(w, now.Index)
+		l.failMissed(w, next.Index)
 	}
-	l.checkAway(now.Blocked)
+	l.checkAway(next.Blocked)
 }

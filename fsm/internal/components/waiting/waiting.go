@@ -67,7 +67,7 @@ type Waiting struct {
 	tails   tails
 }
 
-// Of returns the instance of a machine.
+// Of returns m's Waiting component.
 func Of(m *machine.Machine) *Waiting { return machine.Find[*Waiting](m) }
 
 // Hooks implements machine.Instance.
@@ -148,7 +148,7 @@ func (w *Waiting) databasesChanged(c machine.DatabaseChange) {
 	}
 }
 
-// checkState checks the blocked commands of a snapshot. One that cannot be run would stop the node when it is served.
+// checkState checks the blocked commands of a snapshot. A command that cannot be run would stop the node when it is served.
 func (w *Waiting) checkState(next *state.State) (err error) {
 	next.Blocked.Each(func(c *blocked.Command) bool {
 		err = checkMayWait(w.machine, len(next.Databases), c.Item)

@@ -48,7 +48,7 @@ func parameters() []*parameter.Spec {
 	}
 }
 
-// An instance is the component as part of one machine. It keeps no pointer to the store, because restoring a snapshot replaces that.
+// An instance is the component as part of one machine. It keeps no pointer to the store, because restoring a snapshot replaces the store.
 type instance struct {
 	machine *machine.Machine
 }

@@ -69,7 +69,7 @@ func (b *bitmap) write(m *value.Memory, offset uint64, data []byte) {
 	}
 }
 
-// pieces yields the bytes from an offset up to, but not including, another. The caller must not change them.
+// pieces yields the bytes in the range [from, to). The caller must not change them.
 func (b *bitmap) pieces(from, to uint64) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var zeros []byte

@@ -91,8 +91,8 @@ func (in insertion) run(ctx *call.Context) {
 	if !found {
 		datatype.Put(ctx, key, f)
 	}
-	var few [32]outcome
-	outcomes := f.add(few[:0], ctx.DB.Memory(), in.items, planned)
+	var buf [32]outcome
+	outcomes := f.add(buf[:0], ctx.DB.Memory(), in.items, planned)
 	if slices.Contains(outcomes, added) {
 		ctx.Touched(key)
 	}

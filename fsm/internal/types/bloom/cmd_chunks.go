@@ -42,7 +42,8 @@ func loadchunkCommand(ctx *call.Context) {
 		ctx.Out.Error(errLoadIterator)
 		return
 	}
-	switch f, found, ok := datatype.Write[*filter](ctx, ctx.Args[1]); {
+	f, found, ok := datatype.Write[*filter](ctx, ctx.Args[1])
+	switch {
 	case !ok:
 	case found:
 		loadChunk(ctx, f, iterator, ctx.Args[3])

@@ -97,16 +97,16 @@ func parseInsert(ctx *call.Context) (in insertion, problem string) {
 		case hasLetter(word, 0, 'i') && len(args) > 1: // ITEMS
 			in.items = args[1:]
 			return in, ""
-		case hasLetter(word, 0, 'i'):
-		case hasLetter(word, 0, 'n') && hasLetter(word, 2, 'c'):
+		case hasLetter(word, 0, 'i'): // ITEMS without items, which ends in the arity error below
+		case hasLetter(word, 0, 'n') && hasLetter(word, 2, 'c'): // NOCREATE
 			in.noCreate = true
-		case hasLetter(word, 0, 'n'):
+		case hasLetter(word, 0, 'n'): // NONSCALING
 			in.nonScaling = true
-		case hasLetter(word, 0, 'c'):
+		case hasLetter(word, 0, 'c'): // CAPACITY
 			set, problem = in.setCapacity, errInsertCapacity
-		case hasLetter(word, 0, 'e') && hasLetter(word, 1, 'r'):
+		case hasLetter(word, 0, 'e') && hasLetter(word, 1, 'r'): // ERROR
 			set, problem = in.setErrorRate, errInsertRate
-		case hasLetter(word, 0, 'e'):
+		case hasLetter(word, 0, 'e'): // EXPANSION
 			set, problem = in.setExpansion, errInsertExpansion
 		default:
 			return in, errInsertOption
@@ -122,5 +122,5 @@ func parseInsert(ctx *call.Context) (in insertion, problem string) {
 	return in, call.ErrArity(ctx.Name())
 }
 
-// hasLetter reports whether a word has the given letter at a position, in either case.
+// hasLetter reports whether a word has the given letter at a position, in upper or lower case.
 func hasLetter(word []byte, at int, lower byte) bool { return at < len(word) && word[at]|0x20 == lower }

@@ -12,9 +12,9 @@ import (
 // spendLookups counts the work of hashing items, and of visiting all their bits in layers.
 func spendLookups(ctx *call.Context, layers []layer, items [][]byte) {
 	const workBit, hashedPerUnit = 2, call.BytesPerUnit / 2
-	each := workBit * sum(layers).hashes
+	workPerItem := workBit * sum(layers).hashes
 	for _, item := range items {
-		ctx.Spend(each + int64(len(item)/hashedPerUnit))
+		ctx.Spend(workPerItem + int64(len(item)/hashedPerUnit))
 	}
 }
 
@@ -51,7 +51,7 @@ func cardCommand(ctx *call.Context) {
 	}
 }
 
-// lookupExisting returns the command's filter, and counts a visit to its layers. If there is none, it replies with an error.
+// lookupExisting returns the command's filter, and counts a visit to its layers. If the key does not exist, it replies with an error.
 func lookupExisting(ctx *call.Context) (f *filter, ok bool) {
 	f, found, ok := datatype.Read[*filter](ctx, ctx.Args[1])
 	if ok && found {

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The limits of a filter. Commands can reach only the first: an error rate is 0 after it has been halved 1075 times. The others
-// protect against forged values.
+// The limits of a filter. Commands can reach only maxBytes, because an error rate becomes 0 after it has been halved 1075 times. The
+// other limits protect against forged values.
 const (
 	maxBytes  = 8 << 30
 	maxLayers = 1100
@@ -142,7 +142,8 @@ const (
 	tooLarge                // not added, because another layer would exceed a limit
 )
 
-// add adds items, and appends their outcomes to dst. It stops after the outcome full. planned is the result of plan for these items.
+// add adds items, and appends their outcomes to dst. It stops at the first item whose outcome is full. planned is the result of plan
+// for these items.
 func (f *filter) add(dst []outcome, m *value.Memory, items [][]byte, planned []layer) []outcome {
 	for _, item := range items {
 		h := f.hash(item)

@@ -39,7 +39,7 @@ func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) 
 		l.capacity += uint64(math.Floor(float64(bits)-needed) / l.bitsPerItem)
 	}
 	l.hashes = uint64(math.Ceil(ln2 * l.bitsPerItem))
-	l.bits = (bits + 63) &^ 63
+	l.bits = (bits + 63) &^ 63 // round up to a multiple of 64
 	l.bitmap.size = l.bits / 8
 	return l, l.valid()
 }

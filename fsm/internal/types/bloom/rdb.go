@@ -69,7 +69,8 @@ func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 	if r.ID().Version >= versionBits {
 		l.bits = r.Unsigned()
 		l.power = r.Unsigned()
-	} else if bits := float64(l.capacity) * l.bitsPerItem; 0 < bits && bits <= 8*maxBytes { // CPUs differ in how they convert other numbers
+	} else if bits := float64(l.capacity) * l.bitsPerItem; 0 < bits && bits <= 8*maxBytes {
+		// The range check matters, because CPUs differ in how they convert a float that is out of range.
 		l.bits = uint64(bits)
 	}
 	data := r.String()

@@ -14,60 +14,61 @@ import (
 
 func hashCommands() []*command.Spec {
 	const (
-		w = command.Write | command.DenyOOM | command.Fast
-		r = command.ReadOnly
-		f = command.ReadOnly | command.Fast
+		fastWrite = command.Write | command.DenyOOM | command.Fast
+		slowRead  = command.ReadOnly
+		fastRead  = command.ReadOnly | command.Fast
 	)
-	read := command.OneKey(command.RO | command.Access)
-	look := command.OneKey(command.RO)
-	update := command.OneKey(command.RW | command.Update)
-	modify := command.OneKey(command.RW | command.Access | command.Update)
-	order := []string{"nondeterministic_output_order"}
+	readsValue := command.OneKey(command.RO | command.Access)
+	readsMetadata := command.OneKey(command.RO)
+	writesKey := command.OneKey(command.RW | command.Update)
+	readsAndWritesKey := command.OneKey(command.RW | command.Access | command.Update)
+	unordered := []string{"nondeterministic_output_order"}
 	return []*command.Spec{
 		{Name: "hset", Usage: "key field value [field value ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-			Summary: "Set fields of a hash, and return the number of new ones", Flags: w, Keys: update, Handler: call.Handler(hsetCommand),
+			Summary: "Set fields of a hash, and return the number of new ones", Flags: fastWrite, Keys: writesKey, Handler: call.Handler(hsetCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "hmset", Usage: "key field value [field value ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-			Summary: "Set fields of a hash", Flags: w, Keys: update, Deprecated: "4.0.0",
+			Summary: "Set fields of a hash", Flags: fastWrite, Keys: writesKey, Deprecated: "4.0.0",
 			ReplacedBy: "`HSET` with multiple field-value pairs", Handler: call.Handler(hmsetCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "hsetnx", Usage: "key field value", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Set a field of a hash unless it exists", Flags: w,
+			Summary: "Set a field of a hash unless it exists", Flags: fastWrite,
 			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(hsetnxCommand), Replicate: call.Replicator(asField)},
 		{Name: "hget", Usage: "key field", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Return the value of a field", Flags: f, Keys: read, Handler: call.Handler(hgetCommand)},
+			Summary: "Return the value of a field", Flags: fastRead, Keys: readsValue, Handler: call.Handler(hgetCommand)},
 		{Name: "hmget", Usage: "key field [field ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-			Summary: "Return the values of several fields", Flags: f, Keys: read, Handler: call.Handler(hmgetCommand)},
-		{Name: "hgetall", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
-			Summary: "Return all fields of a hash with their values", Flags: r, Keys: read, Handler: call.Handler(hgetallCommand)},
-		{Name: "hkeys", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
-			Summary: "Return all fields of a hash", Flags: r, Keys: read, Handler: call.Handler(hkeysCommand)},
-		{Name: "hvals", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
-			Summary: "Return all values of a hash", Flags: r, Keys: read, Handler: call.Handler(hvalsCommand)},
+			Summary: "Return the values of several fields", Flags: fastRead, Keys: readsValue, Handler: call.Handler(hmgetCommand)},
+		{Name: "hgetall", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: unordered,
+			Summary: "Return all fields of a hash with their values", Flags: slowRead, Keys: readsValue, Handler: call.Handler(hgetallCommand)},
+		{Name: "hkeys", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: unordered,
+			Summary: "Return all fields of a hash", Flags: slowRead, Keys: readsValue, Handler: call.Handler(hkeysCommand)},
+		{Name: "hvals", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: unordered,
+			Summary: "Return all values of a hash", Flags: slowRead, Keys: readsValue, Handler: call.Handler(hvalsCommand)},
 		{Name: "hdel", Usage: "key field [field ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
 			Summary: "Delete fields of a hash", Flags: command.Write | command.Fast,
 			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(hdelCommand),
 			Replicate: call.Replicator(asDeletedFields)},
 		{Name: "hlen", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Return the number of fields", Flags: f, Keys: look, Handler: call.Handler(hlenCommand)},
+			Summary: "Return the number of fields", Flags: fastRead, Keys: readsMetadata, Handler: call.Handler(hlenCommand)},
 		{Name: "hstrlen", Usage: "key field", Group: "hash", Since: "3.2.0", Complexity: "O(1)",
-			Summary: "Return the length of the value of a field, in bytes", Flags: f, Keys: look, Handler: call.Handler(hstrlenCommand)},
+			Summary: "Return the length of the value of a field, in bytes", Flags: fastRead, Keys: readsMetadata,
+			Handler: call.Handler(hstrlenCommand)},
 		{Name: "hexists", Usage: "key field", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Check whether a field exists", Flags: f, Keys: look, Handler: call.Handler(hexistsCommand)},
+			Summary: "Check whether a field exists", Flags: fastRead, Keys: readsMetadata, Handler: call.Handler(hexistsCommand)},
 		{Name: "hincrby", Usage: "key field increment", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
-			Summary: "Add to the integer in a field; a missing field counts as 0", Flags: w, Keys: modify,
+			Summary: "Add to the integer in a field; a missing field counts as 0", Flags: fastWrite, Keys: readsAndWritesKey,
 			Handler:   call.Handler(hincrbyCommand),
 			Replicate: call.Replicator(asField)},
 		{Name: "hincrbyfloat", Usage: "key field increment:double", Group: "hash", Since: "2.6.0", Complexity: "O(1)",
-			Summary: "Add to the floating-point number in a field; a missing field counts as 0", Flags: w, Keys: modify,
+			Summary: "Add to the floating-point number in a field; a missing field counts as 0", Flags: fastWrite, Keys: readsAndWritesKey,
 			Handler: call.Handler(hincrbyfloatCommand), Replicate: call.Replicator(asField)},
 		{Name: "hscan", Usage: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", Group: "hash", Since: "2.8.0",
-			Complexity: "O(1) for a call, O(N) for all N fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
+			Complexity: "O(1) for a call, O(N) for all N fields", Flags: slowRead, Keys: readsValue, Tips: []string{"nondeterministic_output"},
 			Summary: "Iterate over the fields of a hash",
 			Handler: call.Handler(hscanCommand),
 			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 		{Name: "hrandfield", Usage: "key [count [WITHVALUES]]", Group: "hash", Since: "6.2.0", Complexity: "O(N) for N fields returned",
-			Summary: "Return random fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
+			Summary: "Return random fields", Flags: slowRead, Keys: readsValue, Tips: []string{"nondeterministic_output"},
 			Handler: call.Handler(hrandfieldCommand),
 			Differs: "A count below -16777216 is out of range, so that the reply cannot use unbounded memory."},
 	}
@@ -96,7 +97,8 @@ func setFields(ctx *call.Context) (added int, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	prepareForFields(ctx, &h, len(ctx.Args)/2-1)
+	fields := len(ctx.Args)/2 - 1 // pairs after the command's name and the key
+	prepareForFields(ctx, &h, fields)
 	limits := ctx.Parameters.Limits.Hash
 	for i := 2; i < len(ctx.Args); i += 2 {
 		isNew := h.Set(ctx.Args[i], ctx.Args[i+1], limits)
@@ -105,7 +107,7 @@ func setFields(ctx *call.Context) (added int, ok bool) {
 		}
 	}
 	ctx.DB.PutHash(key, h, ref.Deadline())
-	ctx.TouchedNCompat(key, len(ctx.Args)/2-1)
+	ctx.TouchedNCompat(key, fields)
 	ctx.Event(call.EventHash, "hset", key)
 	return added, true
 }
@@ -166,6 +168,11 @@ func hmgetCommand(ctx *call.Context) {
 	ctx.AnswerElements()
 }
 
+// spendOnAllFields counts the work of visiting every field and value of the hash at ref, which has n fields.
+func spendOnAllFields(ctx *call.Context, ref keyspace.Ref, n int) {
+	ctx.SpendElements(ref, n, n, 2*call.WorkVisit)
+}
+
 func hgetallCommand(ctx *call.Context) {
 	h, ref, ok := lookupHash(ctx, ctx.Args[1])
 	if !ok {
@@ -175,7 +182,7 @@ func hgetallCommand(ctx *call.Context) {
 		ctx.Out.Map(0)
 		return
 	}
-	ctx.SpendElements(ref, h.Len(), h.Len(), 2*call.WorkVisit)
+	spendOnAllFields(ctx, ref, h.Len())
 	ctx.Out.Map(h.LiveLen())
 	h.Each(func(field, v value.Value) bool {
 		ctx.Out.Bulk(field.Bytes(ctx.Digits[:]))
@@ -189,7 +196,7 @@ func hkeysCommand(ctx *call.Context) {
 }
 func hvalsCommand(ctx *call.Context) { listHash(ctx, func(_, v value.Value) value.Value { return v }) }
 
-// listHash replies with the fields, the values, or both.
+// listHash replies with either the fields or the values, as selected by choose.
 func listHash(ctx *call.Context, choose func(field, v value.Value) value.Value) {
 	h, ref, ok := lookupHash(ctx, ctx.Args[1])
 	if !ok {
@@ -199,7 +206,7 @@ func listHash(ctx *call.Context, choose func(field, v value.Value) value.Value) 
 		ctx.Out.Array(0)
 		return
 	}
-	ctx.SpendElements(ref, h.Len(), h.Len(), 2*call.WorkVisit)
+	spendOnAllFields(ctx, ref, h.Len())
 	ctx.Out.Array(h.LiveLen())
 	h.Each(func(field, v value.Value) bool {
 		ctx.Out.Bulk(choose(field, v).Bytes(ctx.Digits[:]))
@@ -245,7 +252,7 @@ func hlenCommand(ctx *call.Context) {
 	}
 }
 
-// lookupField returns the value of a field of the command's hash. If ok is false, it has replied.
+// lookupField returns the value of a field of the command's hash. If ok is false, it has replied with an error.
 func lookupField(ctx *call.Context) (v value.Value, found, ok bool) {
 	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	if ok && ref.Found() {
@@ -306,7 +313,8 @@ func hincrbyCommand(ctx *call.Context) {
 
 func hincrbyfloatCommand(ctx *call.Context) {
 	key, field := ctx.Args[1], ctx.Args[2]
-	switch by, ok := number.ParseLongDouble(ctx.Args[3]); {
+	by, ok := number.ParseLongDouble(ctx.Args[3])
+	switch {
 	case !ok:
 		ctx.Out.Error(call.ErrNotFloat)
 		return
@@ -335,10 +343,11 @@ func hincrbyfloatCommand(ctx *call.Context) {
 }
 
 func hscanCommand(ctx *call.Context) {
-	ctx.ScanPairs(call.NoValues, func(key []byte) (call.Scanner, bool, bool) {
+	ctx.ScanPairs(call.NoValues, func(key []byte) (scan call.Scanner, found, ok bool) {
 		h, ref, ok := lookupHash(ctx, key)
-		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
+		scan = func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return h.Scan(cursor, count, func(field, v value.Value) { show(field, v) })
-		}, ref.Found(), ok
+		}
+		return scan, ref.Found(), ok
 	})
 }

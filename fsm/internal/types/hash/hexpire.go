@@ -10,42 +10,42 @@ import (
 // hexpireCommands returns the commands for the field deadlines, which Redis added in 7.4.
 func hexpireCommands() []*command.Spec {
 	const (
-		w      = command.Write | command.DenyOOM | command.Fast
-		r      = command.ReadOnly | command.Fast
-		when   = " condition=[NX | XX | GT | LT]" + namedFields
-		cost   = "O(N) for N fields"
-		since  = "7.4.0"
-		family = "hash"
+		writeFlags = command.Write | command.DenyOOM | command.Fast
+		readFlags  = command.ReadOnly | command.Fast
+		when       = " condition=[NX | XX | GT | LT]" + namedFields
+		cost       = "O(N) for N fields"
+		since      = "7.4.0"
+		group      = "hash"
 	)
 	update := command.OneKey(command.RW | command.Update)
 	read := command.OneKey(command.RO | command.Access)
-	open := []string{"nondeterministic_output"}
+	nondeterministic := []string{"nondeterministic_output"}
 	return []*command.Spec{
-		{Name: "hexpire", Usage: "key seconds" + when, Group: family, Since: since, Complexity: cost,
-			Summary: "Let fields of a hash expire after some seconds", Flags: w, Keys: update, Handler: call.Handler(hexpireCommand),
+		{Name: "hexpire", Usage: "key seconds" + when, Group: group, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire after some seconds", Flags: writeFlags, Keys: update, Handler: call.Handler(hexpireCommand),
 			Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "hpexpire", Usage: "key milliseconds" + when, Group: family, Since: since, Complexity: cost,
-			Summary: "Let fields of a hash expire after some milliseconds", Flags: w, Keys: update, Handler: call.Handler(hpexpireCommand),
+		{Name: "hpexpire", Usage: "key milliseconds" + when, Group: group, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire after some milliseconds", Flags: writeFlags, Keys: update, Handler: call.Handler(hpexpireCommand),
 			Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "hexpireat", Usage: "key unix-time-seconds" + when, Group: family, Since: since, Complexity: cost,
-			Summary: "Let fields of a hash expire at a time in seconds since the epoch", Flags: w, Keys: update,
+		{Name: "hexpireat", Usage: "key unix-time-seconds" + when, Group: group, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire at a time in seconds since the epoch", Flags: writeFlags, Keys: update,
 			Handler: call.Handler(hexpireatCommand), Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "hpexpireat", Usage: "key unix-time-milliseconds" + when, Group: family, Since: since, Complexity: cost,
-			Summary: "Let fields of a hash expire at a time in milliseconds since the epoch", Flags: w, Keys: update,
+		{Name: "hpexpireat", Usage: "key unix-time-milliseconds" + when, Group: group, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire at a time in milliseconds since the epoch", Flags: writeFlags, Keys: update,
 			Handler: call.Handler(hpexpireatCommand), Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "hpersist", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
+		{Name: "hpersist", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost,
 			Summary: "Remove the expiration times of fields", Flags: command.Write | command.Fast, Keys: update,
 			Handler:   call.Handler(hpersistCommand),
 			Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "httl", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost, Tips: open,
-			Summary: "Return the time until fields expire, in seconds", Flags: r, Keys: read, Handler: call.Handler(httlCommand)},
-		{Name: "hpttl", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost, Tips: open,
-			Summary: "Return the time until fields expire, in milliseconds", Flags: r, Keys: read, Handler: call.Handler(hpttlCommand)},
-		{Name: "hexpiretime", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
-			Summary: "Return when fields expire, in seconds since the epoch", Flags: r, Keys: read,
+		{Name: "httl", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost, Tips: nondeterministic,
+			Summary: "Return the time until fields expire, in seconds", Flags: readFlags, Keys: read, Handler: call.Handler(httlCommand)},
+		{Name: "hpttl", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost, Tips: nondeterministic,
+			Summary: "Return the time until fields expire, in milliseconds", Flags: readFlags, Keys: read, Handler: call.Handler(hpttlCommand)},
+		{Name: "hexpiretime", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost,
+			Summary: "Return when fields expire, in seconds since the epoch", Flags: readFlags, Keys: read,
 			Handler: call.Handler(hexpiretimeCommand)},
-		{Name: "hpexpiretime", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
-			Summary: "Return when fields expire, in milliseconds since the epoch", Flags: r, Keys: read,
+		{Name: "hpexpiretime", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost,
+			Summary: "Return when fields expire, in milliseconds since the epoch", Flags: readFlags, Keys: read,
 			Handler: call.Handler(hpexpiretimeCommand)},
 	}
 }
@@ -82,18 +82,18 @@ func hpexpireCommand(ctx *call.Context)   { expireFields(ctx, 1, ctx.Now) }
 func hexpireatCommand(ctx *call.Context)  { expireFields(ctx, 1000, 0) }
 func hpexpireatCommand(ctx *call.Context) { expireFields(ctx, 1, 0) }
 
-// expireFields executes the commands of the HEXPIRE family. Their time is in units of unit ms and counts from base.
-func expireFields(ctx *call.Context, unit, base int64) {
+// expireFields executes the commands of the HEXPIRE family. The deadline is base + time*unitMS, in ms since the epoch.
+func expireFields(ctx *call.Context, unitMS, base int64) {
 	key := ctx.Args[1]
 	h, ref, ok := lookupHash(ctx, key)
 	if !ok {
 		return
 	}
-	at, problem := fieldDeadline(ctx, ctx.Args[2], unit, base)
+	at, problem := fieldDeadline(ctx, ctx.Args[2], unitMS, base)
 	if !accepted(ctx, problem) {
 		return
 	}
-	r, ok := parseRequest(ctx, ofHexpire, ctx.Args[3:])
+	r, ok := parseRequest(ctx, hexpireSyntax, ctx.Args[3:])
 	if !ok {
 		return
 	}

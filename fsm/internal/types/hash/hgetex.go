@@ -10,26 +10,26 @@ import (
 // hgetexCommands returns commands that Redis added in 8.0.
 func hgetexCommands() []*command.Spec {
 	const (
-		times  = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
-		cost   = "O(N) for N fields"
-		since  = "8.0.0"
-		family = "hash"
-		w      = command.Write | command.Fast
+		times      = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
+		cost       = "O(N) for N fields"
+		since      = "8.0.0"
+		group      = "hash"
+		writeFlags = command.Write | command.Fast
 	)
 	return []*command.Spec{
-		{Name: "hgetdel", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
-			Summary: "Return the values of fields, and delete the fields", Flags: w,
+		{Name: "hgetdel", Usage: "key" + namedFields, Group: group, Since: since, Complexity: cost,
+			Summary: "Return the values of fields, and delete the fields", Flags: writeFlags,
 			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(hgetdelCommand),
 			Replicate: call.Replicator(asFieldDeadlines)},
-		{Name: "hgetex", Usage: "key expiration=[" + times + " | PERSIST]" + namedFields, Group: family, Since: since, Complexity: cost,
-			Summary: "Return the values of fields, and set or remove their expiration times", Flags: w,
+		{Name: "hgetex", Usage: "key expiration=[" + times + " | PERSIST]" + namedFields, Group: group, Since: since, Complexity: cost,
+			Summary: "Return the values of fields, and set or remove their expiration times", Flags: writeFlags,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(hgetexCommand),
 			Replicate: call.Replicator(asFieldDeadlines)},
 		{Name: "hsetex", Usage: "key key-condition=[NX | XX] condition=[FNX | FXX] expiration=[" + times + " | KEEPTTL] " +
 			"fields=FIELDS numfields field value [field value ...]",
-			Group: family, Since: since, Complexity: cost,
+			Group: group, Since: since, Complexity: cost,
 			Summary: "Set fields of a hash with an expiration time, optionally only if all of them exist, or none",
-			Flags:   w | command.DenyOOM,
+			Flags:   writeFlags | command.DenyOOM,
 			Keys:    command.OneKey(command.RW | command.Update), Handler: call.Handler(hsetexCommand), Replicate: call.Replicator(asFields)},
 	}
 }
@@ -66,7 +66,7 @@ func checkReplySize(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [
 	if len(fields) == 1 || !ref.Found() || !ctx.CountsAll() {
 		return
 	}
-	if most := int64(len(fields)) * ctx.DB.Size(ref); most/call.BytesPerUnit <= ctx.Budget {
+	if upperBound := int64(len(fields)) * ctx.DB.Size(ref); upperBound/call.BytesPerUnit <= ctx.Budget {
 		return // the usual case, without looking up the fields twice
 	}
 	size := 0
@@ -84,7 +84,7 @@ func hgetexCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	r, ok := parseRequest(ctx, ofHgetex, ctx.Args[2:])
+	r, ok := parseRequest(ctx, hgetexSyntax, ctx.Args[2:])
 	if !ok {
 		return
 	}
@@ -115,7 +115,7 @@ func hgetexCommand(ctx *call.Context) {
 }
 
 func hsetexCommand(ctx *call.Context) {
-	r, ok := parseRequest(ctx, ofHsetex, ctx.Args[2:])
+	r, ok := parseRequest(ctx, hsetexSyntax, ctx.Args[2:])
 	if !ok {
 		return
 	}

@@ -58,7 +58,7 @@ func (l liveFields) nth(h *value.Hash, n int) (field, v value.Value) {
 
 // randomFields implements HRANDFIELD with a count.
 func randomFields(ctx *call.Context) {
-	count, with, ok := ctx.ParseDraw("WITHVALUES")
+	count, withValues, ok := ctx.ParseDraw("WITHVALUES")
 	if !ok {
 		return
 	}
@@ -73,41 +73,43 @@ func randomFields(ctx *call.Context) {
 	n := h.LiveLen()
 	live := listLive(ctx, &h)
 	if count < 0 {
-		each := call.WorkNth(n)
+		workPerDraw := call.WorkNth(n)
 		if ctx.DrawsFromList(n, int(-count)) {
 			live = listFields(ctx, &h)
-			each = call.WorkFind
+			workPerDraw = call.WorkFind
 		}
-		ctx.SpendElements(ref, int(-count), h.Len(), each)
-		show := beginFields(ctx, int(-count), with)
+		ctx.SpendElements(ref, int(-count), h.Len(), workPerDraw)
+		show := beginFields(ctx, int(-count), withValues)
 		for range -count {
 			show(live.nth(&h, ctx.Random.IntN(n)))
 		}
 		return
 	}
-	most := int(min(count, int64(n)))
-	ctx.SpendSample(n, most)
-	ctx.SpendElements(ref, most, h.Len(), call.WorkVisit)
-	show := beginFields(ctx, most, with)
-	if most == n {
+	sampleSize := int(min(count, int64(n)))
+	ctx.SpendSample(n, sampleSize)
+	ctx.SpendElements(ref, sampleSize, h.Len(), call.WorkVisit)
+	show := beginFields(ctx, sampleSize, withValues)
+	if sampleSize == n {
 		h.Each(func(field, v value.Value) bool { show(field, v); return true })
 		return
 	}
 	type pair struct{ field, v value.Value }
-	for _, p := range random.Sample(&ctx.Random, n, most, func(i int) pair {
+	nth := func(i int) pair {
 		field, v := live.nth(&h, i)
 		return pair{field, v}
-	}, func(visit func(p pair) bool) {
+	}
+	each := func(visit func(p pair) bool) {
 		h.Each(func(field, v value.Value) bool { return visit(pair{field, v}) })
-	}) {
+	}
+	for _, p := range random.Sample(&ctx.Random, n, sampleSize, nth, each) {
 		show(p.field, p.v)
 	}
 }
 
 // beginFields begins a reply of n fields, with or without values, and returns a function that writes each of them.
-func beginFields(ctx *call.Context, n int, with bool) (show func(field, v value.Value)) {
-	nested := with && ctx.Out.RESP3()
-	if with && !nested {
+func beginFields(ctx *call.Context, n int, withValues bool) (show func(field, v value.Value)) {
+	nested := withValues && ctx.Out.RESP3()
+	if withValues && !nested {
 		ctx.Out.Array(2 * n)
 	} else {
 		ctx.Out.Array(n)
@@ -117,7 +119,7 @@ func beginFields(ctx *call.Context, n int, with bool) (show func(field, v value.
 			ctx.Out.Array(2)
 		}
 		ctx.Out.Bulk(ctx.Long(field.Bytes(ctx.Digits[:])))
-		if with {
+		if withValues {
 			ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
 		}
 	}

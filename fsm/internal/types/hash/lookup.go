@@ -33,7 +33,8 @@ func openHash(ctx *call.Context, h *value.Hash, ref keyspace.Ref, found bool) {
 	h.SortByDeadline(ctx.Dialect().Hashes.SortsByDeadline)
 }
 
-// lookupValues is like lookupHash for a command that needs the values of some fields of its key. It deletes those that have expired.
+// lookupValues is like lookupHash for a command that needs the values of some fields of its key. It deletes any of these
+// fields that have expired.
 func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspace.Ref, ok bool) {
 	h, ref, ok = lookupHash(ctx, ctx.Args[1])
 	if h.Hides() {
@@ -58,10 +59,11 @@ func lookupAll(ctx *call.Context) (h value.Hash, ref keyspace.Ref, ok bool) {
 }
 
 // expiresLazily reports whether a hash has expired fields that the command should delete. Each entry begins with active expiry, so
-// there are such fields only if that is switched off or has fallen behind.
+// there are such fields only if active expiry is switched off or has fallen behind.
 //
-// A write always deletes them. Its replay at the target of a move must do the same, and knows only the dialect and the clock. A read is
-// not replayed, so a move would send the whole hash again. It leaves the fields to active expiry unless that is off.
+// A write always deletes them. When a slot moves, the target replays the write knowing only the dialect and the clock, and must get the
+// same result. A read is not replayed, so if it deleted fields, the move would have to send the whole hash again. A read therefore
+// leaves the fields to active expiry, unless active expiry is off.
 func expiresLazily(ctx *call.Context, h *value.Hash, ref keyspace.Ref) bool {
 	if !h.Hides() || !ctx.Dialect().Hashes.LazyExpiry {
 		return false

@@ -84,8 +84,8 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	}
 }
 
-// sendFieldDeadlines sends the deadlines of the given fields that exist. With persist, it also removes the deadline of a field
-// that has none here.
+// sendFieldDeadlines sends the deadlines of the given fields that exist. With persist, it also removes the deadline from the replica's
+// copy of a field that has no deadline here.
 //
 // Below Redis 7.4 the stream has no field deadlines, only HDEL when a field has expired. But a replica of a newer version may
 // have received a deadline with its full sync. With persist, HSET is sent to remove that deadline.
@@ -111,7 +111,8 @@ func sendFieldDeadlinesTo(ctx *call.Context, version int, h *value.Hash, fields 
 	}
 	key := ctx.Args[1]
 	for _, field := range fields {
-		switch at, found := h.Deadline(field); {
+		at, found := h.Deadline(field)
+		switch {
 		case at != 0:
 			if persist && version == call.ChangeFeed { // a Redis that receives the change late has already deleted the field at its old deadline
 				sendFieldValues(ctx, h, [][]byte{field})

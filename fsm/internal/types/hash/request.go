@@ -55,17 +55,18 @@ func (r *request) has(o option) bool { return r.given&o != 0 }
 type syntax uint8
 
 const (
-	ofHexpire syntax = iota
-	ofHgetex
-	ofHsetex
+	hexpireSyntax syntax = iota
+	hgetexSyntax
+	hsetexSyntax
 )
 
 // parseRequest parses options and fields, or replies with an error. Starting with call.LevelRedis8, options may follow the fields.
-// The errors are then those of the dialect, unless the command has an option that the fixed order lacks.
+// If that parse fails, the dialect decides which parser's error is reported. The exception is HSETEX with NX or XX, which the
+// fixed-order parser does not know.
 func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok bool) {
 	if ctx.HasRedis8() {
 		problem := r.parseAnyOrder(ctx, s, args)
-		needsAnyOrder := s == ofHsetex && r.has(optNX|optXX)
+		needsAnyOrder := s == hsetexSyntax && r.has(optNX|optXX)
 		if problem == "" || ctx.Dialect().Hashes.AnyOrderErrors || needsAnyOrder {
 			return r, accepted(ctx, problem)
 		}
@@ -105,9 +106,9 @@ func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (pro
 		return problem
 	case r.fields == nil:
 		return errNoFields
-	case s == ofHexpire && bits.OnesCount16(uint16(r.given)) > 1 && !lenient(ctx):
+	case s == hexpireSyntax && bits.OnesCount16(uint16(r.given)) > 1 && !lenient(ctx):
 		return errConditions
-	case s == ofHgetex && r.has(optKeepTTL|optFNX|optFXX), s == ofHsetex && r.has(optPersist):
+	case s == hgetexSyntax && r.has(optKeepTTL|optFNX|optFXX), s == hsetexSyntax && r.has(optPersist):
 		return errUnknown
 	}
 	return ""
@@ -116,7 +117,12 @@ func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (pro
 // known returns the options that parseAnyOrder reads. HGETEX and HSETEX reject each other's options only after all other errors.
 func (s syntax) known() option {
 	const shared = optTime | optKeepTTL | optPersist | optFNX | optFXX
-	return [...]option{ofHexpire: optNX | optXX | optGT | optLT, ofHgetex: shared, ofHsetex: shared | optNX | optXX}[s]
+	bySyntax := [...]option{
+		hexpireSyntax: optNX | optXX | optGT | optLT,
+		hgetexSyntax:  shared,
+		hsetexSyntax:  shared | optNX | optXX,
+	}
+	return bySyntax[s]
 }
 
 // parseOption parses the option o at the front of args, and returns what follows it.
@@ -127,8 +133,8 @@ func (r *request) parseOption(ctx *call.Context, s syntax, o option, args [][]by
 	}
 	r.given |= o
 	switch {
-	case s == ofHexpire:
-		r.when.Parse(args[:1]) // its errors are those of EXPIRE
+	case s == hexpireSyntax:
+		r.when.Parse(args[:1]) // ignore its error, whose text is meant for EXPIRE
 	case o == optTime && len(args) == 1:
 		return nil, errNoTime
 	case o == optTime:
@@ -138,17 +144,17 @@ func (r *request) parseOption(ctx *call.Context, s syntax, o option, args [][]by
 	return args[1:], ""
 }
 
-// conflict returns an error if an option must not follow those that were given.
+// conflict returns an error if an option conflicts with an earlier option.
 func (r *request) conflict(s syntax, o option) string {
 	switch {
 	case o == optTime && r.has(optKeepTTL|optPersist), o&(optTime|optKeepTTL|optPersist) != 0 && r.has(optTime|o):
-		if s == ofHgetex {
+		if s == hgetexSyntax {
 			return errOneChange
 		}
 		return errOneExpiration
 	case o&(optFNX|optFXX) != 0 && r.has(optFNX|optFXX):
 		return errOneCondition
-	case s == ofHsetex && (r.given|o)&(optNX|optXX) == optNX|optXX:
+	case s == hsetexSyntax && (r.given|o)&(optNX|optXX) == optNX|optXX:
 		return call.ErrSyntax
 	}
 	return ""
@@ -159,18 +165,19 @@ func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest
 	switch {
 	case r.fields != nil:
 		return nil, errFieldsTwice
-	case s == ofHexpire && len(args) < 2:
+	case s == hexpireSyntax && len(args) < 2:
 		return nil, errFieldsShort
 	case len(args) == 0:
 		return nil, call.ErrArity(ctx.Name())
 	}
 	n, ok := number.ParseInt(args[0])
-	switch ok = ok && n >= 1 && n <= math.MaxInt32; {
-	case !ok && s == ofHexpire:
+	ok = ok && n >= 1 && n <= math.MaxInt32
+	switch {
+	case !ok && s == hexpireSyntax:
 		return nil, errNumFieldsExpire
 	case !ok:
 		return nil, errNumPairs
-	case s == ofHsetex:
+	case s == hsetexSyntax:
 		n *= 2
 	}
 	if n >= int64(len(args)) {
@@ -185,9 +192,9 @@ func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest
 func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
 	allowed, badCount := optTime|optPersist, errNumFields
 	switch s {
-	case ofHsetex:
+	case hsetexSyntax:
 		return r.parseFixedPairs(ctx, args)
-	case ofHexpire:
+	case hexpireSyntax:
 		allowed = s.known()
 		badCount = errNumFieldsExpire
 	}
@@ -208,7 +215,7 @@ func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem str
 		if o&(optTime|optKeepTTL|optFNX|optFXX) == 0 {
 			return errUnknownArgument(args[0])
 		}
-		args, problem = r.parseOption(ctx, ofHsetex, o, args)
+		args, problem = r.parseOption(ctx, hsetexSyntax, o, args)
 		if problem != "" {
 			return problem
 		}
@@ -216,7 +223,7 @@ func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem str
 	if len(args) < 4 {
 		return call.ErrArity(ctx.Name())
 	}
-	args, problem = r.parseCounted(ctx, ofHsetex, args[1:])
+	args, problem = r.parseCounted(ctx, hsetexSyntax, args[1:])
 	if len(args) > 0 || problem == errTooFewFields {
 		return call.ErrArity(ctx.Name())
 	}
@@ -253,7 +260,7 @@ func optionDeadline(ctx *call.Context, unit string, text []byte) (at int64, prob
 	return fieldDeadline(ctx, text, ms, base)
 }
 
-// fieldDeadline parses a time in units of unit ms that counts from base.
+// fieldDeadline parses a time, and returns base + time*unit. The result and unit are in ms.
 func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, problem string) {
 	n, ok := number.ParseInt(text)
 	switch {

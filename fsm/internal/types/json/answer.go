@@ -10,7 +10,7 @@ import (
 
 // This file contains the ways to write a value as a reply. None of them counts work, because a reply that has begun cannot be stopped.
 
-// workOfReply returns the work of writing a value in any of these ways. It spends the work needed to determine this.
+// workOfReply returns the work of writing a value in any of these ways. Computing that is work too, which it spends at once.
 func workOfReply(ctx *call.Context, n document.Node) int64 {
 	ctx.Spend(n.Work())
 	return n.WorkDecoding()

@@ -15,9 +15,9 @@ func arrayCommands() []*command.Spec {
 	arrlen := query{accepts: is(document.Array), compute: length, answer: answerExpanded,
 		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errNoArray}
 	return []*command.Spec{
-		{Name: "json.arrappend", Usage: "key path value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.arrappend", Usage: "key path value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: storeFlags,
 			Summary: "Append values to the arrays at a path", Keys: inserts, Handler: handler(arrappendCommand), Replicate: asIs},
-		{Name: "json.arrinsert", Usage: "key path index value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.arrinsert", Usage: "key path index value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: storeFlags,
 			Summary: "Insert values into the arrays at a path", Keys: inserts, Handler: handler(arrinsertCommand), Replicate: asIs},
 		{Name: "json.arrpop", Usage: "key [FORMAT format] [path [index]]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Remove an element from the arrays at a path, and return it", Differs: "FORMAT also works with RESP2.",
@@ -59,7 +59,7 @@ func arrappendCommand(ctx *call.Context) error {
 
 func arrinsertCommand(ctx *call.Context) error {
 	var index int
-	if err := indexes(ctx.Args[3:4], &index); err != nil {
+	if err := parseIndexes(ctx.Args[3:4], &index); err != nil {
 		return err
 	}
 	return insert(ctx, ctx.Args[4:], func(length int) int { return absolute(index, length) }, answerLengths)
@@ -90,7 +90,8 @@ func insert(ctx *call.Context, texts [][]byte, place func(length int) int, answe
 		}
 		return withLength(ctx, array)
 	}
-	return update{is(document.Array), change, answer}.run(ctx, ctx.Args[2])
+	u := update{accepts: is(document.Array), change: change, answer: answer}
+	return u.run(ctx, ctx.Args[2])
 }
 
 // popArguments splits what follows the key of JSON.ARRPOP.
@@ -123,23 +124,24 @@ func arrpopCommand(ctx *call.Context) error {
 	case format != formatText && jsonpath.IsLegacy(path):
 		return errFormatLegacy
 	case len(args) > 1:
-		_ = indexes(args[1:2], &index) // Redis treats an invalid index as -1
+		_ = parseIndexes(args[1:2], &index) // Redis treats an invalid index as -1
 	}
 	change := func(array document.Node, _ int) (document.Node, result, error) {
 		step := document.Step{Index: nearest(index, array.Len())}
 		popped, found := array.Child(step)
-		return editor(ctx).Remove(array, step), result{popped, found}, nil
+		return editor(ctx).Remove(array, step), result{value: popped, valid: found}, nil
 	}
 	write := [...]func(*call.Context, document.Node){formatText: answerText, formatShallow: answerShallow, formatExpanded: answerExpanded}
 	answer := func(ctx *call.Context, o outcome) error {
 		return o.answer(ctx, write[format], o.lastChanged, errNoArray)
 	}
-	return update{is(document.Array), change, answer}.run(ctx, path)
+	u := update{accepts: is(document.Array), change: change, answer: answer}
+	return u.run(ctx, path)
 }
 
 func arrtrimCommand(ctx *call.Context) error {
 	var start, stop int
-	if err := indexes(ctx.Args[3:], &start, &stop); err != nil {
+	if err := parseIndexes(ctx.Args[3:], &start, &stop); err != nil {
 		return err
 	}
 	change := func(array document.Node, _ int) (document.Node, result, error) {
@@ -148,7 +150,8 @@ func arrtrimCommand(ctx *call.Context) error {
 		to := min(nearest(stop, length)+1, length)
 		return withLength(ctx, editor(ctx).Slice(array, min(from, to), to))
 	}
-	return update{is(document.Array), change, answerLengths}.run(ctx, ctx.Args[2])
+	u := update{accepts: is(document.Array), change: change, answer: answerLengths}
+	return u.run(ctx, ctx.Args[2])
 }
 
 func arrindexCommand(ctx *call.Context) error {
@@ -156,7 +159,7 @@ func arrindexCommand(ctx *call.Context) error {
 		return errArity(ctx)
 	}
 	var start, stop int
-	if err := indexes(ctx.Args[4:], &start, &stop); err != nil {
+	if err := parseIndexes(ctx.Args[4:], &start, &stop); err != nil {
 		return err
 	}
 	if stop == 0 {

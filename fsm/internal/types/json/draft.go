@@ -60,7 +60,7 @@ func (d *draft) set(at document.Location, v document.Node) error {
 	if d.root.Size() > document.MaxSize {
 		return errTooLarge
 	}
-	if growth := d.root.Bytes() - before; d.changes > 1 && growth > 0 { // reserve would come too late
+	if growth := d.root.Bytes() - before; d.changes > 1 && growth > 0 { // check now, because reserve runs only after all changes
 		d.ctx.GrowWorkingMemory(d.made, d.made+growth)
 		d.made += growth
 	}

@@ -30,10 +30,10 @@ const (
 	formatExpanded
 )
 
-// parseReplyFormat needs the command's word for formatText.
-func parseReplyFormat(arg []byte, text string) (replyFormat, error) {
+// parseReplyFormat parses the value of FORMAT. textWord is the command's name for formatText, such as STRING.
+func parseReplyFormat(arg []byte, textWord string) (replyFormat, error) {
 	switch string(arg) {
-	case text:
+	case textWord:
 		return formatText, nil
 	case "EXPAND1":
 		return formatShallow, nil

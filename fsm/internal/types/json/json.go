@@ -31,8 +31,8 @@ func Type() datatype.Type {
 	}
 }
 
-// stores are the flags of a command that stores its arguments at every match.
-const stores = command.Write | command.DenyOOM | command.Amplifies
+// storeFlags are the flags of a command that stores its arguments at every match.
+const storeFlags = command.Write | command.DenyOOM | command.Amplifies
 
 // Values of command.Spec.Complexity.
 const (
@@ -82,8 +82,8 @@ func parseOperand(ctx *call.Context, text []byte) (document.Node, error) {
 	return n, err
 }
 
-// indexes parses as many indexes as args has. It limits them to a range that is beyond both ends of every array.
-func indexes(args [][]byte, into ...*int) error {
+// parseIndexes parses args[i] into *into[i]. It clamps each index to ±document.MaxSize, which is beyond both ends of any array.
+func parseIndexes(args [][]byte, into ...*int) error {
 	for i, arg := range args {
 		n, ok := number.ParseInt(arg)
 		if !ok {

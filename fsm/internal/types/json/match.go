@@ -17,7 +17,7 @@ const simpleSteps = 8
 const matchBytes, stepBytes = 72, 32
 
 // A footprint is the memory that a command keeps for matches and results, in bytes. The document does not bound it: $[0,0][0,0] selects one
-// value four times. Nor does counted work, because the budget of a long read is renewed.
+// value four times. The work limit does not bound it either, because the budget of a long read is renewed.
 type footprint int64
 
 // grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB. In a
@@ -28,14 +28,14 @@ func (f *footprint) grow(ctx *call.Context, bytes int) {
 	ctx.GrowWorkingMemory(int64(*f)-int64(bytes), int64(*f))
 }
 
-// selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.
-func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
+// selectValues returns the values that a path selects, or only the first. For a simple path, it returns the result in buf.
+func selectValues(ctx *call.Context, buf *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
 	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
-		room[0], ok = root.At(at, ctx)
+		buf[0], ok = root.At(at, ctx)
 		if !ok {
 			return nil, nil
 		}
-		return room[:], nil
+		return buf[:], nil
 	}
 	compiled, err := jsonpath.Parse(path, ctx)
 	if err != nil {

@@ -57,7 +57,7 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 		if q.compute != nil {
 			n = q.compute(ctx, n)
 		}
-		results[i] = result{n, true}
+		results[i] = result{value: n, valid: true}
 		work += workOfReply(ctx, n)
 		memory.grow(ctx, matchBytes+n.Size())
 	}

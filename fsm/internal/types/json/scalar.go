@@ -23,7 +23,7 @@ func scalarCommands() []*command.Spec {
 			Summary: "Multiply the numbers at a path", Differs: overflows, Keys: key, Handler: handler(product.run), Replicate: asIs},
 		{Name: "json.toggle", Usage: "key path", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Negate the booleans at a path", Keys: key, Handler: handler(toggleCommand), Replicate: asIs},
-		{Name: "json.strappend", Usage: "key [path] value", Since: "8.0.0", Complexity: perByte, Flags: stores,
+		{Name: "json.strappend", Usage: "key [path] value", Since: "8.0.0", Complexity: perByte, Flags: storeFlags,
 			Summary: "Append to the strings at a path",
 			Keys:    withPathBefore(1, command.OneKey(command.RW|command.Insert)), Handler: handler(strappendCommand), Replicate: asIs},
 		{Name: "json.strlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
@@ -38,7 +38,11 @@ type arithmetic struct {
 	floats func(a, b float64) float64
 }
 
-func addInts(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) }
+func addInts(a, b int64) (int64, bool) {
+	sum := a + b
+	fits := (sum > a) == (b > 0) // the sum moves in the direction of b unless it wraps
+	return sum, fits
+}
 
 func multiplyInts(a, b int64) (int64, bool) {
 	product := a * b
@@ -48,19 +52,20 @@ func multiplyInts(a, b int64) (int64, bool) {
 }
 
 func (op arithmetic) run(ctx *call.Context) error {
-	operand, invalid := parseOperand(ctx, ctx.Args[3]) // as in Redis, an invalid operand matters only if there is a match
-	if invalid == nil && !operand.IsNumber() {
-		invalid = errOperand
+	operand, operandErr := parseOperand(ctx, ctx.Args[3]) // as in Redis, an invalid operand matters only if there is a match
+	if operandErr == nil && !operand.IsNumber() {
+		operandErr = errOperand
 	}
 	change := func(old document.Node, _ int) (document.Node, result, error) {
-		if invalid != nil {
-			return old, result{}, invalid
+		if operandErr != nil {
+			return old, result{}, operandErr
 		}
 		ctx.Spend(old.WorkDecoding() + operand.WorkDecoding())
 		n, err := op.apply(old, operand)
-		return n, result{n, true}, err
+		return n, result{value: n, valid: true}, err
 	}
-	return update{document.Node.IsNumber, change, answerNumbers}.run(ctx, ctx.Args[2])
+	u := update{accepts: document.Node.IsNumber, change: change, answer: answerNumbers}
+	return u.run(ctx, ctx.Args[2])
 }
 
 func (op arithmetic) apply(a, b document.Node) (document.Node, error) {
@@ -76,7 +81,8 @@ func (op arithmetic) apply(a, b document.Node) (document.Node, error) {
 	return a, errNotFinite
 }
 
-// answerNumbers writes an array in RESP3, even for a legacy path, and text in RESP2.
+// answerNumbers replies with the new numbers. RESP3 always gets an array. RESP2 gets JSON text: the last match for a legacy path, and
+// an array of all matches otherwise.
 func answerNumbers(ctx *call.Context, o outcome) error {
 	switch {
 	case ctx.Out.RESP3():
@@ -100,7 +106,7 @@ func answerNumbers(ctx *call.Context, o outcome) error {
 func toggleCommand(ctx *call.Context) error {
 	change := func(old document.Node, _ int) (document.Node, result, error) {
 		n := document.NewBool(!old.Bool())
-		return n, result{n, true}, nil
+		return n, result{value: n, valid: true}, nil
 	}
 	answer := func(ctx *call.Context, o outcome) error {
 		if o.legacy {
@@ -109,7 +115,8 @@ func toggleCommand(ctx *call.Context) error {
 		answerEach(ctx, o.results, answerBit)
 		return nil
 	}
-	return update{is(document.Bool), change, answer}.run(ctx, ctx.Args[2])
+	u := update{accepts: is(document.Bool), change: change, answer: answer}
+	return u.run(ctx, ctx.Args[2])
 }
 
 func answerBit(ctx *call.Context, n document.Node) {
@@ -121,14 +128,14 @@ func answerBit(ctx *call.Context, n document.Node) {
 }
 
 func strappendCommand(ctx *call.Context) error {
-	last := min(3, len(ctx.Args)-1)
-	suffix, invalid := parseOperand(ctx, ctx.Args[last]) // as in Redis, an invalid operand matters only if there is a match
-	if invalid == nil && suffix.Kind() != document.String {
-		invalid = errExpectedString
+	last := min(3, len(ctx.Args)-1)                         // the position of the value, which is 2 if the path is omitted
+	suffix, operandErr := parseOperand(ctx, ctx.Args[last]) // as in Redis, an invalid operand matters only if there is a match
+	if operandErr == nil && suffix.Kind() != document.String {
+		operandErr = errExpectedString
 	}
 	change := func(old document.Node, _ int) (document.Node, result, error) {
-		if invalid != nil {
-			return old, result{}, invalid
+		if operandErr != nil {
+			return old, result{}, operandErr
 		}
 		ctx.Spend(old.Work() + suffix.Work())
 		return withLength(ctx, document.NewString(old.Text(), suffix.Text()))
@@ -136,5 +143,6 @@ func strappendCommand(ctx *call.Context) error {
 	answer := func(ctx *call.Context, o outcome) error {
 		return o.answer(ctx, answerExpanded, o.lastMatched, errNoString)
 	}
-	return update{is(document.String), change, answer}.run(ctx, pathIn(ctx.Args[2:last]))
+	u := update{accepts: is(document.String), change: change, answer: answer}
+	return u.run(ctx, pathIn(ctx.Args[2:last]))
 }

@@ -14,13 +14,13 @@ func setCommands() []*command.Spec {
 	key := withPath(command.OneKey(command.RW | command.Update))
 	asIs := call.Replicator(call.AsIs)
 	return []*command.Spec{
-		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: storeFlags,
 			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is rejected. FPHA rounds only the numbers that it sets.",
 			Keys: key, Handler: handler(setCommand), Replicate: call.Replicator(asPlainSet)},
-		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "8.0.0", Complexity: perMatch, Flags: storeFlags,
 			Summary: "Apply a merge patch to the values at a path",
 			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
-		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "8.0.0", Complexity: perMatch, Flags: storeFlags,
 			Summary: "Set values in several documents",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK, Divide: divideMSet},
 			Keys:    withPath(command.KeyRange(1, -1, 3, command.RW|command.Update)), Handler: handler(msetCommand), Replicate: asIs},
@@ -34,7 +34,7 @@ type assignment struct {
 	value  document.Node
 	merges bool // value is a patch for the matches
 	nx, xx bool // it may only add, or only replace
-	rounds bool // arrays of numbers in value get the precision of floats
+	rounds bool // round the arrays of numbers in value to the format in the field floats (FPHA)
 	floats document.FloatFormat
 }
 
@@ -67,7 +67,8 @@ func (a assignment) run(ctx *call.Context) error {
 
 func (a *assignment) parseOptions(ctx *call.Context) error {
 	for args := ctx.Args[4:]; len(args) > 0; args = args[1:] {
-		switch unconditional := !a.merges && !a.nx && !a.xx; {
+		unconditional := !a.merges && !a.nx && !a.xx
+		switch {
 		case unconditional && command.IsWord(args[0], "NX"):
 			a.nx = true
 		case unconditional && command.IsWord(args[0], "XX"):
@@ -126,7 +127,7 @@ func (a *assignment) overwrite(d *draft) bool {
 // apply carries out the assignment in a draft. As in Redis, the path refers to the document as it was before the command.
 func (a *assignment) apply(d *draft) error {
 	switch {
-	case d.stored != nil:
+	case d.stored != nil: // the key exists, so continue below
 	case a.xx:
 		return nil
 	case jsonpath.IsRoot(a.path):

@@ -51,7 +51,7 @@ func (u update) run(ctx *call.Context, path []byte) error {
 	return err
 }
 
-// apply changes one match, which may be the only one.
+// apply changes one match. If it is the only match, apply first tries to change it in place.
 func (u update) apply(d *draft, m match, only bool) (result, error) {
 	old, _ := d.current(m) // see sortForChange
 	changed, r, err := u.change(old, len(m.at))
@@ -65,13 +65,14 @@ func (u update) apply(d *draft, m match, only bool) (result, error) {
 	return r, d.set(m.at, changed)
 }
 
-// answer writes all results for a JSONPath. For a legacy path it writes the chosen one, or returns the error none.
-func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.Node), chosen int, none error) error {
+// answer writes all results for a JSONPath. For a legacy path it writes the chosen one, or returns noMatch if no
+// match had a suitable kind.
+func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.Node), chosen int, noMatch error) error {
 	switch {
 	case !o.legacy:
 		answerEach(ctx, o.results, write)
 	case !o.accepted:
-		return none
+		return noMatch
 	case o.results[chosen].valid:
 		write(ctx, o.results[chosen].value)
 	default:
@@ -82,5 +83,5 @@ func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.No
 
 // withLength is what update.change returns if the result is the new length.
 func withLength(ctx *call.Context, changed document.Node) (document.Node, result, error) {
-	return changed, result{length(ctx, changed), true}, nil
+	return changed, result{value: length(ctx, changed), valid: true}, nil
 }
