@@ -325,7 +325,7 @@ func TestPartialSnapshot(t *testing.T) {
 		defer g.writeSnapshot(t, g.stores.Snapshots.Newest().Size)()
 		disks[n].now.Store(4 << 20)
 		g.space.Measure()
-		if g.space.SnapshotPays() {
+		if g.space.SnapshotWouldFreeSpace() {
 			t.Error("the node wants another snapshot while one is being written")
 		}
 	})

@@ -103,7 +103,7 @@ func TestTrimTime(t *testing.T) {
 	}
 	l.Apply(nil, items...)
 	trim := l.ItemOf("XTRIM", "s", "MINID", "~", "999999", "LIMIT", "1")
-	if took := machinetest.LeastTime(10, func() { l.Apply(nil, trim) }); took > 300_000 { // visiting all nodes takes much longer
+	if took := machinetest.MinCPUTime(10, func() { l.Apply(nil, trim) }); took > 300_000 { // visiting all nodes takes much longer
 		t.Errorf("XTRIM took %d ns, want at most 300,000", took)
 	}
 }

@@ -235,7 +235,7 @@ func (s *Server) Attach(c Cluster) {
 // acknowledged when the node started. Ready is called once, after Attach.
 func (s *Server) Ready() {
 	machine, _ := s.groups.MachineStats()
-	s.node.Stats.MachineThen.Store(&machine)
+	s.node.Stats.MachineAtReset.Store(&machine)
 	s.limits.update()             // the replicated limits are known now
 	s.node.Peers.RefreshMembers() // and so are the members, if this node has just joined
 	s.node.Ready.Store(true)

@@ -72,7 +72,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		g.Capacity.Check(now)
 		g.Indexes.Check()
 		moreToFree := g.Tidy(now.Add(tickEvery / 4))
-		hasRemoteWaiters := g.LookAfterWaiters()
+		hasRemoteWaiters := g.CheckWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
 	}
 	if s.node.Memory.Check() {

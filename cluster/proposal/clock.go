@@ -24,7 +24,7 @@ type clock struct {
 }
 
 // slewShare sets how fast timestamps slew towards the wall clocks: by one tenth of the elapsed time.
-const slewShare = clocks.SlewShare
+const slewShare = clocks.SlewDivisor
 
 func newClock(base int64) *clock {
 	return &clock{now: time.Duration(base) * time.Millisecond}

@@ -40,8 +40,8 @@ func (r *Run) Inconclusive() string {
 	}
 	load, tally := r.scenario.Load, r.scenario.Injector.Tally
 	switch {
-	case r.Kind.rolling && tally.Replaced < inject.LeastReplacements:
-		return fmt.Sprintf("less than %d replacements", inject.LeastReplacements)
+	case r.Kind.rolling && tally.Replaced < inject.MinReplacements:
+		return fmt.Sprintf("less than %d replacements", inject.MinReplacements)
 	case r.Kind.lateSnapshot && tally.LateSnapshots == 0:
 		return "no snapshot was late"
 	case !r.Kind.spread && r.rate() < minRate:

@@ -97,7 +97,7 @@ func (r *Run) options() clusterOptions {
 func (r *Run) workloads() (list []workload.Workload) {
 	var feed *workload.Feed
 	if r.cluster.redis != nil {
-		feed = &workload.Feed{Target: r.cluster.redis, KeepBytes: 128 << 20, LatestUse: r.Duration / 2}
+		feed = &workload.Feed{Target: r.cluster.redis, KeepBytes: 128 << 20, LatestStart: r.Duration / 2}
 		feed.Flushes = !r.Kind.small() && r.Kind.disk == "" // a flush keeps files for undo
 		if r.Kind.disk != "" {
 			feed.KeepBytes = 32 << 20

@@ -1,7 +1,7 @@
 package clocks
 
-// SlewShare sets how fast the time in a log approaches the clocks: by one tenth of the elapsed time.
-const SlewShare = 10
+// SlewDivisor sets how fast the time in a log approaches the clocks: by one tenth of the elapsed time.
+const SlewDivisor = 10
 
 // AheadUntil describes logs that are ahead of the clocks: it is the moment at which they will agree with the clocks again. That moment
 // stays the same while they approach the clocks, so a node stores it once. After a restart of all nodes, it tells how far the logs have got
@@ -15,19 +15,19 @@ func NewAheadUntil(logTime, clockTime int64) AheadUntil {
 	if logTime-clockTime <= Tolerance.Milliseconds() {
 		return 0
 	}
-	return AheadUntil(clockTime + (logTime-clockTime)*SlewShare)
+	return AheadUntil(clockTime + (logTime-clockTime)*SlewDivisor)
 }
 
 // LogTime returns the time in the logs at the given clock time.
-func (u AheadUntil) LogTime(clock int64) int64 { return clock + max(0, int64(u)-clock)/SlewShare }
+func (u AheadUntil) LogTime(clock int64) int64 { return clock + max(0, int64(u)-clock)/SlewDivisor }
 
 // ClockTime returns the clock time at which the logs reach the given time.
-func (u AheadUntil) ClockTime(log int64) int64 { return log - max(0, int64(u)-log)/(SlewShare-1) }
+func (u AheadUntil) ClockTime(log int64) int64 { return log - max(0, int64(u)-log)/(SlewDivisor-1) }
 
 // Near reports whether u and other differ so little that the difference may come from reading clocks over the network.
 func (u AheadUntil) Near(other AheadUntil) bool {
 	const noise = 200 // ms of the logs' time
-	return max(u-other, other-u) <= noise*SlewShare
+	return max(u-other, other-u) <= noise*SlewDivisor
 }
 
 // StepDetector notices that most clocks have been set back. The logs then seem to be ahead, but the clocks may be wrong. A node must not

@@ -161,9 +161,9 @@ func (s *Snapshotter) Run() {
 // awaitRetry waits for the delay after a failure. It returns early if space runs low in the meantime, because the log could fill the disk
 // in the rest of the time. If space was already short, it waits for the full delay, because that may be why the snapshot failed.
 func (s *Snapshotter) awaitRetry(delay time.Duration) {
-	wasShort := s.space.SnapshotPays()
+	wasShort := s.space.SnapshotWouldFreeSpace()
 	elapsed := time.After(delay)
-	for wasShort || !s.space.SnapshotPays() {
+	for wasShort || !s.space.SnapshotWouldFreeSpace() {
 		select {
 		case <-s.wake:
 		case <-elapsed:
@@ -200,7 +200,7 @@ func (s *Snapshotter) due() bool {
 	entries := s.sinceSnapshot.entries.Load()
 	bytes := s.sinceSnapshot.bytes.Load()
 	replay := time.Duration(s.sinceSnapshot.nanos.Load())
-	pays := s.space.SnapshotPays()
+	pays := s.space.SnapshotWouldFreeSpace()
 	if entries < s.MaxEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {
 		return false
 	}

@@ -35,7 +35,7 @@ const (
 //
 // As the spare space shrinks, the node first removes what it keeps to undo flushes. Then:
 //
-//  1. A snapshot is taken as soon as the log since the last one takes more than the spare space (SnapshotPays). Only the newest
+//  1. A snapshot is taken as soon as the log since the last one takes more than the spare space (SnapshotWouldFreeSpace). Only the newest
 //     snapshot is kept then.
 //  2. Less of the log is kept for followers, down to nothing (Snapshotter.trailingBytes).
 //  3. When fewer than a majority of the voters have spare space, the leader takes only small proposals that do not need space,
@@ -128,8 +128,8 @@ func (s *SpaceMonitor) IsShortNow() bool {
 	return s.Measure().Spare() < s.snapshotter.snapshotBytes()
 }
 
-// SnapshotPays reports whether a snapshot would free more space than the disk has to spare now.
-func (s *SpaceMonitor) SnapshotPays() bool {
+// SnapshotWouldFreeSpace reports whether a snapshot would free more space than the disk has to spare now.
+func (s *SpaceMonitor) SnapshotWouldFreeSpace() bool {
 	u := s.usage.Load()
 	if s.snapshotter.sinceSnapshot.entries.Load() == 0 {
 		return false

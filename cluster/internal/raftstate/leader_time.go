@@ -44,7 +44,7 @@ func (t *LeaderTime) note(timestamp int64) {
 // has stood still during an election.
 func isDelayed(next, last *proposal.Reading) bool {
 	passed := next.At.Sub(last.At)
-	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()
+	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewDivisor).Milliseconds()
 }
 
 // Tell returns the present time in the log and this node's applied index as the body of a protocol.CallStatus, and records the time on this

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/random"
 )
 
-// MostDrawn is the maximum number of elements that a command may draw with repetition. It limits the size of the answer.
-const MostDrawn = 1 << 24
+// MaxDrawn is the maximum number of elements that a command may draw with repetition. It limits the size of the answer.
+const MaxDrawn = 1 << 24
 
 // WorkNth returns the work of finding one of n elements by its number in canonical order.
 func WorkNth(n int) int64 { return 60 + int64(n/3000) }
@@ -24,7 +24,7 @@ func (ctx *Context) SpendSample(n, count int) {
 
 // DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if the elements are listed first.
 func (ctx *Context) DrawsFromList(n, count int) bool {
-	return ctx.TakesAllSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
+	return ctx.HasLevelSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
 }
 
 // ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). hasWord is set
@@ -42,7 +42,7 @@ func (ctx *Context) ParseDraw(word string) (count int64, hasWord, ok bool) {
 		ctx.Out.Error(ErrSyntax)
 	case hasWord && max(count, -count) > math.MaxInt64/2:
 		ctx.Out.Error(ErrOutOfRange)
-	case count < -MostDrawn:
+	case count < -MaxDrawn:
 		ctx.Out.Error(ErrManyDrawn(ctx, -count))
 	default:
 		return count, hasWord, true

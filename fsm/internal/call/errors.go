@@ -38,18 +38,18 @@ const (
 
 // errManyWait returns ErrManyWait. From LevelSizes on, it appends the size of the command.
 func (ctx *Context) errManyWait(keys int) string {
-	if !ctx.TakesAllSizes() {
+	if !ctx.HasLevelSizes() {
 		return ErrManyWait
 	}
 	return fmt.Sprintf("%s. This command would add %d keys and %d bytes", ErrManyWait, keys, len(ctx.Waiting.Item))
 }
 
-// ErrManyDrawn is the error for a draw of more than MostDrawn elements. Redis does not have it.
+// ErrManyDrawn is the error for a draw of more than MaxDrawn elements. Redis does not have it.
 func ErrManyDrawn(ctx *Context, n int64) string {
-	if !ctx.TakesAllSizes() {
+	if !ctx.HasLevelSizes() {
 		return ErrOutOfRange
 	}
-	return fmt.Sprintf("%s: %d elements, and the limit is %d", ErrOutOfRange, n, MostDrawn)
+	return fmt.Sprintf("%s: %d elements, and the limit is %d", ErrOutOfRange, n, MaxDrawn)
 }
 
 // ErrScriptForbidden is the error for a command that scripts must not call.

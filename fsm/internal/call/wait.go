@@ -80,7 +80,7 @@ func (ctx *Context) Block(w Wait) {
 		}
 		return
 	}
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		if !ctx.State.Blocked.HasRoom(len(w.Keys), len(ctx.Waiting.Item)) {
 			ctx.Out.Error(ctx.errManyWait(len(w.Keys)))
 			return

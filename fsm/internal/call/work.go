@@ -175,16 +175,16 @@ func (m *Meter) stop(why Stop) {
 	panic("fsm: a command is over the limit of work, and the panic that stops it was not recovered")
 }
 
-// CountsAll reports whether the command counts all of its work, including what counts only from LevelAllWork on.
-func (ctx *Context) CountsAll() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
+// CountsAllWork reports whether the command counts all of its work, including what counts only from LevelAllWork on.
+func (ctx *Context) CountsAllWork() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
 
-// TakesAllSizes reports whether the command has the rules of LevelSizes. A read always has them, because no other node runs it.
-func (ctx *Context) TakesAllSizes() bool { return !ctx.Writing || ctx.State.Level >= LevelSizes }
+// HasLevelSizes reports whether the command has the rules of LevelSizes. A read always has them, because no other node runs it.
+func (ctx *Context) HasLevelSizes() bool { return !ctx.Writing || ctx.State.Level >= LevelSizes }
 
-// WorkFinding returns the work of finding an element of size bytes in a value. The bytes are hashed, and compared with those of
+// WorkToFind returns the work of finding an element of size bytes in a value. The bytes are hashed, and compared with those of
 // the element that is found.
-func (ctx *Context) WorkFinding(size int) int64 {
-	if size < BytesPerUnit || !ctx.CountsAll() {
+func (ctx *Context) WorkToFind(size int) int64 {
+	if size < BytesPerUnit || !ctx.CountsAllWork() {
 		return WorkFind
 	}
 	return WorkFind + int64(size/BytesPerUnit)
@@ -197,7 +197,7 @@ const longElement = 1 << 10
 // average size is enough, which SpendElements counts. But one element may have most of the bytes, and a transaction may ask for
 // it many times.
 func (ctx *Context) Long(b []byte) []byte {
-	if len(b) >= longElement && ctx.CountsAll() {
+	if len(b) >= longElement && ctx.CountsAllWork() {
 		ctx.SpendUnchecked(int64(len(b) / BytesPerUnit))
 	}
 	return b
@@ -247,7 +247,7 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 		affordable = min(affordable, max(ctx.Budget, 0))
 	}
 	ok, tries := match(triesPerUnit*int(affordable) + triesPerUnit - 1)
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		ctx.Spend(int64(tries / triesPerUnit)) // if this exceeds the budget, Spend leaves the budget unchanged
 		return ok
 	}

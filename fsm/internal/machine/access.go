@@ -45,7 +45,7 @@ func (m *Machine) publishAccess() {
 
 // SpendUser counts the work of copying the list of all users, and the user that is about to be changed. u is nil for a new user.
 func (ctx *Context) SpendUser(u *acl.User) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		return
 	}
 	const usersPerUnit = 8

@@ -43,7 +43,7 @@ func TestWaitForTurnTimesOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := newTimedLog(t)
-		addSlowReads(l, turns.MostSlow)
+		addSlowReads(l, turns.MaxSlow)
 		l.Core().LargeReads().Wait()
 		var out reply.Recorder
 		for _, calls := range slowReads(l, &out) {
@@ -78,7 +78,7 @@ func TestEndlessReadIsDisplaced(t *testing.T) {
 				})
 			})
 			synctest.Wait()
-			others := addSlowReads(l, turns.MostSlow)
+			others := addSlowReads(l, turns.MaxSlow)
 			got := l.Ask(long...)
 			endless.Wait()
 			for i := range others {

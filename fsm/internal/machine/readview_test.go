@@ -244,7 +244,7 @@ func TestSlowReadsRunSideBySide(t *testing.T) {
 		}
 	}
 	read()
-	if _, slow := l.Core().LargeReads().Running(); begun != turns.MostSlow+1 || slow != 0 {
+	if _, slow := l.Core().LargeReads().Running(); begun != turns.MaxSlow+1 || slow != 0 {
 		t.Errorf("%d reads ran at once, and %d still count", begun, slow)
 	}
 }

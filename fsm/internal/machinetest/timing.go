@@ -16,8 +16,8 @@ func ThreadTime() int64 {
 	return ts.Nano()
 }
 
-// LeastTime runs do several times and returns its lowest CPU time in ns.
-func LeastTime(times int, do func()) int64 {
+// MinCPUTime runs do several times and returns its lowest CPU time in ns.
+func MinCPUTime(times int, do func()) int64 {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	best := int64(math.MaxInt64)

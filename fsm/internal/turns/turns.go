@@ -1,14 +1,14 @@
 // Package turns decides which long reads run. That bounds the CPU and memory that they use.
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
-//  2. A read that proves slow passes on the turn, and runs beside the next one. Once MostSlow reads have done so, the next slow read
+//  2. A read that proves slow passes on the turn, and runs beside the next one. Once MaxSlow reads have done so, the next slow read
 //     keeps the turn.
 //  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. If a slow read
 //     has kept the turn, one of the running reads must then stop. That does not count as an advance for the reads that are still waiting, so
 //     they can displace further endless reads in time.
 //  4. A read that has waited for the whole timeout gives up.
 //
-// Without rule 3, MostSlow+1 endless reads would make all others time out. The rule does not apply while the queue advances. Otherwise,
+// Without rule 3, MaxSlow+1 endless reads would make all others time out. The rule does not apply while the queue advances. Otherwise,
 // in a burst of finite reads, each read would stop the one before it.
 //
 // Rule 3 stops the oldest read if it has run for as long as the queue has stood still. Otherwise endless reads would keep their places
@@ -23,8 +23,8 @@ import (
 	"time"
 )
 
-// MostSlow is the number of reads that may run alongside the one with the turn.
-const MostSlow = 4
+// MaxSlow is the number of reads that may run alongside the one with the turn.
+const MaxSlow = 4
 
 // ticks is the number of steps in which a wait counts up to the timeout.
 const ticks = 10
@@ -127,7 +127,7 @@ func (q *Queue) tick(r *read) (expired bool) {
 // must be held.
 func (q *Queue) displace() {
 	urgent := slices.IndexFunc(q.waiting, (*read).urgent)
-	if !q.kept || len(q.slow) < MostSlow || urgent < 0 {
+	if !q.kept || len(q.slow) < MaxSlow || urgent < 0 {
 		return
 	}
 	if oldest := q.slow[0]; oldest.number <= q.waiting[urgent].stoodAt {
@@ -181,7 +181,7 @@ func (p *Place) Yield() (displaced bool) {
 	defer q.mu.Unlock()
 	switch {
 	case q.withTurn != p.read: // the read has already passed on the turn, or lost it
-	case len(q.slow) < MostSlow:
+	case len(q.slow) < MaxSlow:
 		q.slow = append(q.slow, p.read)
 		q.passTurn()
 	default:

@@ -102,7 +102,7 @@ func TestShortReadPassesEndlessOnes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const ahead = 3
-		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MostSlow+1+ahead), time.Millisecond))
+		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MaxSlow+1+ahead), time.Millisecond))
 		if got != (outcome{displaced: ahead + 1}) {
 			t.Errorf("got %+v", got)
 		}
@@ -113,7 +113,7 @@ func TestShortReadPassesEndlessOnes(t *testing.T) {
 func TestEndlessReadsLoseTheirPlaces(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MostSlow+1), timeout/2, endless, endless))
+		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MaxSlow+1), timeout/2, endless, endless))
 		if got != (outcome{displaced: 3}) {
 			t.Errorf("got %+v", got)
 		}
@@ -125,7 +125,7 @@ func TestUrgentReadNeedsNoYield(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue()
-		var running [MostSlow + 1]Place
+		var running [MaxSlow + 1]Place
 		for i := range running {
 			running[i] = q.Wait()
 			running[i].Yield()
@@ -133,7 +133,7 @@ func TestUrgentReadNeedsNoYield(t *testing.T) {
 		urgent := q.Wait()
 		displaced := running[0].Yield()
 		running[0].Release()
-		if withTurn, slow := q.Running(); !urgent.Held() || !displaced || withTurn != 1 || slow != MostSlow {
+		if withTurn, slow := q.Running(); !urgent.Held() || !displaced || withTurn != 1 || slow != MaxSlow {
 			t.Errorf("held is %t, displaced is %t, %d reads have the turn, and %d are slow", urgent.Held(), displaced, withTurn, slow)
 		}
 	})

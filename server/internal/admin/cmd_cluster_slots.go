@@ -311,7 +311,7 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 	case role.ReplicaOf != 0 || role.Draining:
 		return nil, errors.New(errs.TargetNoMaster)
 	case m.Mode == clustermap.Gathering:
-		return nil, errors.New(errs.ToolsGathering)
+		return nil, errors.New(errs.SlotsGathering)
 	case home == nil:
 		return nil, errPending
 	case set.Minus(home.Slots.Minus(m.Moving())).Minus(home.Incoming).IsEmpty():

@@ -74,7 +74,7 @@ func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) erro
 		return errors.New(errs.SlotsNeedUpgrade)
 	}
 	if m.Mode == clustermap.Gathering {
-		return errors.New(errs.ToolsGathering)
+		return errors.New(errs.SlotsGathering)
 	}
 	if !m.IsSpread() { // so the steps begin with spreadSteps
 		if err := cl.Groups.Controller.Load().CheckSpread(); err != nil {

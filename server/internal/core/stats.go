@@ -15,22 +15,22 @@ type Stats struct {
 	Costs Costs
 	Peak  Peak
 
-	Started     time.Time
-	Connections atomic.Uint64
-	Rejected    atomic.Uint64 // connections over maxclients
-	Evicted     atomic.Uint64 // connections closed because of maxmemory-clients
-	Commands    atomic.Uint64
-	NetIn       atomic.Int64
-	NetOut      atomic.Int64
-	Reads       atomic.Uint64 // batches of commands
-	Writes      atomic.Uint64 // writes of replies to sockets
-	Errors      stats.Errors
-	Refusals    Refusals
-	Throughput  stats.Throughput
-	Buffers     stats.Buffers
-	Shrunk      atomic.Uint64             // reply buffers made smaller
-	Expanded    atomic.Uint64             // reply buffers made larger
-	MachineThen atomic.Pointer[fsm.Stats] // the machine's counters at the start or the last reset
+	Started        time.Time
+	Connections    atomic.Uint64
+	Rejected       atomic.Uint64 // connections over maxclients
+	Evicted        atomic.Uint64 // connections closed because of maxmemory-clients
+	Commands       atomic.Uint64
+	NetIn          atomic.Int64
+	NetOut         atomic.Int64
+	Reads          atomic.Uint64 // batches of commands
+	Writes         atomic.Uint64 // writes of replies to sockets
+	Errors         stats.Errors
+	Refusals       Refusals
+	Throughput     stats.Throughput
+	Buffers        stats.Buffers
+	Shrunk         atomic.Uint64             // reply buffers made smaller
+	Expanded       atomic.Uint64             // reply buffers made larger
+	MachineAtReset atomic.Pointer[fsm.Stats] // the machine's counters at the start or the last reset
 
 	MemoryAtStart int64        // bytes of the heap in use when the server was created; 0 if the process also runs other things
 	ClientMemory  atomic.Int64 // bytes, as of the last tick
@@ -65,7 +65,7 @@ func (c *Peak) Raise(used int64) {
 
 // SinceReset returns how much the machine's counters have grown since startup or the last CONFIG RESETSTAT.
 func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
-	if then := c.MachineThen.Load(); then != nil {
+	if then := c.MachineAtReset.Load(); then != nil {
 		before := CountersOf(then)
 		for i, n := range CountersOf(&now) {
 			*n -= min(*n, *before[i])
@@ -76,7 +76,7 @@ func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
 
 // Reset implements CONFIG RESETSTAT. machine holds the machine's current counters.
 func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
-	c.MachineThen.Store(&machine)
+	c.MachineAtReset.Store(&machine)
 	c.Peak.Bytes.Store(0)
 	for _, n := range []*atomic.Uint64{&c.Connections, &c.Rejected, &c.Evicted, &c.Commands, &c.Reads, &c.Writes, &c.Shrunk, &c.Expanded} {
 		n.Store(0)

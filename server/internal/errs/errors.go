@@ -112,7 +112,7 @@ const (
 
 	StillChanging    = "TRYAGAIN the cluster has not finished this change yet; RAFT MEMBERS shows whether a node is down"
 	SlotsNeedUpgrade = "ERR slots can be assigned and moved only when all nodes run a version that can do so"
-	ToolsGathering   = "ERR the slots are on their way back to one group"
+	SlotsGathering   = "ERR the slots are on their way back to one group"
 	MoveFailed       = "ERR the slot has not moved: " // followed by the reason
 	NoOwner          = "ERR a slot cannot be without an owner: move it to another node, with CLUSTER SETSLOT or CLUSTER MIGRATESLOTS"
 	ReplicaSlots     = "ERR a replica, or a node that is being removed, cannot be given slots"

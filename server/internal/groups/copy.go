@@ -31,7 +31,7 @@ type Copy struct {
 	leader        leaderCache
 	Reads         Confirmer
 	Uploads       Uploads
-	KeptIn        atomic.Uint64 // the last term whose leader said that it would keep the group
+	KeptInTerm    atomic.Uint64 // the last term whose leader said that it would keep the group
 
 	waiters  waiterState // waiters.go
 	Dropping atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item

@@ -84,9 +84,9 @@ const RetryPause = 200 * time.Millisecond
 // fsm.LevelFailover.
 const silentLimit = 5 * time.Second
 
-// LookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called on every
+// CheckWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called on every
 // tick. It reports whether this node leads and other nodes have blocked clients. In that case the node must notice a silent node quickly.
-func (g *Copy) LookAfterWaiters() (hasRemoteWaiters bool) {
+func (g *Copy) CheckWaiters() (hasRemoteWaiters bool) {
 	c := g.node.Cluster()
 	if c == nil || !g.node.Ready.Load() {
 		return false

@@ -146,8 +146,8 @@ func (s *stream) HangUp() {
 	s.Kill()
 }
 
-// GivesUp implements router.Conn. Only the origin knows whether the client has given up, so GivesUp asks it.
-func (s *stream) GivesUp(bool) bool { return s.confirms && !s.conn.Confirm(s.send) }
+// HasGivenUp implements router.Conn. Only the origin knows whether the client has given up, so HasGivenUp asks it.
+func (s *stream) HasGivenUp(bool) bool { return s.confirms && !s.conn.Confirm(s.send) }
 
 // SetWaiting implements router.Conn.
 func (s *stream) SetWaiting(waits bool) {

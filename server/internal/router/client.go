@@ -35,9 +35,9 @@ type Conn interface {
 	Arrivals() <-chan struct{}
 	// HasLeft reports whether the client has disconnected.
 	HasLeft() bool
-	// GivesUp reports whether the client no longer wants a delayed write. overdue is set if the write has waited longer than an election
+	// HasGivenUp reports whether the client no longer wants a delayed write. overdue is set if the write has waited longer than an election
 	// takes.
-	GivesUp(overdue bool) bool
+	HasGivenUp(overdue bool) bool
 	// SetWaiting is called when the client starts or stops waiting in Client.Wait.
 	SetWaiting(waits bool)
 	// Denied records that the user may not run a command.

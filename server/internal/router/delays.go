@@ -65,7 +65,7 @@ func (d *Delays) DropsWrite() bool {
 		d.dropped = true
 	} else if hasWaited {
 		overdue := d.Overdue || d.Total > c.node.Settings.ElectionLimit()
-		d.dropped = c.conn.GivesUp(overdue)
+		d.dropped = c.conn.HasGivenUp(overdue)
 	}
 	return d.dropped
 }

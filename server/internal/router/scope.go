@@ -60,7 +60,7 @@ func (f fanOut) settledScope() (_ slots.Set, settled bool) {
 // leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
 // for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters carry on without such a group.
 //
-// It asks the leader. If the answer is no, groups.Copy.KeptIn records the term, and the leader is not asked again in that term. A leader
+// It asks the leader. If the answer is no, groups.Copy.KeptInTerm records the term, and the leader is not asked again in that term. A leader
 // that does not answer, or does not understand the request, is assumed to keep the group.
 func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bool {
 	number, id := mapped.Number, c.node.ID
@@ -77,14 +77,14 @@ func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bo
 		return g == nil || c.router.leaders.MayPass(number)
 	case own.LeaderID == "":
 		return !c.router.leaders.IsLost(mapped)
-	case g != nil && own.Term == g.KeptIn.Load():
+	case g != nil && own.Term == g.KeptInTerm.Load():
 		return false
 	}
 	defer c.Deadline.End()
 	request := strconv.AppendInt([]byte{leaders.AskMayPass}, int64(number), 10)
 	answer, err := cluster.Ask(c.Deadline.Begin(core.StateTimeout), core.RootGroup, own.LeaderID, request)
 	if err == nil && len(answer) == 0 && g != nil {
-		g.KeptIn.Store(own.Term)
+		g.KeptInTerm.Store(own.Term)
 	}
 	return len(answer) > 0
 }

@@ -132,8 +132,8 @@ func (r routed) Arrivals() <-chan struct{} { return r.s.events.Arrivals() }
 // HasLeft implements router.Conn.
 func (r routed) HasLeft() bool { return r.s.conn.HasLeft() }
 
-// GivesUp implements router.Conn.
-func (r routed) GivesUp(overdue bool) bool {
+// HasGivenUp implements router.Conn.
+func (r routed) HasGivenUp(overdue bool) bool {
 	s, node := r.s, r.s.node
 	if !overdue || !s.conn.HasEnded() {
 		return false

@@ -77,7 +77,7 @@ func (i *Injector) awaitRepair(n *testbed.Node, d node.Damage) {
 	if err == nil && i.Spread {
 		err = i.AwaitComplete()
 	}
-	i.Violate(err)
+	i.RecordViolation(err)
 }
 
 // damageAmidFaults damages a node while two others are disturbed. The first is disturbed beforehand, and may lack entries that the damaged
@@ -155,7 +155,7 @@ func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
 	i.Wait(i.Between(time.Second, 4*time.Second))
 	stopped = i.Stop(n)
 	if err := i.othersHaveAll(n); err != nil {
-		i.Violate(err)
+		i.RecordViolation(err)
 	} else {
 		where, err := n.Damage(d, i.Rand)
 		i.Fail(err)

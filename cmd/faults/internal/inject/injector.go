@@ -104,8 +104,8 @@ func (i *Injector) Skip(reason string) {
 // Fail records an error that has prevented a fault, and ends the run. It ignores nil.
 func (i *Injector) Fail(err error) { i.err = errors.Join(i.err, err) }
 
-// Violate records an error as a violation by the cluster, and ends the run. It ignores nil.
-func (i *Injector) Violate(err error) { i.violations = errors.Join(i.violations, err) }
+// RecordViolation records an error as a violation by the cluster, and ends the run. It ignores nil.
+func (i *Injector) RecordViolation(err error) { i.violations = errors.Join(i.violations, err) }
 
 func (i *Injector) isOver() bool { return !time.Now().Before(i.until) }
 

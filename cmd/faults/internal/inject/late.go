@@ -86,7 +86,7 @@ func (i *Injector) probe(old *testbed.Node) {
 		i.Tally.Probes++
 		answer, err := old.Ask(6*timeout, "GET", key) // long enough for a late reply
 		if read, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && read < written {
-			i.Violate(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))
+			i.RecordViolation(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))
 		}
 		return
 	}

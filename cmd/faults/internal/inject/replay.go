@@ -28,7 +28,7 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 		i.Wait(50 * time.Millisecond)
 		for group, now := range readDigests(n) {
 			if earlier, ok := before[group]; ok && earlier.Index == now.Index {
-				i.Violate(testbed.CompareDigests(group, []testbed.Digests{earlier, now}))
+				i.RecordViolation(testbed.CompareDigests(group, []testbed.Digests{earlier, now}))
 				i.Tally.Replays++
 				delete(before, group)
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// LeastReplacements is the number of nodes that ReplaceInTurn replaces even if the time is over.
-const LeastReplacements = 2
+// MinReplacements is the number of nodes that ReplaceInTurn replaces even if the time is over.
+const MinReplacements = 2
 
 // leaseOver is the time after a node's death by which every lease that depended on that node has expired.
 const leaseOver = 500 * time.Millisecond
@@ -18,7 +18,7 @@ const leaseOver = 500 * time.Millisecond
 // SAFETOSTOP on the next node. While that node is down, every group must have a majority.
 func ReplaceInTurn(i *Injector) {
 	for count, n := range i.Others(nil) {
-		if count >= LeastReplacements && i.isOver() {
+		if count >= MinReplacements && i.isOver() {
 			return
 		}
 		err := testbed.AwaitFor(testbed.SettleTimeout, 20*time.Millisecond, n.ID+" does not become safe to stop", func() error {
@@ -31,7 +31,7 @@ func ReplaceInTurn(i *Injector) {
 			err = testbed.Await("a majority is lost without "+n.ID+", which was safe to stop", i.checkMajorities)
 		}
 		if err != nil {
-			i.Violate(err)
+			i.RecordViolation(err)
 			return
 		}
 		if i.Chance(60) {

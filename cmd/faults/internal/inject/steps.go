@@ -225,5 +225,5 @@ func ReplaceDead(i *Injector) {
 		i.Wait(i.Between(0, time.Second))
 		i.disturbStep()
 	}
-	i.Violate(i.AwaitComplete())
+	i.RecordViolation(i.AwaitComplete())
 }

@@ -46,7 +46,7 @@ type Mirror struct {
 	Start     string           // Now or Copy
 	Journaled []string         // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
 	Transient func(error) bool // reports whether a request to a node may be retried after an error
-	MostLag   int64            // in bytes; see Admit
+	MaxLag    int64            // in bytes; see Admit
 	Pace      int              // multiplies the pauses of the consumer; 0 means 1
 
 	Changes  int // changes that the server has applied
@@ -56,13 +56,13 @@ type Mirror struct {
 	admitted, consumed atomic.Int64 // bytes
 }
 
-// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer lags by more than MostLag
+// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer lags by more than MaxLag
 // admitted bytes, so the feed has no reason to discard changes that the consumer still needs.
 func (m *Mirror) Admit(bytes int) bool {
 	if !m.following.Load() {
 		return true
 	}
-	if m.admitted.Load()-m.consumed.Load() > m.MostLag {
+	if m.admitted.Load()-m.consumed.Load() > m.MaxLag {
 		return false
 	}
 	m.admitted.Add(int64(bytes))

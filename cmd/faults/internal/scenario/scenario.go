@@ -48,10 +48,10 @@ func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
 	if !recovered {
 		return err
 	}
-	r.Violate(r.Cluster.Agree())
-	r.Violate(r.Injector.CheckAbandoned())
+	r.RecordViolation(r.Cluster.Agree())
+	r.RecordViolation(r.Injector.CheckAbandoned())
 	for _, violation := range r.Load.Check() {
-		r.Violate(violation)
+		r.RecordViolation(violation)
 	}
 	r.hasFinalValues = true
 	return nil
@@ -67,13 +67,13 @@ func (r *Run) work(faults iter.Seq[inject.Fault]) (recovered bool, err error) {
 	if err := r.Injector.Run(faults); err != nil {
 		return false, err
 	}
-	r.Violate(r.Injector.Violations())
+	r.RecordViolation(r.Injector.Violations())
 	r.Load.Calm()
 	if err := r.Cluster.Heal(); err != nil {
-		r.Violate(err)
+		r.RecordViolation(err)
 		return false, nil
 	}
-	r.Violate(r.Load.AwaitProgress())
+	r.RecordViolation(r.Load.AwaitProgress())
 	r.Cluster.Journal.Note("the clients stop")
 	return true, nil
 }
@@ -81,7 +81,7 @@ func (r *Run) work(faults iter.Seq[inject.Fault]) (recovered bool, err error) {
 // checkNodes looks for nodes that have exited by themselves, or have logged a panic.
 func (r *Run) checkNodes() {
 	for _, n := range r.Cluster.Nodes {
-		r.Violate(errors.Join(n.CheckLog(), n.Failure()))
+		r.RecordViolation(errors.Join(n.CheckLog(), n.Failure()))
 	}
 }
 
@@ -92,8 +92,8 @@ func (r *Run) CheckHistory() {
 	}
 }
 
-// Violate records an error as a violation. It ignores nil.
-func (r *Run) Violate(err error) {
+// RecordViolation records an error as a violation. It ignores nil.
+func (r *Run) RecordViolation(err error) {
 	if err != nil && !slices.Contains(r.Violations, err.Error()) {
 		r.Violations = append(r.Violations, err.Error())
 	}

@@ -101,7 +101,7 @@ func (c *cloner) startClones(paused *testbed.Node) {
 	for _, clone := range c.clones {
 		err := testbed.Await("the clone of "+clone.ID+" neither exits nor gets ready", clone.Ready)
 		if !errors.Is(err, node.ErrEnded) {
-			c.Violate(err)
+			c.RecordViolation(err)
 		}
 	}
 }
@@ -130,12 +130,12 @@ func (c *cloner) removeClones(paused *testbed.Node) {
 		case m.Ended() && strings.Contains(m.exitReason(), "is a copy"):
 			c.world.paths.add(pathCloneRefused)
 		case m.Ended():
-			c.Violate(fmt.Errorf("the clone of %s has exited: %s", clone.ID, m.exitReason()))
+			c.RecordViolation(fmt.Errorf("the clone of %s has exited: %s", clone.ID, m.exitReason()))
 		case c.Node(clone.ID) == paused:
 			c.world.paths.add(pathCloneTookOver)
-			c.Violate(awaitFenced(machineOf(paused)))
+			c.RecordViolation(awaitFenced(machineOf(paused)))
 		default:
-			c.Violate(fmt.Errorf("the clone of %s runs, although the original answered", clone.ID))
+			c.RecordViolation(fmt.Errorf("the clone of %s runs, although the original answered", clone.ID))
 		}
 		clone.Kill()
 	}
@@ -148,10 +148,10 @@ func (c *cloner) removeClones(paused *testbed.Node) {
 		stopped.End()
 	}
 	for _, n := range c.Nodes {
-		c.Violate(testbed.Await(n.ID+" does not come back after the clones", n.Ready))
+		c.RecordViolation(testbed.Await(n.ID+" does not come back after the clones", n.Ready))
 	}
 	if c.Spread && c.Violations() == nil {
-		c.Violate(c.AwaitComplete())
+		c.RecordViolation(c.AwaitComplete())
 	}
 }
 
@@ -181,10 +181,10 @@ func (c *cloner) runFork() {
 		c.Fail(clone.Start())
 	}
 	for _, clone := range c.clones {
-		c.Violate(testbed.Await("the fork of "+clone.ID+" does not get ready", clone.Ready))
+		c.RecordViolation(testbed.Await("the fork of "+clone.ID+" does not get ready", clone.Ready))
 	}
 	if c.Violations() == nil {
-		c.Violate(testbed.Await("the fork takes no writes", func() error {
+		c.RecordViolation(testbed.Await("the fork takes no writes", func() error {
 			_, err := c.clones[0].Ask(testbed.Timeout, "FLUSHALL")
 			return err
 		}))

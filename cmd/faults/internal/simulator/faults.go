@@ -125,13 +125,13 @@ func (w *world) schedule(yield func(inject.Fault) bool) {
 func (w *world) play(number int, f fault, i *inject.Injector) {
 	if f.takesNodes {
 		if err := w.awaitWhole(); err != nil {
-			i.Violate(err)
+			i.RecordViolation(err)
 			return
 		}
 	}
 	i.Note("fault %d: %s", number, f.name)
 	f.inject(w, i)
-	i.Violate(testbed.Await("a node does not come back after "+f.name, w.restartExited))
+	i.RecordViolation(testbed.Await("a node does not come back after "+f.name, w.restartExited))
 }
 
 // restartExited starts the nodes that were allowed to exit and have done so. It returns nil when all of them are ready, so that the next fault

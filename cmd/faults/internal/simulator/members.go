@@ -23,10 +23,10 @@ func (w *world) upgrade(i *inject.Injector) {
 		inject.OneOf(inject.KillSome, inject.LosePower, inject.Isolate)(i)
 	}
 	if err := w.Recover(); err != nil {
-		i.Violate(err)
+		i.RecordViolation(err)
 		return
 	}
-	i.Violate(testbed.Await("the feature level does not rise", func() error {
+	i.RecordViolation(testbed.Await("the feature level does not rise", func() error {
 		level, err := w.FeatureLevel()
 		if err == nil && level != fsm.NewestLevel {
 			return fmt.Errorf("it is %d", level)
@@ -53,16 +53,16 @@ func (w *world) visit(i *inject.Injector) {
 	i.Wait(i.Between(0, time.Second))
 	disturb(i)
 	if err := testbed.Await(guest.ID+" does not get ready", guest.Ready); err != nil {
-		i.Violate(err)
+		i.RecordViolation(err)
 		return
 	}
 	i.Note("%s leaves", guest.ID)
 	if w.Spread {
 		_, err := w.Ask("RAFT", "DRAIN", guest.ID)
-		i.Violate(err)
+		i.RecordViolation(err)
 		disturb(i)
 	}
-	i.Violate(w.removeMember(guest.ID))
+	i.RecordViolation(w.removeMember(guest.ID))
 	guest.Kill()
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
 }
@@ -108,5 +108,5 @@ func (w *world) changeAddresses(i *inject.Injector) {
 	if i.Chance(60) {
 		inject.OneOf(inject.KillSome, inject.Isolate, inject.Transfer, inject.PauseSome)(i)
 	}
-	i.Violate(w.awaitWhole())
+	i.RecordViolation(w.awaitWhole())
 }

@@ -50,7 +50,7 @@ func Run(t *testing.T, p *Plan, dir string, keepEvidence bool) (Result, error) {
 		r, playErr = w.playPlan()
 	})
 	stopWatching()
-	r.Violate(w.checkFiles())
+	r.RecordViolation(w.checkFiles())
 	r.CheckHistory()
 	result := Result{Seed: p.Seed, Violations: r.Violations, Acknowledged: r.Load.Acknowledged(), Faults: r.Injector.Tally.Faults,
 		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally)}
@@ -83,7 +83,7 @@ func (w *world) playPlan() (*scenario.Run, error) {
 	if err != nil || len(r.Violations) > 0 {
 		err = errors.Join(err, saveStacks(filepath.Join(w.dir, "goroutines.txt")))
 	}
-	r.Violate(w.close())
+	r.RecordViolation(w.close())
 	return r, err
 }
 

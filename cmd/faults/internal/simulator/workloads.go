@@ -64,7 +64,7 @@ func (w *world) newFeed() (workload.Workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.feed = &workload.Feed{Target: target.files, KeepBytes: 32 << 20, Flushes: w.rand.IntN(2) == 0, LatestUse: 10 * time.Second}
+	w.feed = &workload.Feed{Target: target.files, KeepBytes: 32 << 20, Flushes: w.rand.IntN(2) == 0, LatestStart: 10 * time.Second}
 	return w.feed, nil
 }
 

@@ -16,10 +16,10 @@ import (
 // Feed applies the change feed to another server, which must end up with the cluster's data. An additional client makes varied writes for
 // the feed to carry. Prepare needs an empty cluster, and Check deletes keys.
 type Feed struct {
-	Target    *node.Node    // the server, which is empty, and which no fault reaches
-	KeepBytes int64         // changes-keep-bytes
-	Flushes   bool          // see writeVaried
-	LatestUse time.Duration // the latest time at which a consumer that begins with COPY starts
+	Target      *node.Node    // the server, which is empty, and which no fault reaches
+	KeepBytes   int64         // changes-keep-bytes
+	Flushes     bool          // see writeVaried
+	LatestStart time.Duration // the latest time at which a consumer that begins with COPY starts
 
 	mirror                 *mirror.Mirror
 	delay                  time.Duration // from the start of the load to the start of the consumer
@@ -34,7 +34,7 @@ func (f *Feed) Prepare(l *Load) error {
 	rnd := l.newRand(-1)
 	nodes := l.cluster.Nodes
 	f.mirror = &mirror.Mirror{Target: f.Target, Dial: nodes[0].Dialer, Rand: rnd, Start: mirror.Now, Pace: l.Pace,
-		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Transient: transient, MostLag: f.KeepBytes / 2}
+		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Transient: transient, MaxLag: f.KeepBytes / 2}
 	for _, n := range nodes {
 		f.mirror.Nodes = append(f.mirror.Nodes, n.Addr)
 	}
@@ -43,7 +43,7 @@ func (f *Feed) Prepare(l *Load) error {
 	}
 	if rnd.IntN(2) == 0 {
 		f.mirror.Start = mirror.Copy
-		f.delay = time.Duration((0.2 + 0.8*rnd.Float64()) * float64(f.LatestUse))
+		f.delay = time.Duration((0.2 + 0.8*rnd.Float64()) * float64(f.LatestStart))
 		return nil
 	}
 	return f.mirror.CatchUp()

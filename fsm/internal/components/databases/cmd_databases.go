@@ -78,7 +78,7 @@ func swapsDatabase0(_ int, args [][]byte) bool {
 
 // spendAwaited counts the work of looking at each key that blocking commands wait for, when databases are emptied or swapped.
 func spendAwaited(ctx *machine.Context) {
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.Spend(2 * call.WorkFind * int64(ctx.State.Blocked.Waits()))
 	}
 }

@@ -58,7 +58,7 @@ func functionListCommand(ctx *machine.Context) {
 
 // matchesFold reports whether a name matches a pattern, ignoring case. It counts the work.
 func matchesFold(ctx *machine.Context, pattern, name []byte) bool {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		return glob.MatchFold(pattern, name)
 	}
 	return ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchFoldWithin(pattern, name, limit) })

@@ -147,7 +147,7 @@ func keepScript(ctx *machine.Context, s *lua.Script) {
 		return
 	}
 	_, before := cache.Counts()
-	cache.AddEvaluated(s, ctx.CountsAll())
+	cache.AddEvaluated(s, ctx.CountsAllWork())
 	_, after := cache.Counts()
 	Of(ctx.Machine).evicted += uint64(before + 1 - after)
 }
@@ -202,7 +202,7 @@ func evalshaCommand(ctx *machine.Context) {
 func compile(ctx *machine.Context, source []byte) (*lua.Script, error) {
 	ctx.Spend(workCompile(len(source)))
 	return lua.CompileFor(source, scriptRules(ctx), func(steps int64) {
-		if ctx.CountsAll() {
+		if ctx.CountsAllWork() {
 			ctx.Spend(steps)
 		}
 	})
@@ -295,7 +295,7 @@ func scriptLoadCommand(ctx *machine.Context) {
 	switch {
 	case err != nil:
 		ctx.Out.Error("ERR " + err.Error())
-	case storeOf(ctx.State).cache.AddLoaded(s, ctx.CountsAll()):
+	case storeOf(ctx.State).cache.AddLoaded(s, ctx.CountsAllWork()):
 		ctx.Out.Text(s.SHA)
 	case ctx.State.Level >= call.LevelSizes:
 		ctx.Out.Error(errScriptsFull + ". The scripts would take " + storeOf(ctx.State).cache.Excess(s))

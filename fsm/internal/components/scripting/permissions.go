@@ -18,7 +18,7 @@ func (h *Host) allowed(spec *command.Spec, args [][]byte, limit int64) (v acl.De
 	if h.ctx.State.Foreign {
 		return v, "", 0
 	}
-	if !h.ctx.CountsAll() {
+	if !h.ctx.CountsAllWork() {
 		left := acl.Unlimited
 		v, problem = h.checkScript(spec, args, &left)
 		return v, problem, 0

@@ -64,7 +64,7 @@ func shortageFor(ctx *machine.Context, flags lua.Flags) headroom.Shortage {
 		return headroom.NoShortage
 	}
 	shortage := ctx.Machine.Entry().Shortage
-	outOfSpace := shortage == headroom.OutOfSpace && ctx.CountsAll()
+	outOfSpace := shortage == headroom.OutOfSpace && ctx.CountsAllWork()
 	if flags.AllowOOM && !outOfSpace {
 		return headroom.NoShortage
 	}
@@ -92,7 +92,7 @@ func scriptLimits(ctx *machine.Context) lua.Limits {
 
 // scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
 func scriptRules(ctx *machine.Context) lua.Limits {
-	return lua.Limits{CountAll: ctx.Bounded(), CountRest: ctx.CountsAll(), Portable: ctx.State.Level >= call.LevelAllWork,
+	return lua.Limits{CountAll: ctx.Bounded(), CountRest: ctx.CountsAllWork(), Portable: ctx.State.Level >= call.LevelAllWork,
 		Lenient: ctx.State.Level >= call.LevelMigration, Large: ctx.State.Level >= call.LevelSizes, Edition: edition(ctx.State)}
 }
 

@@ -121,7 +121,7 @@ const workWatched = 40
 
 // Unchanged reports whether none of the watched keys has changed. It counts its work.
 func Unchanged(ctx *machine.Context, encoded []byte) bool {
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.Spend(int64(watch.CountKeys(encoded)) * workWatched)
 	}
 	watched, _ := readWatched(ctx.State, encoded)

@@ -229,7 +229,7 @@ func TestManyWatchedKeysExpire(t *testing.T) {
 	l.Apply(nil)
 	var w watch.Watcher
 	l.M.Watch(&w, 0, keys)
-	if took := machinetest.LeastTime(entries/2, func() { l.Apply(nil) }); took > 4_000_000 { // searching takes five times as long
+	if took := machinetest.MinCPUTime(entries/2, func() { l.Apply(nil) }); took > 4_000_000 { // searching takes five times as long
 		t.Errorf("an entry that removes %[2]d keys took %[1]d ns, want at most 4,000,000", took, machinetest.ExpirePerEntry)
 	}
 	if l.M.Marked(&w) {

@@ -60,7 +60,7 @@ func ReplaceUsers(users *acl.Users) []byte {
 
 // spendWords counts the work of converting words to rules. It must be called before the conversion.
 func spendWords(ctx *machine.Context, b []byte) {
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.Spend(int64(acl.CountWords(b))*call.WorkStore + int64(len(b)/call.BytesPerUnit))
 	}
 	if ctx.HasRedis8() { // one word can list many databases
@@ -124,7 +124,7 @@ func identified(st *state.State, u *acl.User) *acl.User {
 }
 
 func deleteUserCommand(ctx *machine.Context) {
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.Spend(int64(len(ctx.State.Users.All())))
 	}
 	var names []string

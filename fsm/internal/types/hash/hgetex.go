@@ -63,7 +63,7 @@ func hgetdelCommand(ctx *call.Context) {
 // checkReplySize stops a command whose reply would exceed the work that the command may do. valueOrNull counts the same bytes,
 // but only after the reply has begun. A single field needs no check, because its value is read anyway.
 func checkReplySize(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][]byte) {
-	if len(fields) == 1 || !ref.Found() || !ctx.CountsAll() {
+	if len(fields) == 1 || !ref.Found() || !ctx.CountsAllWork() {
 		return
 	}
 	if upperBound := int64(len(fields)) * ctx.DB.Size(ref); upperBound/call.BytesPerUnit <= ctx.Budget {

@@ -165,7 +165,7 @@ func rename(ctx *call.Context, replace bool) bool {
 	if raw {
 		keepRaw(ctx.DB, to)
 	}
-	if ctx.TakesAllSizes() {
+	if ctx.HasLevelSizes() {
 		ctx.DB.Inline(to)
 	}
 	ctx.Touched(from)

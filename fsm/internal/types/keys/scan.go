@@ -99,7 +99,7 @@ func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
 // spendKeys counts the bytes of keys before they are returned. The command that added a long key counted them once, but the
 // key may be returned any number of times.
 func spendKeys(ctx *call.Context, keys ...[]byte) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		return
 	}
 	size := 0
@@ -137,7 +137,7 @@ func keysCommand(ctx *call.Context) {
 			}
 		}
 	})
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.SpendBytes(size)
 	}
 	ctx.Out.Array(len(full)*blockLen + len(last))

@@ -116,7 +116,7 @@ func runSort(ctx *call.Context, allowStore bool) {
 		o.by = nil
 	}
 	from, to := o.window(elements.n)
-	if n := (to - from) * len(o.get); len(o.get) > 1 && n > maxSortElements && ctx.TakesAllSizes() {
+	if n := (to - from) * len(o.get); len(o.get) > 1 && n > maxSortElements && ctx.HasLevelSizes() {
 		ctx.Out.Error(errSortElements(n))
 		return
 	}
@@ -189,7 +189,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		if o.alpha || !found {
 			continue
 		}
-		if ctx.CountsAll() {
+		if ctx.CountsAllWork() {
 			ctx.Spend(int64(len(text) / call.DigitsPerUnit)) // BY may lead from many elements to the same long text
 		}
 		var ok bool
@@ -201,7 +201,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 	}
 	ctx.SpendSorting(len(items), size)
 	from, to := o.window(len(items))
-	if o.store != nil && ctx.TakesAllSizes() { // reject before sorting, not after
+	if o.store != nil && ctx.HasLevelSizes() { // reject before sorting, not after
 		ctx.Afford(int64(to-from) * (call.WorkVisit + call.WorkFind))
 	}
 	orderElements(items, o)
@@ -270,7 +270,7 @@ func storeSorted(ctx *call.Context, key []byte) {
 		size += ctx.Elements[i].Len()
 	}
 	ctx.Spend(int64(n)*call.WorkFind + int64(size/call.BytesPerUnit))
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.SpendGrowth(0, size) // a text is stored once for each element that leads to it
 	}
 	ctx.Out.Int(int64(n))
@@ -365,7 +365,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 		return nil, false
 	}
 	ctx.Spend(call.WorkFind)
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.SpendBytes(len(p.before) + len(element) + len(p.after) + len(p.field))
 	}
 	ctx.Scratch = bigcopy.Append(bigcopy.Append(bigcopy.Append(ctx.Scratch[:0], p.before), element), p.after)
@@ -378,7 +378,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 		return o.textAt(ctx, ref), true
 	case p.field != nil && ref.Type() == keyspace.TypeHash:
 		h := ctx.DB.HashAt(ref)
-		if ctx.CountsAll() {
+		if ctx.CountsAllWork() {
 			ctx.SpendBytes(len(h.Small()))
 		}
 		h.HideExpired(ctx.FieldExpiryTime())
@@ -401,7 +401,7 @@ func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
 		o.joined = map[uint32][]byte{}
 	}
 	if o.joined[ref.Address()] == nil {
-		if ctx.TakesAllSizes() {
+		if ctx.HasLevelSizes() {
 			ctx.SpendGrowth(0, s.Len())
 		}
 		o.joined[ref.Address()] = s.Bytes()

@@ -74,7 +74,7 @@ func intersect(ctx *call.Context, sets []*value.Set, visit func(v value.Value) b
 	}
 	slices.SortStableFunc(sets, func(a, b *value.Set) int { return a.Len() - b.Len() })
 	sets[0].Each(func(v value.Value) bool {
-		workPerLookup := ctx.WorkFinding(ctx.Visit(v))
+		workPerLookup := ctx.WorkToFind(ctx.Visit(v))
 		for _, s := range sets[1:] {
 			ctx.Spend(workPerLookup)
 			spendSearches(ctx, s, 1)
@@ -114,7 +114,7 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 		return
 	}
 	first.Each(func(v value.Value) bool {
-		workPerLookup := ctx.WorkFinding(ctx.Visit(v))
+		workPerLookup := ctx.WorkToFind(ctx.Visit(v))
 		for _, s := range others {
 			ctx.Spend(workPerLookup)
 			spendSearches(ctx, s, 1)
@@ -142,7 +142,7 @@ func othersAreCheaper(sets []*value.Set) bool {
 func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visit func(v value.Value) bool) {
 	gone := map[string]bool{}
 	unite(ctx, others, func(v value.Value) bool {
-		ctx.Spend(ctx.WorkFinding(v.Len()))
+		ctx.Spend(ctx.WorkToFind(v.Len()))
 		spendSearches(ctx, first, 1)
 		if first.Has(v) {
 			gone[v.String()] = true
@@ -150,7 +150,7 @@ func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visi
 		return len(gone) < first.Len()
 	})
 	first.Each(func(v value.Value) bool {
-		ctx.Spend(ctx.WorkFinding(ctx.Visit(v)))
+		ctx.Spend(ctx.WorkToFind(ctx.Visit(v)))
 		var digits [20]byte
 		return gone[string(v.Bytes(digits[:]))] || visit(v)
 	})

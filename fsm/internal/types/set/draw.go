@@ -146,7 +146,7 @@ func randomMembers(ctx *call.Context) {
 		ctx.Out.Error(call.ErrBetween(-math.MaxInt64, math.MaxInt64))
 		return
 	}
-	if count < -call.MostDrawn {
+	if count < -call.MaxDrawn {
 		ctx.Out.Error(call.ErrManyDrawn(ctx, -count))
 		return
 	}

@@ -35,7 +35,7 @@ func buildDifference(ctx *call.Context, sets []*value.Set, result *value.Set) {
 	}
 	buildUnion(ctx, sets[:1], result)
 	unite(ctx, sets[1:], func(v value.Value) bool {
-		ctx.Spend(ctx.WorkFinding(v.Len()))
+		ctx.Spend(ctx.WorkToFind(v.Len()))
 		spendSearches(ctx, result, 1)
 		result.Remove(v)
 		return result.Len() > 0

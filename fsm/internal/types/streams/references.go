@@ -67,7 +67,7 @@ func (r *references) spend(ctx *call.Context, id stream.ID) (kept bool) {
 	ctx.Spend(2 * call.WorkFind * int64(len(r.groups)))
 	for _, g := range r.groups {
 		if p, pending := g.PendingEntry(id); pending {
-			ctx.Spend(call.WorkStore + ctx.WorkFinding(len(g.Name())+len(p.Consumer())))
+			ctx.Spend(call.WorkStore + ctx.WorkToFind(len(g.Name())+len(p.Consumer())))
 			kept = r.policy == onlyAcked
 		}
 	}

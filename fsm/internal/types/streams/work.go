@@ -23,7 +23,7 @@ func nodeWork(n stream.NodeSize) int64 {
 
 // spendEntries counts the work of looking up entries by their ids, plus perEntry units for each.
 func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, perEntry int64) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		ctx.Spend(int64(len(ids)) * (perEntry + 2*s.AverageNode()/call.BytesPerUnit))
 		return
 	}
@@ -34,7 +34,7 @@ func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, perEntry
 
 // spendRange counts the work of visiting the first count entries of a range, or all if count is 0, plus perEntry units for each.
 func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool, perEntry int64) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		ctx.Spend(int64(countRange(ctx, s, from, to, count)) * (perEntry + s.AverageEntry()/call.BytesPerUnit))
 		return
 	}
@@ -64,7 +64,7 @@ func spendNodes(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 
 // spendEnd counts the work of finding the first entry, or the last, and of returning it.
 func spendEnd(ctx *call.Context, s *stream.Stream, last bool) {
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		spendNodes(ctx, s, stream.ID{}, stream.MaxID(), 1, last)
 	}
 }
@@ -82,7 +82,7 @@ func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 
 // spendReader counts the work of serve for all streams of a reader, and of the reply.
 func spendReader(ctx *call.Context, q *streamReader) {
-	if q.group == nil || len(q.keys) == 1 || !ctx.CountsAll() {
+	if q.group == nil || len(q.keys) == 1 || !ctx.CountsAllWork() {
 		for i := range q.keys {
 			spendServe(ctx, q, i, 0)
 		}
@@ -139,7 +139,7 @@ func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *strea
 	if c == nil {
 		return
 	}
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		n := int64(c.PendingCount())
 		if count > 0 {
 			n = min(n, count)
@@ -157,7 +157,7 @@ func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *strea
 
 // spendTrim counts the work of trimming a stream. XADD adds an entry first.
 func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		spendTrimAverage(ctx, s, t)
 		return
 	}
@@ -196,7 +196,7 @@ func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions
 // spendAutoclaim counts the work of looking at up to attempts pending entries starting at an id, until count of them
 // are claimed.
 func spendAutoclaim(ctx *call.Context, c *claim, from stream.ID, attempts, count int64) {
-	if !ctx.CountsAll() {
+	if !ctx.CountsAllWork() {
 		pending := int64(c.group.PendingCount())
 		ctx.Spend(min(attempts, pending)*(call.WorkFind+c.stream.AverageNode()/call.BytesPerUnit) + min(count, pending)*workDeliver)
 		return

@@ -142,7 +142,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 	}
 	old := textIf(ctx, ref, found)
 	ctx.SpendGrowth(old.Len(), int(size))
-	if ctx.CountsAll() {
+	if ctx.CountsAllWork() {
 		ctx.SpendBytes(2 * len(ops) * len(key)) // each operation looks up the key again
 	}
 	grows := uint64(old.Len()) < size

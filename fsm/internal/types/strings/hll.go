@@ -70,7 +70,7 @@ func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ 
 	case !hll.IsSketch(b):
 		ctx.Out.Error(errNoSketch)
 		return nil, ref, false
-	case hll.TooLong(b) && ctx.CountsAll(): // the work of commands is counted for the longest valid sketch
+	case hll.TooLong(b) && ctx.CountsAllWork(): // the work of commands is counted for the longest valid sketch
 		ctx.Out.Error(errSketch)
 		return nil, ref, false
 	}
@@ -109,7 +109,7 @@ func sameBytes(a, b []byte) bool { return len(a) == len(b) && len(a) > 0 && &a[0
 func pfaddCommand(ctx *call.Context) {
 	key := ctx.Args[1]
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
-	if found && ok && !ctx.CountsAll() && hll.IsSketch(ctx.Text(ref).Range(0, sketchPrefix)) {
+	if found && ok && !ctx.CountsAllWork() && hll.IsSketch(ctx.Text(ref).Range(0, sketchPrefix)) {
 		ctx.Afford(int64(ctx.Text(ref).Len() / call.BytesPerUnit)) // before sketchAt joins the pages of a sketch that is too long
 	}
 	b, ref, ok := sketchAt(ctx, ref, found, ok)

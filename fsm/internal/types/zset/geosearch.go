@@ -281,7 +281,7 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 	}
 	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
 	compared := 0
-	countsWork := ctx.CountsAll()
+	countsWork := ctx.CountsAllWork()
 	partialSort(found, func(a, b *geoPoint) int {
 		compared++
 		if compared%geoCompares == 0 && countsWork {

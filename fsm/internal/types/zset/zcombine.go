@@ -328,7 +328,7 @@ func (c *zcombination) inter(visit func(member []byte, score float64) bool) {
 	c.bySize()
 	first := &c.inputs[0]
 	first.Each(func(member value.Value, score float64) bool {
-		workPerLookup := c.ctx.WorkFinding(c.ctx.Visit(member))
+		workPerLookup := c.ctx.WorkToFind(c.ctx.Visit(member))
 		text := member.Bytes(nil)
 		sum := numberOrZero(float64(first.weight * score))
 		for i := 1; i < len(c.inputs); i++ {
@@ -370,7 +370,7 @@ func (c *zcombination) union() (all []combined) {
 // diff returns the members of the first input that are in no other.
 func (c *zcombination) diff() (all []combined) {
 	c.inputs[0].Each(func(member value.Value, score float64) bool {
-		workPerLookup := c.ctx.WorkFinding(c.ctx.Visit(member))
+		workPerLookup := c.ctx.WorkToFind(c.ctx.Visit(member))
 		text := member.Bytes(nil)
 		for i := range c.inputs[1:] {
 			c.ctx.Spend(workPerLookup)

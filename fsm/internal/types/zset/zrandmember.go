@@ -51,7 +51,7 @@ func randomScored(ctx *call.Context) {
 	n := z.Len()
 	if count < 0 {
 		workPerDraw := call.WorkNth(n)
-		if ctx.TakesAllSizes() {
+		if ctx.HasLevelSizes() {
 			workPerDraw = call.WorkNth(0) // in a tree the work hardly grows with n
 		}
 		ctx.SpendElements(ref, int(-count), n, workPerDraw)

@@ -52,7 +52,7 @@ func testWaitForConnectedReplicas(t *harness.T) {
 		p.AwaitInfo("connected_slaves", replicas)
 		for i := range 20 {
 			key := fmt.Sprint("lock", i)
-			p.Insist("DEL", key)
+			p.MustEventually("DEL", key)
 			say := p.Talk()
 			began := time.Now()
 			say("INCR "+key, "1")
@@ -68,7 +68,7 @@ func testWaitForConnectedReplicas(t *harness.T) {
 	lock("4")
 	c.Spread()
 	lock("2")
-	c.ForeignHome(c.RootLeader()).Kill()
+	c.NodeWithHomeNotOn(c.RootLeader()).Kill()
 	lock("1")
 }
 

@@ -64,7 +64,7 @@ func jobsThroughOutage(t *harness.T, server *harness.Node, victims ...*harness.N
 	for _, p := range victims {
 		p.Start()
 	}
-	server.Insist("SET", "available", "yes")
+	server.MustEventually("SET", "available", "yes")
 	back := time.Now()
 	for slices.ContainsFunc(runs, (*jobRun).hasJobsLeft) && time.Since(back) < outagePatience {
 		for _, r := range runs {

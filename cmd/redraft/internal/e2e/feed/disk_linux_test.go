@@ -21,5 +21,5 @@ func testLeavesRoom(t *harness.T) {
 	}
 	time.Sleep(2 * time.Second)
 	p.MustAll("CONFIG SET changes-keep-bytes 1mb", "DEL a")
-	p.Insist("SET", "a", "1")
+	p.MustEventually("SET", "a", "1")
 }

@@ -24,7 +24,7 @@ func whileDown(nodes []*harness.Node, do func(dir string) error) {
 	for _, p := range nodes {
 		p.Ready()
 	}
-	nodes[0].Insist("DBSIZE") // all groups have leaders
+	nodes[0].MustEventually("DBSIZE") // all groups have leaders
 }
 
 func snapshotDisk(dir string) error { return os.CopyFS(dir+".snapshot", os.DirFS(dir)) }

@@ -51,7 +51,7 @@ func testSpreadBlockAndFlush(t *harness.T) {
 	p := cluster.Nodes[0]
 	p.MustAll("CONFIG SET changes-keep-bytes 1mb")
 	c := newConsumer(p, "NOW")
-	key := cluster.KeyAt(cluster.ForeignHome(p), "k")
+	key := cluster.KeyAt(cluster.NodeWithHomeNotOn(p), "k")
 	conn, _ := connect(p, "PING")
 	for i := range 3 {
 		expect := block(p, conn, c)

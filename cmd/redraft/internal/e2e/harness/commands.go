@@ -43,8 +43,8 @@ func (p *Node) MustAll(commands ...string) {
 	}
 }
 
-// Insist retries a command until it succeeds, because there may be an election.
-func (p *Node) Insist(words ...string) {
+// MustEventually retries a command until it succeeds, because there may be an election.
+func (p *Node) MustEventually(words ...string) {
 	p.T.Helper()
 	redistest.Eventually(p.T, words[0]+" to succeed", func() error {
 		_, err := p.Ask(words...)
@@ -59,8 +59,8 @@ func (p *Node) ExpectError(text string, words ...string) {
 	p.checkError(text, words, answer, err)
 }
 
-// InsistOnError is like ExpectError, but retries the command while the node lacks a leader.
-func (p *Node) InsistOnError(text string, words ...string) {
+// ExpectErrorEventually is like ExpectError, but retries the command while the node lacks a leader.
+func (p *Node) ExpectErrorEventually(text string, words ...string) {
 	p.T.Helper()
 	var answer any
 	var err error

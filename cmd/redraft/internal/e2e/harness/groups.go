@@ -70,8 +70,8 @@ func (c *SpreadCluster) Home(p *Node) Group {
 	return c.Find("the home "+p.Name, func(g Group) bool { return g.Home == p.Addr })
 }
 
-// ForeignHome returns a node whose home group has no copy on p.
-func (c *SpreadCluster) ForeignHome(p *Node) *Node {
+// NodeWithHomeNotOn returns a node whose home group has no copy on p.
+func (c *SpreadCluster) NodeWithHomeNotOn(p *Node) *Node {
 	c.T.Helper()
 	return c.Node(c.Find("no copy at "+p.Name, func(g Group) bool { return !slices.Contains(g.Members, p.Addr) }).Home)
 }

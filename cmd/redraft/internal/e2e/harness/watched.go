@@ -29,8 +29,8 @@ func StartLightLoad(t *T, p *Node) {
 	}
 }
 
-// LeaderBesidesLast makes sure that the last node is not the leader, and returns the index of the leader.
-func LeaderBesidesLast(t *T, nodes []*Node) (at int) {
+// LeaderOtherThanLast makes sure that the last node is not the leader, and returns the index of the leader.
+func LeaderOtherThanLast(t *T, nodes []*Node) (at int) {
 	t.Helper()
 	redistest.Eventually(t, "another leader", func() error {
 		at = Leader(t, nodes)

@@ -152,19 +152,19 @@ func testInteropPointInTime(t *harness.T) {
 	// The second node begins its archive with a short log.
 	second.Must("CONFIG", "SET", "repl-backlog-size", "1")
 	for _, words := range [][]string{{"SET", "pad", strings.Repeat("x", 1<<20)}, {"DEL", "pad"}, {"GET", "pad"}, {"SAVE"}} {
-		second.Insist(words...)
+		second.MustEventually(words...)
 	}
 	second.Stop()
 	second.Args = slices.Concat(second.Args, archiveFlags("second"))
 	second.Start().Ready()
-	first.Insist("GET", "any") // now it has applied all that the second has lost
+	first.MustEventually("GET", "any") // now it has applied all that the second has lost
 	first.AwaitArchived()
 	first.Kill()
 	late, lateNext := w.await(t)
 	w.await(t)
 	w.stop()
 	stopMixed()
-	second.Insist("GET", "any")
+	second.MustEventually("GET", "any")
 	second.AwaitArchived()
 	bases, _ := filepath.Glob(filepath.Join(archives, "second", "*", "base-*.rdb"))
 	for _, base := range bases { // so that both archives are needed

@@ -126,7 +126,7 @@ func (c *limitCase) tryCapped(t *harness.T, size int) string {
 		t.Errorf("it took %v, want at most %v", took, most)
 	}
 	for _, node := range r.nodes {
-		node.Insist("SET", "afterwards", "1")
+		node.MustEventually("SET", "afterwards", "1")
 		if runtime.GOOS != "linux" || harness.RaceDetector {
 			continue
 		}

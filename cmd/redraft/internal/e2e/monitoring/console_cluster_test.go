@@ -67,7 +67,7 @@ func testConsoleOfSpreadCluster(t *harness.T) {
 	manual := strings.NewReplacer("\\\n", "", "'", "").Replace(t.ReadRepository("docs/console.md"))
 	users := regexp.MustCompile(`ACL SETUSER viewer .*`).FindAllString(manual, -1)
 	p.MustAll(users[0])
-	far := c.KeyAt(c.ForeignHome(p), "far")
+	far := c.KeyAt(c.NodeWithHomeNotOn(p), "far")
 	c.Nodes[0].MustAll("XADD "+far+" 1-1 f v", "XGROUP CREATE "+far+" mailers 0", "XREADGROUP GROUP mailers anna STREAMS "+far+" >")
 	v := viewerOf(p, "viewer:PASSWORD@")
 	harness.ExpectConsolePage(t, v.home, 200, "Healthy", "no copy", "<span>group 4</span>", "<dd>601</dd>")

@@ -14,7 +14,7 @@ func TestOperationsTop(t *testing.T) { harness.Loopback(t, testOperationsTop) }
 func testOperationsTop(t *harness.T) {
 	harness.RequireOperations(t)
 	nodes := harness.StartWatched(t)
-	old := harness.LeaderBesidesLast(t, nodes)
+	old := harness.LeaderOtherThanLast(t, nodes)
 	nodes[old].Must("ACL", "SETUSER", "alice", "on", ">pw", "~*", "+@all")
 	nodes[old].Must("RPUSH", "odd:\x1b[2J", "first", "second")
 	command := t.Program() + " top --user alice --port "

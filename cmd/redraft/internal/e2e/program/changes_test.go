@@ -21,12 +21,12 @@ func testChangesThroughFailover(t *harness.T) {
 	at := harness.Leader(t, nodes)
 	leader := nodes[at]
 	other := nodes[(at+1)%3]
-	leader.Insist("CONFIG", "SET", "changes-keep-bytes", "67108864")
+	leader.MustEventually("CONFIG", "SET", "changes-keep-bytes", "67108864")
 	written := 0
 	write := func() (lastKey string) {
 		for range 20 {
 			written++
-			other.Insist("SET", "k"+strconv.Itoa(written), "v", "NX") // a retry is not a change
+			other.MustEventually("SET", "k"+strconv.Itoa(written), "v", "NX") // a retry is not a change
 		}
 		return `"key":"k` + strconv.Itoa(written) + `"`
 	}

@@ -22,7 +22,7 @@ func testMoves(t *harness.T) {
 		p := c.place(t, home)
 		outside := p // a node that relays to the drained one
 		for _, n := range c.Nodes {
-			if c.ForeignHome(n) == p.node {
+			if c.NodeWithHomeNotOn(n) == p.node {
 				outside.role, outside.node = relay, n
 			}
 		}

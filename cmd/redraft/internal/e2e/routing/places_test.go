@@ -98,7 +98,7 @@ func (c *cluster) place(t *harness.T, r role) place {
 		return !g.Slots.IsEmpty() && (g.Leader == p.node.Addr) == r.leads() && slices.Contains(g.Members, p.node.Addr) != (r == relay)
 	})
 	p.tag = "{" + c.KeyIn(p.group, c.newName()) + "}"
-	p.node.Insist("DEL", p.tag) // the node has a connection to the leader
+	p.node.MustEventually("DEL", p.tag) // the node has a connection to the leader
 	return p
 }
 

@@ -202,7 +202,7 @@ func (r round) verify(want allowed) {
 	r.t.Helper()
 	r.receive()
 	r.Settle()
-	r.root.Insist("DEL", r.tag) // entries with an unknown outcome are now committed or lost
+	r.root.MustEventually("DEL", r.tag) // entries with an unknown outcome are now committed or lost
 	c := harness.NewPipeline(r.t, r.root, r.tag)
 	c.Run("GET @kept", "v")
 	for _, one := range r.requests {

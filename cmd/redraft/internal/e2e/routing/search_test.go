@@ -102,7 +102,7 @@ func TestSearchInClusterMode(t *testing.T) {
 		c := t.StartSpread(3, "--cluster-enabled", "yes")
 		c.Nodes[0].MustAll("FT.CREATE i SCHEMA n NUMERIC")
 		for _, p := range c.Nodes {
-			p.Insist("HSET", c.KeyAt(p, "doc"), "n", "1")
+			p.MustEventually("HSET", c.KeyAt(p, "doc"), "n", "1")
 		}
 		expectAnswer(t, c.Nodes[1], "FT.SEARCH i * LIMIT 0 0", "[3]")
 		c.Nodes[0].Must("FLUSHALL")
@@ -127,7 +127,7 @@ func TestBuildWaitsForMemory(t *testing.T) {
 			t.Errorf("%d bytes are used, and maxmemory is %d", used, limit)
 		}
 		p.Kill()
-		c.RootLeader().Insist("CONFIG", "SET", "maxmemory", "0")
+		c.RootLeader().MustEventually("CONFIG", "SET", "maxmemory", "0")
 		expectAnswer(t, c.RootLeader(), "FT.SEARCH i many LIMIT 0 0", "[3000]")
 	})
 }

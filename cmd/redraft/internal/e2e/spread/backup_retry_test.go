@@ -62,7 +62,7 @@ func TestBackupStartsOver(t *testing.T) { harness.AlwaysSimulated(t, testBackupS
 func testBackupStartsOver(t *harness.T) {
 	c := t.StartSpread(4)
 	p := c.Nodes[0]
-	p.Must("SETRANGE", c.KeyAt(c.ForeignHome(p), "k"), "3000000", "x") // more than the node reads ahead
+	p.Must("SETRANGE", c.KeyAt(c.NodeWithHomeNotOn(p), "k"), "3000000", "x") // more than the node reads ahead
 	restart := func(nodes ...*harness.Node) func() {
 		return func() {
 			for _, n := range nodes {

@@ -239,8 +239,8 @@ func createByCommands(t *harness.T) []*harness.Node {
 		p.Must("CLUSTER", "MEET", "127.0.0.1", nodes[0].Port(), clusterPort)
 	}
 	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], []")
-	nodes[3].Insist("CLUSTER", "REPLICATE", clusterName(nodes[1]))
-	nodes[4].Insist("CLUSTER", "REPLICATE", clusterName(nodes[2]))
+	nodes[3].MustEventually("CLUSTER", "REPLICATE", clusterName(nodes[1]))
+	nodes[4].MustEventually("CLUSTER", "REPLICATE", clusterName(nodes[2]))
 	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], of 1, of 2")
 	return nodes
 }
@@ -252,7 +252,7 @@ func TestLostMasters(t *testing.T) { harness.AlwaysSimulated(t, testLostMasters)
 func testLostMasters(t *harness.T) {
 	harness.SkipIfShort(t)
 	nodes := createByCommands(t)
-	nodes[3].Insist("CLUSTER", "FAILOVER")
+	nodes[3].MustEventually("CLUSTER", "FAILOVER")
 	awaitLayout(t, nodes, "[0-5460], of 3, [10923-16383], [5461-10922], of 2")
 	name := clusterName(nodes[2])
 	nodes[2].Kill()

@@ -31,7 +31,7 @@ func testPlainPort(t *harness.T) {
 	harness.AwaitVoters(t, p, 4)
 	t.DialWire(plainAddr(c.Nodes[1]), 2).Expect("SET early 1", "OK")
 	c.Spread()
-	far := c.ForeignHome(p)
+	far := c.NodeWithHomeNotOn(p)
 	own, relayed := c.KeyAt(p, "own"), c.KeyAt(far, "far")
 	plain, clustered := t.DialWire(plainAddr(p), 2), t.DialWire(p.Addr, 2)
 	for _, step := range [][3]string{

@@ -148,7 +148,7 @@ func testShardIDs(t *harness.T, a, b *harness.Node) {
 func startClusterReference(t *harness.T, r redistest.Reference) *harness.Node {
 	p := t.StartReference(r, "--cluster-enabled", "yes")
 	p.Must("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	p.Insist("GET", "k")
+	p.MustEventually("GET", "k")
 	return p
 }
 

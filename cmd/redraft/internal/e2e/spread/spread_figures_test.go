@@ -29,7 +29,7 @@ func testSpreadFigures(t *harness.T) {
 	const keys = 200
 	c := t.StartMonitoredSpread(4)
 	p := c.Nodes[0]
-	far := c.ForeignHome(p)
+	far := c.NodeWithHomeNotOn(p)
 	c.Fill(keys)
 	p.Must("SET", c.KeyAt(far, "lasting"), "v", "EX", "10000")
 	awaitKeyspace(p, "keys=201,expires=1,")
@@ -93,7 +93,7 @@ func testSpreadMaxmemory(t *harness.T) {
 	const room, size = 8 << 20, 64 << 10
 	c := t.StartSpread(4)
 	small := c.Nodes[0]
-	large := c.ForeignHome(small)
+	large := c.NodeWithHomeNotOn(small)
 	limit := int64(0)
 	for _, p := range c.Nodes {
 		limit = max(limit, p.Figure("memory", "used_memory")+room)
@@ -103,11 +103,11 @@ func testSpreadMaxmemory(t *harness.T) {
 	tags := map[*harness.Node]string{small: c.KeyAt(small, "s"), large: c.KeyAt(large, "l")}
 	key := func(p *harness.Node, i int) string { return fmt.Sprintf("{%s}%d", tags[p], i) }
 	for i := range room / size * 3 / 2 {
-		large.Insist("SET", key(large, i), value)
+		large.MustEventually("SET", key(large, i), value)
 	}
 	const smallKeys = room / size / 4
 	for i := range smallKeys {
-		small.Insist("SET", key(small, i), value)
+		small.MustEventually("SET", key(small, i), value)
 	}
 	for _, p := range c.Nodes {
 		redistest.Eventually(t, p.Name+" to be within maxmemory", func() error {
@@ -130,7 +130,7 @@ func testSpreadMaxmemory(t *harness.T) {
 		})
 	}
 	for i := range room / size * 3 / 2 {
-		large.Insist("DEL", key(large, i))
+		large.MustEventually("DEL", key(large, i))
 	}
-	small.Insist("SET", key(small, 0), "v")
+	small.MustEventually("SET", key(small, 0), "v")
 }

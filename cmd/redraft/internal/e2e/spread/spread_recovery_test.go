@@ -30,8 +30,8 @@ func testSalvageGroup(t *harness.T) {
 	survivor.Must("SAVE") // so the copy has a snapshot, and entries after it
 	c.Fill(keys)
 	c.Verify(survivor, keys)
-	survivor.InsistOnError("has a majority", "RAFT", "ABANDON", strconv.Itoa(group.Number))
-	survivor.InsistOnError("no abandoned group", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "COPY")
+	survivor.ExpectErrorEventually("has a majority", "RAFT", "ABANDON", strconv.Itoa(group.Number))
+	survivor.ExpectErrorEventually("no abandoned group", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "COPY")
 	lost := slices.DeleteFunc(c.Groups()[1:], func(g harness.Group) bool {
 		return !slices.Contains(g.Members, dead[0].Addr) || !slices.Contains(g.Members, dead[1].Addr)
 	})
@@ -54,7 +54,7 @@ func testSalvageGroup(t *harness.T) {
 			break
 		}
 	}
-	survivor.InsistOnError("does not have all of these slots", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "EMPTY", "0-16383")
+	survivor.ExpectErrorEventually("does not have all of these slots", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "EMPTY", "0-16383")
 	survivor.Salvage(group.Number, "EMPTY", emptied.String())
 	for _, g := range lost {
 		for _, p := range c.Running() {
@@ -117,7 +117,7 @@ func testRecoverSpread(t *harness.T) {
 		if slices.Contains(g.Members, first.Addr) {
 			first.Salvage(g.Number, "COPY")
 		} else {
-			first.InsistOnError("has no copy", "RAFT", "SALVAGE", strconv.Itoa(g.Number), "COPY")
+			first.ExpectErrorEventually("has no copy", "RAFT", "SALVAGE", strconv.Itoa(g.Number), "COPY")
 			second.Salvage(g.Number, "COPY")
 		}
 	}
@@ -133,7 +133,7 @@ func testRecoverWithEmptyGroup(t *harness.T) {
 	c := t.StartSpread(3, "--request-timeout", "2000")
 	first := c.Nodes[0]
 	c.Move(c.Home(c.Nodes[2]).Slots.String(), first)
-	first.Insist("SET", "k", "v")
+	first.MustEventually("SET", "k", "v")
 	harness.Agree(t, c.Nodes)
 	id, _ := first.Status("cluster_id")
 	for _, p := range c.Nodes {

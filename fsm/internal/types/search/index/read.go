@@ -137,7 +137,7 @@ func (r *reader) readProperties(rec *record) {
 	if name := r.property(r.def.LanguageField, false).Text(); name != "" {
 		if l, ok := text.ParseLanguage(name); ok {
 			rec.language = l
-		} else if text.LacksLanguage(name) {
+		} else if text.IsUnsupportedLanguage(name) {
 			quota.Fail(errLanguage.With(name))
 		}
 	}

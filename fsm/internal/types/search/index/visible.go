@@ -37,7 +37,7 @@ func (x *Index) view(ctx *call.Context) *view {
 	v.reduced = map[uint32]*record{}
 	for id := range roaring.Values(v.union(x.documents.deadlines.Between("", deadlineTerm(ctx.Now)))) {
 		key := v.record(id).key
-		ctx.Spend(call.WorkKey + ctx.WorkFinding(len(key)))
+		ctx.Spend(call.WorkKey + ctx.WorkToFind(len(key)))
 		ref, found := ctx.DB.Find([]byte(key))
 		if !found || ctx.HasExpired(ref) {
 			v.expired.Add(id)
@@ -59,7 +59,7 @@ func (v *view) expireFields(ctx *call.Context, id uint32, ref keyspace.Ref) {
 	rec.cells = slices.Clone(rec.cells)
 	for i := range rec.cells {
 		name := v.def.Fields[i].Identifier
-		ctx.Spend(ctx.WorkFinding(len(name) + len(hash.Small())))
+		ctx.Spend(ctx.WorkToFind(len(name) + len(hash.Small())))
 		if !hash.Hidden([]byte(name)) {
 			continue
 		}

@@ -47,7 +47,7 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 	if o.Language != "" {
 		var ok bool
 		q.language, ok = text.ParseLanguage(o.Language)
-		if text.LacksLanguage(o.Language) {
+		if text.IsUnsupportedLanguage(o.Language) {
 			return nil, schema.ErrUnsupported.With("LANGUAGE " + o.Language)
 		} else if !ok {
 			return nil, errLanguage

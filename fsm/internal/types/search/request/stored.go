@@ -40,7 +40,7 @@ func (s *storedKey) open() {
 	if s.opened {
 		return
 	}
-	s.budget.Spend(call.WorkKey + s.ctx.WorkFinding(len(s.key)))
+	s.budget.Spend(call.WorkKey + s.ctx.WorkToFind(len(s.key)))
 	ref, found := s.ctx.DB.Find([]byte(s.key))
 	s.opened = true
 	s.isHash = found && ref.Type() == keyspace.TypeHash
@@ -85,7 +85,7 @@ func (s *storedKey) field(name string) (v value.Value, ok bool) {
 	if !s.isHash {
 		return v, false
 	}
-	s.budget.Spend(s.ctx.WorkFinding(len(name) + len(s.hash.Small())))
+	s.budget.Spend(s.ctx.WorkToFind(len(name) + len(s.hash.Small())))
 	return s.hash.Get([]byte(name))
 }
 

@@ -96,7 +96,7 @@ func (d *Definition) parseProperty(a *arguments) bool {
 func parseLanguage(a *arguments) text.Language {
 	name := a.next("LANGUAGE")
 	l, ok := text.ParseLanguage(name)
-	if text.LacksLanguage(name) {
+	if text.IsUnsupportedLanguage(name) {
 		a.fail(ErrUnsupported.With("LANGUAGE " + name))
 	} else if !ok {
 		a.fail(errLanguage)

@@ -63,8 +63,8 @@ func ParseLanguage(name string) (Language, bool) {
 	return 0, false
 }
 
-// LacksLanguage reports whether Redis has a language with that name, but this package does not.
-func LacksLanguage(name string) bool {
+// IsUnsupportedLanguage reports whether Redis has a language with that name, but this package does not.
+func IsUnsupportedLanguage(name string) bool {
 	return slices.Contains([]string{"armenian", "basque", "catalan", "chinese", "greek", "hindi", "indonesian", "lithuanian", "malay",
 		"nepali", "serbian", "tagalog", "yiddish"}, Lower(name))
 }

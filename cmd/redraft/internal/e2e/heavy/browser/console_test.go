@@ -119,7 +119,7 @@ func testConsole(t *harness.T) {
 	b.expect("window.loadedOnce = 'yes'", "yes")
 	fillCharts()
 
-	old := harness.LeaderBesidesLast(t, nodes)
+	old := harness.LeaderOtherThanLast(t, nodes)
 	nodes[old].Kill()
 	harness.AwaitLeaderShown(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
 	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",

@@ -39,7 +39,7 @@ func editValues(b *browser, p *harness.Node) {
 		{`{"name":"<img src=x>","tags":["a","b"],"total":1.50}`, `{ "name": "<img src=x>", "tags": [ "a", "b" ], "total": 1.50 }`},
 	} {
 		key := fmt.Sprint(markup, ":\xff\r", i)
-		p.Insist("SET", key, c.value)
+		p.MustEventually("SET", key, c.value)
 		b.openKey(p, key)
 		b.seeAsText("#view", markup, c.shown)
 		b.save("value.png", "light")
@@ -64,9 +64,9 @@ func editValues(b *browser, p *harness.Node) {
 
 // browseTree opens the prefix of the two keys that editValues has left, and then a stream.
 func browseTree(b *browser, p *harness.Node) {
-	p.Insist("XADD", "orders", "1-1", markup, markup)
-	p.Insist("XGROUP", "CREATE", "orders", markup, "0")
-	p.Insist("XREADGROUP", "GROUP", markup, "anna", "STREAMS", "orders", ">")
+	p.MustEventually("XADD", "orders", "1-1", markup, markup)
+	p.MustEventually("XGROUP", "CREATE", "orders", markup, "0")
+	p.MustEventually("XREADGROUP", "GROUP", markup, "anna", "STREAMS", "orders", ">")
 	b.click("nav a[href$=tree]")
 	b.seeAsText(".tree", "session:*", `"'></* 2`)
 	b.expect("document.querySelectorAll('details').forEach(d => d.open = true)", "undefined")

@@ -22,7 +22,7 @@ func testTopPicture(t *harness.T) {
 		t.Skip("skipped without -console.images")
 	}
 	nodes := startWatched(t)
-	old := harness.LeaderBesidesLast(t, nodes)
+	old := harness.LeaderOtherThanLast(t, nodes)
 	term := harness.StartTerminal(t, t.Program()+" top --port "+nodes[2].Port())
 	term.See("● Healthy")
 	fillCharts()

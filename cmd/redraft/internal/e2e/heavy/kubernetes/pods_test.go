@@ -99,7 +99,7 @@ func (r *release) growAndShrink() {
 
 func (r *release) changePassword() {
 	old := r.objects.password()
-	r.nodes[0].Insist("CONFIG", "SET", "requirepass", old+"new")
+	r.nodes[0].MustEventually("CONFIG", "SET", "requirepass", old+"new")
 	for _, node := range r.nodes {
 		node.Auth = old + "new"
 	}
