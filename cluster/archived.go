@@ -15,11 +15,11 @@ import (
 // This file has what backups and the archive need: the newest snapshot, the entries that were applied, and a way to apply
 // them again.
 
-// OpenSnapshot opens a snapshot with everything that this node has applied before the call, and returns its size in bytes. It takes a new
-// snapshot if the newest one is too old. The reader holds only a file, and stays valid when newer snapshots are taken. If the file is
-// damaged, it returns an error instead of the last bytes.
-func (n *Node) OpenSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
-	g, err := n.group(number)
+// OpenSnapshot opens a snapshot of the given group with everything that this node has applied before the call, and returns its size in
+// bytes. It takes a new snapshot if the newest one is too old. The reader holds an open file but no lock, and stays valid when newer
+// snapshots are taken. If the file is damaged, the final Read returns an error instead of the last bytes.
+func (n *Node) OpenSnapshot(ctx context.Context, groupNumber int) (io.ReadCloser, int64, error) {
+	g, err := n.group(groupNumber)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -33,9 +33,9 @@ func (n *Node) OpenSnapshot(ctx context.Context, number int) (io.ReadCloser, int
 	return g.stores.Snapshots.OpenNewest(applied)
 }
 
-// AppliedLog returns the entries of a group that this node has applied, as far as its log still has them.
-func (n *Node) AppliedLog(number int) (archive.Log, error) {
-	g, err := n.group(number)
+// AppliedLog returns the entries of a group that this node has applied and that are still in its log.
+func (n *Node) AppliedLog(groupNumber int) (archive.Log, error) {
+	g, err := n.group(groupNumber)
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCop
 	return KeptCopy{}, nil
 }
 
-// readStores is ReadKeptCopy for one of the stores in a directory.
+// readStores is like ReadKeptCopy, but for one of the stores in a directory.
 func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside, stores string, m Machine) (KeptCopy, error) {
 	links := filepath.Join(aside.Path, "reading-"+datadir.RandomID())
 	if err := n.options.Disk.Mkdir(links, 0o700); err != nil {

@@ -26,8 +26,8 @@ func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, 
 	return inspect.ScanLengths(m.core(), number, cursor, visit)
 }
 
-// AwaitedKeys returns three counts of distinct keys. watched is the keys that clients WATCH, awaited is the keys on which the
-// given node's clients are blocked in a write, and needed is the awaited keys whose deletion would unblock a client.
+// AwaitedKeys returns three counts of distinct keys: how many are WATCHed, how many the given node's clients are blocked on with a write
+// command such as BLPOP, and how many of the latter would unblock a client if they were deleted.
 func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
 	return inspect.AwaitedKeys(m.core(), node)
 }
@@ -40,10 +40,11 @@ func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 	return inspect.KeysInSlot(m.core(), slot, limit)
 }
 
-// BytesInSlot returns the memory of the keys of database 0 in a hash slot.
+// BytesInSlot measures the memory of the keys of database 0 in a hash slot. It visits every key; SlotBytes is a cheaper estimate.
 func (m *Machine) BytesInSlot(slot uint16) (bytes int64) { return inspect.BytesInSlot(m.core(), slot) }
 
-// SlotBytes returns the number of keys in a slot of database 0, and an estimate of their memory in bytes.
+// SlotBytes returns the number of keys in a slot of database 0, and an estimate of their memory in bytes. Unlike BytesInSlot, it samples
+// only a few keys.
 func (m *Machine) SlotBytes(slot int) (keys int, bytes int64) {
 	return inspect.SlotBytes(m.core(), slot)
 }
@@ -51,7 +52,7 @@ func (m *Machine) SlotBytes(slot int) (keys int, bytes int64) {
 // UsesOtherDatabases reports whether a database other than 0 has keys.
 func (m *Machine) UsesOtherDatabases() bool { return inspect.UsesOtherDatabases(m.core()) }
 
-// TakeDigest returns the item that makes every node calculate the digest of its data.
+// TakeDigest returns a log item that, when applied, makes every node calculate a digest of its data.
 func TakeDigest() []byte { return machine.TakeDigest() }
 
 // Digest returns the result of the last RAFT DIGEST, and the index of its entry. The index is 0 if there was none.
@@ -60,8 +61,8 @@ func (m *Machine) Digest() (index uint64, hex string) {
 	return d.Index, d.Hex
 }
 
-// StateDigest is Machine.Digest for all replicated state, including TTLs, users and tokens. The digest is empty if the machine has loaded a
-// snapshot since the last RAFT DIGEST. Different versions of redraft may calculate different digests.
+// StateDigest is like Machine.Digest, but covers all replicated state, including TTLs, users and tokens. The digest is empty if the machine
+// has loaded a snapshot since the last RAFT DIGEST. Different versions of redraft may calculate different digests.
 func StateDigest(m *Machine) (index uint64, hex string) {
 	d := m.core().Digest()
 	return d.Index, d.OfState
@@ -76,7 +77,7 @@ func (m *Machine) DebugDigest() string { return inspect.DebugDigest(m.core()) }
 // DebugDigestPart returns this group's contribution to the digest of database 0; see DebugDigestWith.
 func (m *Machine) DebugDigestPart() []byte { return inspect.DebugDigestPart(m.core()) }
 
-// DebugDigestWith is like DebugDigest for a sharded cluster. parts are the results of DebugDigestPart in all groups.
+// DebugDigestWith is like DebugDigest, but for a sharded cluster. parts are the results of DebugDigestPart in all groups.
 func (m *Machine) DebugDigestWith(parts [][]byte) string {
 	return inspect.DebugDigestWith(m.core(), parts)
 }
@@ -86,18 +87,20 @@ func (m *Machine) DebugDigestValue(db int, key []byte) string {
 	return inspect.DebugDigestValue(m.core(), db, key)
 }
 
-// DebugObject describes the value at a key, as DEBUG OBJECT does.
+// DebugObject describes the value at a key, as DEBUG OBJECT does. elapsed is the time in ms to add to the machine's clock when calculating
+// the key's idle time.
 func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, found bool) {
 	return inspect.DebugObject(m.core(), db, key, elapsed)
 }
 
-// ErrReloadTwice is returned by Reload if keep is set and the state is not empty.
+// ErrReloadTwice is returned by Reload if keep is set and the state is not empty, because the existing data would then be loaded a second
+// time.
 var ErrReloadTwice = inspect.ErrReloadTwice
 
 // Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. keep corresponds to the NOFLUSH option.
 func (m *Machine) Reload(keep bool) error { return inspect.Reload(m.core(), keep) }
 
-// TestSketches runs PFSELFTEST, with elements that depend on seed.
+// TestSketches runs the HyperLogLog self-test (PFSELFTEST), with elements that depend on seed.
 func (m *Machine) TestSketches(seed uint64) error {
 	return hll.SelfTest(seed, m.core().Settings().Data.HLLSparse)
 }

@@ -55,7 +55,7 @@ func Limited(item []byte, limit int64, refusal string) []byte {
 	return headroom.Limited(item, limit, 0, refusal)
 }
 
-// LimitedWithTokens is Limited with a second limit: a new token of RAFT ONCE gets OOM if TokenBytes exceeds tokenLimit.
+// LimitedWithTokens is like Limited, but with a second limit: a new token of RAFT ONCE gets OOM if TokenBytes exceeds tokenLimit.
 func LimitedWithTokens(item []byte, limit, tokenLimit int64, refusal string) []byte {
 	return headroom.Limited(item, limit, tokenLimit, refusal)
 }

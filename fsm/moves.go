@@ -72,7 +72,7 @@ var ErrAttemptEnded = moves.ErrAttemptEnded
 // Send returns a Sender for an attempt whose Leave item this machine has applied. The caller must close it.
 func (m *Machine) Send(a Attempt) (*Sender, error) { return moves.Send(m.core(), a) }
 
-// SendSalvaged is like Send for a machine that no longer belongs to a group, and will apply no more entries. The result end
+// SendSalvaged is like Send, but for a machine that no longer belongs to a group, and will apply no more entries. The result end
 // holds the key count and the clock for the receipt.
 func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
 	return moves.SendSalvaged(m.core(), a)

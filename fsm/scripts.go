@@ -18,7 +18,7 @@ func (m *Machine) ServeScripts(h ScriptHooks) { scripts.Of(m.core()).Serve(h) }
 // ForScript wraps the item of a command that runs a script, so that the script runs with the permissions of a user.
 func ForScript(user string, item []byte) []byte { return scripts.ForScript(user, item) }
 
-// DraftScript is ForScript for an item that is not encoded yet.
+// DraftScript is like ForScript, but for an item that is not encoded yet.
 func DraftScript(user string, item logitem.Draft) logitem.Draft {
 	return scripts.DraftScript(user, item)
 }

@@ -15,7 +15,7 @@ func NewTokenFor(name []byte, user string, identity uint64) Token {
 	return tokens.NewToken(name, user, identity)
 }
 
-// NewToken is NewTokenFor for a user with the identity 0, such as the default user.
+// NewToken is like NewTokenFor, but for a user with the identity 0, such as the default user.
 func NewToken(name []byte, user string) Token { return tokens.NewToken(name, user, 0) }
 
 // ParseToken returns the Token whose bytes are b. ok is false if they are invalid.

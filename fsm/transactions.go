@@ -12,7 +12,7 @@ func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte 
 	return transactions.Transaction(author, watched, items)
 }
 
-// DraftTransaction is Transaction for items that are not encoded yet.
+// DraftTransaction is like Transaction, but for items that are not encoded yet.
 func DraftTransaction(author *logitem.Origin, watched []byte, items []logitem.Draft) logitem.Draft {
 	return transactions.DraftTransaction(author, watched, items)
 }

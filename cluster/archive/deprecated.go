@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// Prune is PruneOn for the system's files.
+// Prune is like PruneOn, but for the system's files.
 //
 // Deprecated: Use [PruneOn].
 func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {

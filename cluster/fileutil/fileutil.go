@@ -14,7 +14,7 @@ import (
 	"os"
 )
 
-// WriteFile is Disk.WriteFile for the system's files.
+// WriteFile is like Disk.WriteFile, but for the system's files.
 func WriteFile(path string, content []byte) error { return Disk{}.WriteFile(path, content) }
 
 // Exists reports whether there is a file or directory at path.

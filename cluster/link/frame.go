@@ -11,7 +11,7 @@ import (
 const (
 	// frameHeaderSize is the size of length (uint32), number (uint64), kind (uint8) and group (uint16), all big-endian.
 	frameHeaderSize = 4 + minFrameLength
-	// minFrameLength is the length of a frame without a body. The length does not count itself.
+	// minFrameLength is the value of the length field in a frame with no body. The field counts the bytes that follow it.
 	minFrameLength = 8 + 1 + 2
 
 	// writeSize is the size in bytes up to which small frames are combined into one write.

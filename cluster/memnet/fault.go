@@ -18,8 +18,8 @@ type Fault struct {
 	// Cut drops every packet. Dials and data are sent again at intervals that double, so they arrive some time after the fault has
 	// ended, even if the sender has closed the connection by then.
 	Cut bool
-	// MaxWrite is Cut for writes of more than this many bytes, and for the data after them, as on a path with a small MTU. 0 means
-	// no limit.
+	// MaxWrite is like Cut, but only for writes of more than this many bytes, and for the data after them, as on a path with a small MTU. 0
+	// means no limit.
 	MaxWrite int
 	// Stall holds data back. It arrives as soon as the fault ends. Dials succeed.
 	Stall bool

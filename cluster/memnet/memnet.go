@@ -46,13 +46,13 @@ type Network struct {
 // New returns a network without listeners, with a Latency of half a millisecond.
 func New() *Network { return &Network{Latency: defaultLatency} }
 
-// Listen is like net.ListenConfig.Listen for TCP. With port 0 it chooses a free port. Without a host, or with an unspecified address,
+// Listen is like net.ListenConfig.Listen, but for TCP. With port 0 it chooses a free port. Without a host, or with an unspecified address,
 // it listens on all addresses; the networks "tcp4" and "tcp6" restrict that to one family.
 func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {
 	return n.listen(n.Host(""), network, addr)
 }
 
-// DialContext is like net.Dialer.DialContext for TCP. The connection comes from the loopback address.
+// DialContext is like net.Dialer.DialContext, but for TCP. The connection comes from the loopback address.
 func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	return n.dial(ctx, n.Host(""), network, addr)
 }

@@ -2,7 +2,7 @@ package storage
 
 import "github.com/redraftdb/redraft/cluster/fileutil"
 
-// OpenStable is OpenStableOn for the system's files.
+// OpenStable is like OpenStableOn, but for the system's files.
 //
 // Deprecated: Use [OpenStableOn].
 func OpenStable(dir string, fatal func(error)) (*Stable, error) {

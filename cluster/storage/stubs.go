@@ -20,7 +20,7 @@ const stubBytes = 32 << 10
 // stubMark is in the Extensions of a stub.
 var stubMark = []byte("stub")
 
-// GetLogOrStub is GetLog, but it may return a stub instead of reading the disk.
+// GetLogOrStub is like GetLog, but it may return a stub instead of reading the disk.
 func (l *Log) GetLogOrStub(index uint64, e *raft.Log) error {
 	if index > l.async.durable.Load() {
 		return l.GetLog(index, e)

@@ -52,7 +52,7 @@ func detach() error {
 // directory and all ports are open. After that, the start counts as a success, because a node may wait for other nodes indefinitely.
 const startTimeout = 3 * time.Second
 
-// notify is cli.Env.Notify for the signals of this process.
+// notify is the cli.Env.Notify function for the signals of this process.
 func notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 	signal.Notify(c, signals...)
 	return func() { signal.Stop(c) }

@@ -57,7 +57,7 @@ func (u *User) Check(spec *command.Spec, args [][]byte) Decision {
 	return u.CheckAt(firstDatabase(), spec, args)
 }
 
-// CheckAt is like Check for a command in any database.
+// CheckAt is like Check, but for a command in any database.
 func (u *User) CheckAt(place Place, spec *command.Spec, args [][]byte) Decision {
 	return u.check(&invocation{spec: spec, args: args, place: place, budget: Unlimited})
 }
@@ -256,7 +256,7 @@ type Script struct {
 	IgnoresFilters bool
 }
 
-// Check is like Users.CheckScript for any database and wording.
+// Check is like Users.CheckScript, but for any database and wording.
 func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, budget *Budget) (v Decision, problem string) {
 	u := l.Named(s.User)
 	if u == nil {

@@ -133,7 +133,7 @@ func (n Notation) beyondSummary(s *selector) (words []string) {
 	return words
 }
 
-// lowerASCII is strings.ToLower for a text that need not be UTF-8.
+// lowerASCII is like strings.ToLower, but for a text that need not be UTF-8.
 func lowerASCII(text string) string {
 	b := []byte(text)
 	for i, c := range b {

@@ -183,7 +183,7 @@ var (
 	errTrailing = errors.New("something follows the JSON value")
 )
 
-// decodeStrictly is json.Unmarshal, except that an unknown field is an error.
+// decodeStrictly is like json.Unmarshal, except that an unknown field is an error.
 func decodeStrictly(b []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()

@@ -111,7 +111,7 @@ func (r *Renames) translate(args [][]byte) [][]byte {
 	return nil
 }
 
-// Named is like Table.Named for a full name that a client has sent.
+// Named is like Table.Named, but for a full name that a client has sent.
 func (r *Renames) Named(table *Table, full string) *Spec {
 	name, _, _ := strings.Cut(full, "|")
 	if real := r.Translate([][]byte{[]byte(name)}); real != nil {

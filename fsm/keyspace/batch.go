@@ -46,7 +46,7 @@ func (b *Batch) Close() (file, access []byte, err error) {
 
 var errBatch = errors.New("it is not a batch of keys of these slots")
 
-// ReadBatch is like LoadBatch for a batch without module values.
+// ReadBatch is like LoadBatch, but for a batch without module values.
 func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Limits) (keys int, err error) {
 	return db.LoadBatch(file, access, allowed, ReadOptions{Limits: limits}, func([]byte) {})
 }

@@ -179,7 +179,7 @@ func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint
 	return cmp.Or(db.scanBelow(end, cursor, count, visit), uint64(end)<<32)
 }
 
-// scanBelow is like Scan for the slots below end.
+// scanBelow is like Scan, but for the slots below end.
 func (db *Database) scanBelow(end int, cursor uint64, count int, visit func(Ref)) uint64 {
 	from := uint32(cursor)
 	for s := int(cursor >> 32); s < min(end, len(db.slots)); s, from = s+1, 0 {
@@ -206,7 +206,7 @@ func (db *Database) scanBelow(end int, cursor uint64, count int, visit func(Ref)
 	return 0
 }
 
-// SlotLen is like Len for the keys of one hash slot.
+// SlotLen is like Len, but for the keys of one hash slot.
 func (db *Database) SlotLen(slot uint16) int {
 	if db.hides(int(slot)) {
 		return 0
@@ -214,7 +214,7 @@ func (db *Database) SlotLen(slot uint16) int {
 	return db.StoredIn(int(slot))
 }
 
-// ScanSlot is like Scan for the keys of one hash slot. Pass 0 as from in the first call, and the previous call's next in each
+// ScanSlot is like Scan, but for the keys of one hash slot. Pass 0 as from in the first call, and the previous call's next in each
 // later call, until more is false.
 func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.hides(int(slot)) {
@@ -223,7 +223,7 @@ func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref
 	return db.scanStored(int(slot), from, count, visit)
 }
 
-// scanStored is like ScanSlot for a slot that may be hidden.
+// scanStored is like ScanSlot, but for a slot that may be hidden.
 func (db *Database) scanStored(slot int, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.StoredIn(slot) == 0 {
 		return 0, false

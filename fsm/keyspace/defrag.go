@@ -46,7 +46,7 @@ func (db *Database) Defragment(limit int) {
 	}
 }
 
-// Compact is like Defragment for a caller that is idle. It reports whether it should be called again soon: after many
+// Compact is like Defragment, but for a caller that is idle. It reports whether it should be called again soon: after many
 // deletions, one pass over all keys is due. More passes would not help, although the database may still be Fragmented.
 func (db *Database) Compact(limit int) (more bool) {
 	if !db.Fragmented() || len(db.slots) == 0 {

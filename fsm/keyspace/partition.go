@@ -111,7 +111,7 @@ func (db *Database) HiddenSlots() *slots.Set {
 	return &db.partition.hidden
 }
 
-// Paused is like Hidden for paused slots.
+// Paused is like Hidden, but for paused slots.
 func (db *Database) Paused(ref Ref) bool { return db.pauses(ref.slot) }
 
 // Stored is like Len, but includes hidden keys.
@@ -224,7 +224,7 @@ func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) 
 	return n
 }
 
-// AddSlotTo is like AddTo for the keys of one slot, even a hidden one. Unlike AddTo, it includes the times at which keys expire.
+// AddSlotTo is like AddTo, but for the keys of one slot, even a hidden one. Unlike AddTo, it includes the times at which keys expire.
 func (db *Database) AddSlotTo(all *Digest, slot int) {
 	db.scanStored(slot, 0, db.keys, func(ref Ref) {
 		keyDigest := db.DigestKey(ref)

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// put makes a copy of v, in encoding enc, the value of key. v may be part of the value that it replaces.
+// put sets key to a copy of v, with encoding enc. v may be part of the value that it replaces.
 func (db *Database) put(key []byte, enc Encoding, v []byte, deadline int64) {
 	ref, found := db.Find(key)
 	if !fits(key, len(v)) {
@@ -19,17 +19,18 @@ func (db *Database) put(key []byte, enc Encoding, v []byte, deadline int64) {
 		return
 	}
 	cell := db.mem.Arena.Alloc(recordSize(len(key), len(v), deadline != 0))
+	// writeHeader returns the part of the record that holds the value.
 	copy(db.recordAt(cell).writeHeader(db.mem.Epoch, enc, 0, key, len(v), deadline), v)
 	db.link(ref, found, key, cell)
 }
 
-// putObject makes v, a []byte or a value.Large, the value of key. It belongs to the database from then on.
+// putObject sets key to v, a []byte or a value.Large, and takes ownership of v.
 func (db *Database) putObject(key []byte, enc Encoding, v any, deadline int64) {
 	ref, found := db.Find(key)
 	db.putAt(ref, found, key, enc, object{value: v}, deadline)
 }
 
-// putAt makes an object the value of key, for which Find returned ref and found.
+// putAt sets key to an object. ref and found are the results of Find for that key.
 func (db *Database) putAt(ref Ref, found bool, key []byte, enc Encoding, o object, deadline int64) {
 	if len(key) > maxInlineKey {
 		o.key = bigcopy.Clone(key)
@@ -40,21 +41,22 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, enc Encoding, o objec
 	if o.key != nil {
 		keyLen = keyInObject
 	}
+	// In place of a value, the record holds the object's index n, which takes 4 bytes after the header.
 	cell := db.mem.Arena.Alloc(recordSize(keyLen, 4, deadline != 0))
 	putUint32(db.recordAt(cell).writeHeader(db.mem.Epoch, enc, flagObject, key, 4, deadline), n)
 	db.link(ref, found, key, cell)
 	db.indexProducers(Ref{ref.position, cell, db.recordAt(cell)})
 }
 
-// An aggregate is a value with elements that a command has made or changed: a value.Hash, List, Set or ZSet. Exactly
-// one of Small and Large is not nil, and becomes the key's value.
+// An aggregate is a value.Hash, List, Set or ZSet that a command has created or changed. Either Small or Large returns the value to store;
+// the other returns nil.
 type aggregate interface {
 	Len() int
 	Small() []byte
 	Large() value.Large
 }
 
-// putAggregate makes an aggregate the value of key, in the encoding small or large. An aggregate without elements deletes
+// putAggregate sets key to an aggregate, with the encoding small or large. An aggregate without elements deletes
 // the key.
 func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding, deadline int64) {
 	ref, found := db.Find(key)
@@ -75,18 +77,19 @@ func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding,
 
 // overwrite changes a record in place, if no view sees it and the new value needs a cell of the same size. It reports
 // whether it did.
-func (db *Database) overwrite(ref Ref, enc Encoding, v []byte, at int64) bool {
+func (db *Database) overwrite(ref Ref, enc Encoding, v []byte, deadline int64) bool {
 	r := ref.record
-	if r.has(flagObject) || r.has(flagDeadline) != (at != 0) || !db.mem.Private(r.born()) ||
+	// The record must hold its value inline, neither gain nor lose a deadline, be invisible to views, and keep its cell size.
+	if r.has(flagObject) || r.has(flagDeadline) != (deadline != 0) || !db.mem.Private(r.born()) ||
 		arena.ClassSize(r.valueAt()+len(v)) != len(r) {
 		return false
 	}
 	copy(r[r.valueAt():], v)
 	r.setEncoding(enc)
 	r.setValueLen(len(v))
-	db.inherit(r, r)
-	if at != r.Deadline() {
-		db.moveDeadline(ref, at)
+	db.inherit(r, r) // update the LRU or LFU word
+	if deadline != r.Deadline() {
+		db.moveDeadline(ref, deadline)
 	}
 	db.indexFields(ref)
 	return true

@@ -12,8 +12,8 @@ import (
 // embstrMax is the length of the longest string whose encoding Redis calls embstr.
 const embstrMax = 44
 
-// TextAt returns the string at ref. If it is stored as an integer, its digits are appended to buf; otherwise the result
-// refers to the database's memory.
+// TextAt returns the string at ref as a value.String, which may be in pages. If it is stored as an integer, its digits are appended to buf;
+// otherwise the result refers to the database's memory.
 func (db *Database) TextAt(ref Ref, buf []byte) value.String {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
@@ -28,10 +28,11 @@ func (v content) text() value.String {
 	return value.String{Flat: v.bytes, Paged: paged}
 }
 
-// StringAt is like TextAt with the result in one slice. It may copy a long string (value.LongString).
+// StringAt is like TextAt, but returns a single []byte. It may copy a long string (value.LongString).
 func (db *Database) StringAt(ref Ref, buf []byte) []byte { return db.TextAt(ref, buf).Bytes() }
 
-// ValueAt returns the string at ref as a value.Value, which needs no room for the digits of an integer. It may copy a long string.
+// ValueAt returns the string at ref as a value.Value. Unlike TextAt, it needs no buffer, because a Value can hold an integer directly. It
+// may copy a long string.
 func (db *Database) ValueAt(ref Ref) value.Value {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
@@ -61,7 +62,7 @@ func (ref Ref) IsRaw() bool { return ref.Encoding() == encodingRaw }
 // bytes that MutableBytes returned.
 func (ref Ref) SetRaw() { ref.setEncoding(encodingRaw) }
 
-// PutString makes a string the value of key, in the encoding that SET chooses: as an integer if it is one.
+// PutString sets key to a string, with the encoding that SET chooses: as an integer if it is one.
 func (db *Database) PutString(key, v []byte, deadline int64) {
 	if n, ok := number.ParseInt(v); ok {
 		db.PutInt(key, n, deadline)
@@ -70,7 +71,7 @@ func (db *Database) PutString(key, v []byte, deadline int64) {
 	db.PutText(key, v, deadline)
 }
 
-// PutText is like PutString for a string that must not be stored as an integer.
+// PutText is like PutString, but never stores the string as an integer.
 func (db *Database) PutText(key, v []byte, deadline int64) {
 	enc := encodingRaw
 	if len(v) <= embstrMax {
@@ -79,18 +80,18 @@ func (db *Database) PutText(key, v []byte, deadline int64) {
 	db.put(key, enc, v, deadline)
 }
 
-// PutInt makes an integer the value of key.
+// PutInt sets key to an integer.
 func (db *Database) PutInt(key []byte, n, deadline int64) {
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(n))
 	db.put(key, encodingInt, b[:], deadline)
 }
 
-// PutRaw makes a string the value of key, with the raw encoding, as needed by commands that change part of a string. v may
+// PutRaw sets key to a string, with the raw encoding, as needed by commands that change part of a string. v may
 // be part of the value that it replaces.
 func (db *Database) PutRaw(key, v []byte, deadline int64) { db.put(key, encodingRaw, v, deadline) }
 
-// PutRawOwned is like PutRaw for a v that belongs to the database from then on.
+// PutRawOwned is like PutRaw, but takes ownership of v.
 func (db *Database) PutRawOwned(key, v []byte, deadline int64) {
 	if fits(key, len(v)) {
 		db.PutRaw(key, v, deadline)
@@ -121,6 +122,7 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	}
 	end := offset + len(v)
 	canGrow := ref.has(flagObject) && end < value.LongString
+	// Give up if the string has to grow but cannot, or if v itself is a long string.
 	if end > len(b) && !canGrow || len(v) >= value.LongString {
 		return false
 	}
@@ -132,7 +134,7 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	return true
 }
 
-// splicePages is like Splice for a string that may be in pages.
+// splicePages is like Splice, but for a string that may be in pages.
 func (db *Database) splicePages(ref Ref, offset int, v []byte) bool {
 	p := db.objects.load(ref.record).text().Paged
 	if p == nil || !db.mem.Private(ref.born()) {
@@ -162,7 +164,7 @@ func writeString(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 // encoding is the one that SET chooses.
 func readString(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	v, form, err := rd.String()
-	if len(v) > 1<<20 { // a copy could take more memory than the node needed to store the value
+	if len(v) > 1<<20 { // let the database keep v itself: copying a large value would briefly double its memory
 		db.Offer(v)
 		defer db.Offer(nil)
 	}

@@ -39,7 +39,7 @@ func (db *Database) Freeze() *View {
 	}
 }
 
-// FreezeVisible is like Freeze for a view without the hidden slots.
+// FreezeVisible is like Freeze, but for a view without the hidden slots.
 func (db *Database) FreezeVisible() *View {
 	v := db.Freeze()
 	if db.partition != nil {

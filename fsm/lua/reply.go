@@ -39,7 +39,7 @@ func (e *Engine) countReplyElement(steps, bytes int) bool {
 	return e.steps >= e.checkpoint || e.mayContinue()
 }
 
-// countReplyString is like countReplyElement for a string. A reply may contain the same string many times.
+// countReplyString is like countReplyElement, but for a string. A reply may contain the same string many times.
 func (e *Engine) countReplyString(s string) bool {
 	if !e.limits.CountAll {
 		return e.countReplyElement(0, 0)

@@ -104,7 +104,7 @@ func setsA(op int) bool {
 	return true
 }
 
-// variableSetBy is like variableOf for the instruction that has set the register.
+// variableSetBy is like variableOf, but for the instruction that has set the register.
 func (e *Engine) variableSetBy(L *lua.LState, fn *lua.LFunction, pc int, inst uint32) string {
 	key := func(at uint32) (string, bool) {
 		if int(at) >= len(fn.Proto.Constants) {

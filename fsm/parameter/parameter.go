@@ -164,7 +164,7 @@ func (s *Spec) LevelOf(value string) uint64 {
 // Normalize returns the canonical form of a value, or an error with the wording of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }
 
-// Update is like Normalize for a parameter that currently has a value, which is passed as old. The two differ only for Partial
+// Update is like Normalize, but for a parameter that currently has a value, which is passed as old. The two differ only for Partial
 // parameters and those with Derive.
 func (s *Spec) Update(old, value string) (string, error) {
 	value, err := s.Parse(old, value)

@@ -32,7 +32,7 @@ func ClaimPorts(count int) (first int, release func(), err error) {
 	return 0, nil, fmt.Errorf("found no %d free ports between %d and %d", count, firstPort, lastPort)
 }
 
-// FreePorts is like ClaimPorts for the duration of a test.
+// FreePorts is like ClaimPorts, but for the duration of a test.
 func FreePorts(t testing.TB, count int) (first int) {
 	t.Helper()
 	first, release, err := ClaimPorts(count)

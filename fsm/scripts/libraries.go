@@ -155,7 +155,7 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 	return updated, l, err
 }
 
-// Reload is like Load for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
+// Reload is like Load, but for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
 //
 // The names of functions can be the result of a calculation, and some calculations give different results since feature level 2.
 // So a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8

@@ -157,7 +157,7 @@ func (s *Set) Finish(id string) Whole {
 	return Whole{Data: u.data, Checksum: u.checksum, Shared: u.views > 0}
 }
 
-// Take is like Finish for a caller that only reads the bytes.
+// Take is like Finish, but for a caller that only reads the bytes.
 func (s *Set) Take(id string) []byte { return s.Finish(id).Data }
 
 // Drop removes an upload, if it exists.

@@ -30,7 +30,7 @@ func (op BitOp) Combine(sources [][]byte) []byte {
 	return op.CombineStrings(all)
 }
 
-// CombineStrings is like Combine for strings in either form.
+// CombineStrings is like Combine, but for strings in either form.
 func (op BitOp) CombineStrings(sources []String) []byte {
 	longest := 0
 	shortest := sources[0].Len()
@@ -77,7 +77,7 @@ func (op BitOp) fold(out []byte, sources []String) {
 	}
 }
 
-// combineString is like combineInto for the bytes that both out and s have.
+// combineString is like combineInto, but for the bytes that both out and s have.
 func (op BitOp) combineString(out []byte, s String) {
 	for piece := range s.Pieces(0, min(len(out), s.Len())) {
 		op.combineInto(out[:len(piece)], piece)

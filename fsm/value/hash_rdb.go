@@ -26,7 +26,7 @@ func readPairs(r *snapshot.Reader) (listpack.Listpack, error) {
 	return pack, nil
 }
 
-// decodeFields is like DecodeHash for the types that came after version 10. A small hash keeps the order of the file.
+// decodeFields is like DecodeHash, but for the types that came after version 10. A small hash keeps the order of the file.
 // Fields that have expired are kept. A deadline after MaxDeadline, which is in the year 4199, becomes MaxDeadline.
 func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {
 	b := hashBuilder{h: NewHash(m), limits: limits, names: map[string]bool{}}
@@ -123,7 +123,7 @@ func EncodeExpiringPack(w *snapshot.Writer, key []byte, pack listpack.Listpack) 
 	return true
 }
 
-// EncodeKey is like EncodeExpiringPack for the large form. It may be called on a view, with the view's cells.
+// EncodeKey is like EncodeExpiringPack, but for the large form. It may be called on a view, with the view's cells.
 func (t *ExpiringDict) EncodeKey(w *snapshot.Writer, key []byte, cells Cells) bool {
 	h := snapshot.ExpiringHash{Fields: t.Len(), Deadlines: t.deadlines.Len()}
 	if h.Deadlines == 0 {

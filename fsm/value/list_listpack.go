@@ -45,7 +45,7 @@ func (l *List) convertToQuicklist() {
 	l.convertIfSmall()
 }
 
-// PushAll is like Push for several elements. It chooses the encoding once for all of them.
+// PushAll is like Push, but for several elements. It chooses the encoding once for all of them.
 func (l *List) PushAll(elements [][]byte, front bool) {
 	l.Reserve(elements...)
 	if l.isListpack {

@@ -50,7 +50,8 @@ func DecodeList(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ListLimit
 	return l, err
 }
 
-// DecodeForeignList is like DecodeList for a DUMP payload, or a file from another server. The list gets the encoding that Redis gives it.
+// DecodeForeignList is like DecodeList, but for a DUMP payload, or a file from another server. The list gets the encoding that Redis gives
+// it.
 func DecodeForeignList(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ListLimits) (List, error) {
 	l, err := DecodeList(r, t, m, limits)
 	if l.isListpack {

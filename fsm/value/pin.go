@@ -90,7 +90,7 @@ func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) 
 	return len(p.kept) > 0
 }
 
-// Freeze is like Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next
+// Freeze is like Pin, but for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next
 // view may begin only after Release has returned false.
 func (m *Memory) Freeze() arena.Reader {
 	if m.only != nil {
@@ -100,7 +100,7 @@ func (m *Memory) Freeze() arena.Reader {
 	return m.Arena.Frozen()
 }
 
-// Release is like Unpin for the view that Freeze has begun.
+// Release is like Unpin, but for the view that Freeze has begun.
 func (m *Memory) Release(limit int) (more bool) {
 	if m.only != nil && m.Unpin(m.only, limit, nil) {
 		m.Retired = m.Retired[:max(0, len(m.Retired)-max(0, limit))]

@@ -46,7 +46,7 @@ func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, 
 	return d.decode(r, t)
 }
 
-// DecodeForeignSet is like DecodeSet for a DUMP payload, or a file from another server. With limits.Listpack, the set gets the form
+// DecodeForeignSet is like DecodeSet, but for a DUMP payload, or a file from another server. With limits.Listpack, the set gets the form
 // that Redis 8.6 gives it. Otherwise all sets except an Intset are large.
 func DecodeForeignSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int, limits SetLimits) (Set, error) {
 	d := setDecoder{set: Set{m: m, limit: limit, packLimits: limits}, converts: limits.Listpack}

@@ -22,7 +22,7 @@ type ZSetLimits struct {
 //
 // Members are sorted by score and, where scores are equal, by their bytes. A rank is a position in this order, starting at 0.
 //
-// As with Hash, the caller must store Small or Large after a change.
+// As with Hash, after a change the caller must write the result of Small or Large back to the keyspace.
 type ZSet struct {
 	m      *Memory
 	pack   listpack.Listpack // nil in the large form
@@ -30,8 +30,8 @@ type ZSet struct {
 	short  bool // see UseShortScores
 }
 
-// UseShortScores says whether Set writes scores into a listpack with number.AppendShortest, or with 17 digits, which is the default.
-// The choice is not stored with the value. A listpack may have texts of both kinds.
+// UseShortScores sets the format in which Set writes scores into a listpack: number.AppendShortest if short is true, otherwise 17 digits
+// (the default). The choice is not stored with the value. A listpack may mix both formats.
 func (z *ZSet) UseShortScores(short bool) { z.short = short }
 
 // NewZSet returns an empty small sorted set.
@@ -87,13 +87,13 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 }
 
 // Set sets the score of a member and reports whether the member is new. The score must not be NaN. Set copies the
-// member, which may point into the sorted set as it was before its first change.
+// member, which may alias the bytes that this ZSet was created from, but not bytes returned after a change.
 func (z *ZSet) Set(member []byte, score float64, limits ZSetLimits) (added bool) {
 	if z.sorted == nil {
 		e, found := z.pack.Find(member, 1)
 		switch {
 		case found:
-			return z.move(e, member, score)
+			return z.rescore(e, member, score) // always false
 		case z.Len() < limits.Entries && len(member) <= limits.Value && z.pack.Fits(listpack.Room(member)+scoreRoom):
 			z.insert(member, score)
 			return true
@@ -157,8 +157,8 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 	return rank, ok
 }
 
-// Find returns the range of ranks whose members lie in an interval; it is empty if from equals to. For an interval
-// by name all scores must be equal. If they are not, the result is meaningless but the same on all nodes.
+// Find returns the range of ranks whose members lie in an interval; it is empty if from equals to. For a lexicographic interval (BYLEX),
+// all scores must be equal. If they are not, the result is meaningless but the same on all nodes.
 func (z *ZSet) Find(in Interval) (from, to int) {
 	if z.sorted != nil {
 		return z.sorted.Find(z.m, in)
@@ -227,7 +227,8 @@ func (z *ZSet) Each(visit func(member Value, score float64) bool) { z.Range(0, z
 
 // Scan calls visit for about count members and the text of their scores, beginning at a cursor, and returns the next
 // cursor. Cursor 0 starts an iteration, and a result of 0 ends it. A small sorted set is always visited completely,
-// whatever the cursor is. Its scores have the text stored in the listpack, with all digits of integers.
+// whatever the cursor is. Its scores are returned exactly as stored in the listpack, so a large integral score is written in full, without
+// an exponent.
 func (z *ZSet) Scan(cursor uint32, count int, visit func(member, score Value)) (next uint32) {
 	if z.sorted != nil {
 		return z.sorted.Scan(z.m, cursor, count, func(member []byte, score float64) {
@@ -242,7 +243,7 @@ func (z *ZSet) Scan(cursor uint32, count int, visit func(member, score Value)) (
 	return 0
 }
 
-// scoreRoom is the maximum number of bytes that an element with a score takes.
+// scoreRoom is the maximum size of a score's listpack element: 24 bytes of text and 10 of overhead.
 const scoreRoom = 24 + 10
 
 // scoreIn returns the score in an element of a listpack.
@@ -254,8 +255,8 @@ func scoreIn(e listpack.Element) float64 {
 	return f
 }
 
-// appendScore appends the text of a score as a listpack contains it. Integral scores up to the same limit as in Redis
-// have the text of an integer, so -0 becomes 0.
+// appendScore appends the text of a score as a listpack contains it. As in Redis, an integral score within ±2^62 is written as an integer,
+// so -0 becomes 0.
 func (z *ZSet) appendScore(dst []byte, score float64) []byte {
 	const maxInteger = 1 << 62
 	if score >= -maxInteger && score <= maxInteger && score == math.Trunc(score) {
@@ -269,24 +270,24 @@ func (z *ZSet) appendScore(dst []byte, score float64) []byte {
 
 // insert adds a new member to a small sorted set.
 func (z *ZSet) insert(member []byte, score float64) {
-	var number [25]byte
+	var scoreBuf [25]byte
 	var digits [20]byte
-	text := z.appendScore(number[:0], score)
-	room := z.m.nextScratch(z.pack, len(z.pack)+len(member)+scoreRoom)
+	text := z.appendScore(scoreBuf[:0], score)
+	scratch := z.m.nextScratch(z.pack, len(z.pack)+len(member)+scoreRoom)
 	for e, ok := z.pack.First(); ok; {
 		next, _ := z.pack.Next(e)
 		other := scoreIn(next)
 		if score < other || score == other && bytes.Compare(member, e.Bytes(digits[:])) < 0 {
-			z.setPack(z.pack.Insert(room, e.Offset, member, text))
+			z.setPack(z.pack.Insert(scratch, e.Offset, member, text))
 			return
 		}
 		e, ok = z.pack.Next(next)
 	}
-	z.setPack(z.pack.Append(room, member, text))
+	z.setPack(z.pack.Append(scratch, member, text))
 }
 
-// move changes the score of the member at e in a small sorted set.
-func (z *ZSet) move(e listpack.Element, member []byte, score float64) (added bool) {
+// rescore changes the score of the member at e in a small sorted set. It returns false, because no member is added.
+func (z *ZSet) rescore(e listpack.Element, member []byte, score float64) (added bool) {
 	if scoreIn(z.pack.At(e.End)) != score {
 		z.remove(e, 1)
 		z.insert(member, score)
@@ -299,7 +300,7 @@ func (z *ZSet) remove(e listpack.Element, n int) {
 	z.setPack(z.pack.Delete(z.m.nextScratch(z.pack, len(z.pack)), e.Offset, 2*n))
 }
 
-// setPack makes a listpack that was built in Memory.nextScratch the contents of the sorted set.
+// setPack replaces the contents of the sorted set with pack, which must have been built in Memory.nextScratch.
 func (z *ZSet) setPack(pack listpack.Listpack) {
 	z.m.setScratch(pack)
 	z.pack = pack

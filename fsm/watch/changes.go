@@ -56,7 +56,7 @@ func (c *Changes) KeyChanged(index, seed uint64, db int, name []byte) {
 	c.add(index, change(hashOf(seed, db, name))+keyChanged)
 }
 
-// KeyExpired is like KeyChanged for a key that is deleted because it has expired.
+// KeyExpired is like KeyChanged, but for a key that is deleted because it has expired.
 func (c *Changes) KeyExpired(index, seed uint64, db int, name []byte) {
 	c.add(index, change(hashOf(seed, db, name))+keyExpired)
 }

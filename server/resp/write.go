@@ -50,7 +50,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.write(p)
 }
 
-// write is Write without the check for an earlier CloseError.
+// write is like Write, but without the check for an earlier CloseError.
 func (c *Conn) write(p []byte) (int, error) {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()

@@ -57,13 +57,14 @@ func (h *Histogram) Snapshot() *Distribution {
 	return d
 }
 
-// Cumulative returns pairs for LATENCY HISTOGRAM: a duration in µs, and how many were that long or shorter. Each duration is
-// about twice the one before. Those without additional counts are left out.
+// Cumulative returns pairs for LATENCY HISTOGRAM: an upper bound in µs, and the number of samples up to it. Each bound is about twice the
+// previous one. A bound is omitted if it adds no samples.
 func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	return func(yield func(micros int64, count uint64) bool) {
 		var sum, shown uint64
 		next := 0 // the first bucket that is not in sum yet
 		for power := firstPower; shown < d.Total; power++ {
+			// Add the buckets up to and including end, the bucket for this power of two.
 			for end := (power-subBucketBits)*subBuckets + subBuckets; next <= end && next < histogramSize; next++ {
 				sum += d.counts[next]
 			}
@@ -77,9 +78,9 @@ func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	}
 }
 
-// AtMost returns how many durations were ns or less. It may leave out those within 1 % of ns. ns must be below 1 s.
-func (d *Distribution) AtMost(ns int64) (count uint64) {
-	for _, n := range d.counts[:bucketOf(ns+1)] {
+// AtMost returns the number of durations of at most limit nanoseconds. It may leave out those within 1 % of limit, which must be below 1 s.
+func (d *Distribution) AtMost(limit int64) (count uint64) {
+	for _, n := range d.counts[:bucketOf(limit+1)] {
 		count += n
 	}
 	return count

@@ -149,7 +149,7 @@ func DecodeStatus(b []byte) (NodeStatus, error) {
 	return s, nil
 }
 
-// DecodeMemberStatus is DecodeStatus for an answer that counts only if it comes from a recognized member.
+// DecodeMemberStatus is like DecodeStatus, but for an answer that counts only if it comes from a recognized member.
 func DecodeMemberStatus(b []byte) (NodeStatus, error) {
 	s, err := DecodeStatus(b)
 	if s.IsFenced {

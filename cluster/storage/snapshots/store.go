@@ -225,7 +225,7 @@ func (s *Store) RemoveOld(index uint64) error {
 	return s.removeBefore(index)
 }
 
-// removeBefore is RemoveOld for a caller that holds completing. There may be several snapshots at the same index.
+// removeBefore is like RemoveOld, but for a caller that holds completing. There may be several snapshots at the same index.
 func (s *Store) removeBefore(index uint64) error {
 	all, err := list(filepath.Dir(s.dir)) // the newest first
 	kept := slices.IndexFunc(all, func(one listed) bool { return one.index == index && !s.damaged[one.name] })

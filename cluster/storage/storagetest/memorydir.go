@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// MemoryDir is like t.TempDir, but the directory is in memory if there is room. Simulated time stands still during a sync, so the waits of
-// all nodes for a disk would add up. With REDRAFT_NIGHTLY=1 the directory is always on disk.
+// MemoryDir is like t.TempDir, but the directory is in memory if there is room. Simulated time stands still during an fsync, so on a real
+// disk the nodes' fsyncs would run one after another and slow the test down. With REDRAFT_NIGHTLY=1 the directory is always on disk.
 func MemoryDir(t testing.TB) string {
 	const memory, room = "/dev/shm", 4 << 30
 	free, _, err := fileutil.Disk{}.Space(memory)

@@ -51,7 +51,7 @@ type awaitedReply struct {
 	endsBatch   bool // it is the last reply of a batch; unless it ends a command, it answers WAIT
 }
 
-// run is Run for valid options.
+// run is like Run, but for valid options.
 func run(o Options) (*Result, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -32,11 +32,11 @@ type keyModel struct {
 	minLifetime func(d time.Duration) time.Duration
 }
 
-// normalClocks is keyModel.minLifetime for runs that leave the clocks alone. Timestamps deviate by at most a tenth. A command may have to
-// wait before it gets its timestamp, but not afterwards. The 20 ms allow for rounding.
+// normalClocks is the value of keyModel.minLifetime for runs that leave the clocks alone. Timestamps deviate by at most a tenth. A command
+// may have to wait before it gets its timestamp, but not afterwards. The 20 ms allow for rounding.
 func normalClocks(d time.Duration) time.Duration { return max(0, d-d/10-20*time.Millisecond) }
 
-// changedClocks is keyModel.minLifetime for runs that set the clocks.
+// changedClocks is the value of keyModel.minLifetime for runs that set the clocks.
 func changedClocks(time.Duration) time.Duration { return 0 }
 
 // model converts keyModel to a Porcupine model.

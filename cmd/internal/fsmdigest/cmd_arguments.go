@@ -75,7 +75,7 @@ func (w *world) plainArgument(a *usage.Argument) string {
 	return ""
 }
 
-// streamArgument is plainArgument for the commands on streams.
+// streamArgument is like plainArgument, but for the commands on streams.
 func (w *world) streamArgument(a *usage.Argument) string {
 	switch a.Name {
 	case "group", "groupname":
@@ -94,7 +94,7 @@ func (w *world) streamArgument(a *usage.Argument) string {
 	return ""
 }
 
-// moduleArgument is plainArgument for the commands on JSON documents, Bloom filters and search indexes.
+// moduleArgument is like plainArgument, but for the commands on JSON documents, Bloom filters and search indexes.
 func (w *world) moduleArgument(spec *command.Spec, a *usage.Argument) string {
 	switch a.Name {
 	case "path":

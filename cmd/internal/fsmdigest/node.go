@@ -79,7 +79,7 @@ func (n *node) propose(item []byte) string {
 	return n.apply(n.limit(item))
 }
 
-// apply is propose for an item that needs no check and no further wrapping.
+// apply is like propose, but for an item that needs no check and no further wrapping.
 func (n *node) apply(item []byte) string {
 	out := n.newSink()
 	n.applyEntry([][]byte{item}, []any{out})

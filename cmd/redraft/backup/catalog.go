@@ -183,7 +183,7 @@ func (f *finder) add(path string, named bool) error {
 	return nil
 }
 
-// addBackup is add for an RDB file.
+// addBackup is like add, but for an RDB file.
 func (f *finder) addBackup(path string, named bool) error {
 	info, err := ReadInfo(path)
 	if info.exported {

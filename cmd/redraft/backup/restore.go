@@ -70,7 +70,7 @@ func (r *Replay) Run(ctx context.Context) (Result, error) {
 	return r.run(ctx)
 }
 
-// run is Run without the warnings about the catalog.
+// run is like Run, but without the warnings about the catalog.
 func (r *Replay) run(ctx context.Context) (Result, error) {
 	files := r.Catalog.groups[r.Target.Group]
 	if files == nil {

@@ -132,7 +132,7 @@ func (all groupSnapshots) root() *groupSnapshot {
 	return nil
 }
 
-// openSpread is Open for a sharded cluster. The size is an upper bound.
+// openSpread is like Open, but for a sharded cluster. The size is an upper bound.
 func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser, int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	all, err := s.collect(ctx)

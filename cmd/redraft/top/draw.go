@@ -46,7 +46,7 @@ func fit(text string, width int) string {
 	return text + strings.Repeat(" ", max(0, width-ansi.StringWidth(text)))
 }
 
-// fitRight is fit with the spaces on the left.
+// fitRight is like fit, but with the spaces on the left.
 func fitRight(text string, width int) string {
 	return fit(strings.Repeat(" ", max(0, width-ansi.StringWidth(text)))+text, width)
 }

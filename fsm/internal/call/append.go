@@ -2,8 +2,8 @@ package call
 
 import "slices"
 
-// Append is append for a slice that may get millions of elements. It copies a large slice in pieces, so that the goroutine can be
-// preempted between them (see package bigcopy). It also copies less often than append does.
+// Append is like the built-in append, but for a slice that may get millions of elements. It copies a large slice in pieces, so that the
+// goroutine can be preempted between them (see package bigcopy). It also copies less often than append does.
 func Append[T any](s []T, v T) []T {
 	if len(s) == cap(s) && len(s) >= appendPiece {
 		s = doubled(s)

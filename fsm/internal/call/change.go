@@ -19,7 +19,7 @@ func (ctx *Context) Touched(key []byte) {
 	ctx.TouchedIn(ctx.DBNumber, key)
 }
 
-// TouchedN is Touched for a command that Redis counts as n changes to the key. If n is 0, the key still counts as written.
+// TouchedN is like Touched, but for a command that Redis counts as n changes to the key. If n is 0, the key still counts as written.
 func (ctx *Context) TouchedN(key []byte, n int) {
 	ctx.Touched(key)
 	ctx.Result.Changes += uint64(n) - 1
@@ -34,7 +34,7 @@ func (ctx *Context) TouchedNCompat(key []byte, n int) {
 	}
 }
 
-// TouchedIn is Touched for a key of any database. INFO does not count the change.
+// TouchedIn is like Touched, but for a key of any database. INFO does not count the change.
 func (ctx *Context) TouchedIn(number int, key []byte) { ctx.changed(number, key, Written) }
 
 func (ctx *Context) changed(number int, key []byte, how Change) {

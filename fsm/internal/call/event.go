@@ -30,7 +30,7 @@ func (ctx *Context) Event(class EventClass, event string, key []byte) {
 	ctx.Host.Event(class, event, ctx.DBNumber, key)
 }
 
-// EventIn is Event for a key of any database.
+// EventIn is like Event, but for a key of any database.
 func (ctx *Context) EventIn(number int, class EventClass, event string, key []byte) {
 	ctx.Host.Event(class, event, number, key)
 }
@@ -57,7 +57,7 @@ func (ctx *Context) OldValueAt(db *keyspace.Database, ref keyspace.Ref) OldValue
 	return OldValue{true, db.TypeName(ref)}
 }
 
-// OldValueOf is OldValueAt for a key that the handler does not look up.
+// OldValueOf is like OldValueAt, but for a key that the handler does not look up.
 func (ctx *Context) OldValueOf(key []byte) OldValue {
 	if !ctx.State.Observed {
 		return OldValue{}
@@ -73,7 +73,7 @@ func (ctx *Context) Overwritten(key []byte, old OldValue) {
 	}
 }
 
-// OverwrittenIn is Overwritten for a key of any database.
+// OverwrittenIn is like Overwritten, but for a key of any database.
 func (ctx *Context) OverwrittenIn(number int, key []byte, old OldValue) {
 	if !old.exists {
 		return

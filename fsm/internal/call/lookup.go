@@ -25,7 +25,7 @@ func (ctx *Context) Lookup(key []byte) (keyspace.Ref, bool) {
 	return ref, ok
 }
 
-// LookupNoTouch is Lookup without updating the access time. It is for commands such as TTL, which ask about a key but do not use
+// LookupNoTouch is like Lookup, but without updating the access time. It is for commands such as TTL, which ask about a key but do not use
 // its value.
 func (ctx *Context) LookupNoTouch(key []byte) (keyspace.Ref, bool) {
 	ref, ok := ctx.DB.Find(key)
@@ -80,7 +80,7 @@ func (ctx *Context) LookupWrite(key []byte) (keyspace.Ref, bool) {
 	return ctx.LookupWriteIn(ctx.DBNumber, key)
 }
 
-// LookupWriteIn is LookupWrite in any database.
+// LookupWriteIn is like LookupWrite, but in any database.
 func (ctx *Context) LookupWriteIn(number int, key []byte) (keyspace.Ref, bool) {
 	db := ctx.State.Databases[number]
 	ref, ok := db.Find(key)
@@ -108,7 +108,7 @@ func (ctx *Context) LookupTyped(key []byte, typ keyspace.Type) (ref keyspace.Ref
 	return ref, found, ctx.hasType(ref, found, typ)
 }
 
-// LookupTypedForRead is LookupTyped for a key that the command only reads, although it may write others.
+// LookupTypedForRead is like LookupTyped, but for a key that the command only reads, although it may write others.
 func (ctx *Context) LookupTypedForRead(key []byte, typ keyspace.Type) (ref keyspace.Ref, found, ok bool) {
 	ref, found = ctx.Lookup(key)
 	return ref, found, ctx.hasType(ref, found, typ)

@@ -78,7 +78,8 @@ func (ctx *Context) Send(name string, args ...[]byte) {
 	}
 }
 
-// SendElements is Context.Send for a command that has a key and any number of elements, such as SREM. version comes from Receivers.
+// SendElements is like Context.Send, but for a command that has a key and any number of elements, such as SREM. version comes from
+// Receivers.
 //
 // From LevelProduction on, the feed gets many elements as several commands. These do not count toward maxSent, because the elements of each
 // are longer than the key that it repeats.
@@ -178,7 +179,7 @@ func AsPop(name string) Replicator {
 	return func(ctx *Context) { ctx.Send(name, ctx.Host.FirstChanged()) }
 }
 
-// AsMultiPop is AsPop for a command that has a count, and says at which end it pops: LMPOP, ZMPOP, and their blocking forms.
+// AsMultiPop is like AsPop, but for a command that has a count, and says at which end it pops: LMPOP, ZMPOP, and their blocking forms.
 func AsMultiPop(ctx *Context) {
 	end := ctx.Args[len(ctx.Args)-1]
 	if last := end[len(end)-1]; '0' <= last && last <= '9' {
@@ -191,7 +192,7 @@ func AsMultiPop(ctx *Context) {
 	}
 }
 
-// OnlySince70 is AsIs for a command of a feature that Redis 6.2 does not have. For that version, nothing is sent.
+// OnlySince70 is like AsIs, but for a command of a feature that Redis 6.2 does not have. For that version, nothing is sent.
 func OnlySince70(ctx *Context) {
 	if ctx.Parameters.ReplicaVersion >= Redis70 {
 		AsIs(ctx)

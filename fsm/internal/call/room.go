@@ -8,9 +8,9 @@ func (ctx *Context) NeedRoom(bytes int64) {
 	}
 }
 
-// GrowWorkingMemory is NeedRoom for memory that the command needs only while it runs, and that is about to grow from one size to another. It
-// checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply. A read outside of an
-// entry is checked at every feature level, and reserves the memory on this node.
+// GrowWorkingMemory is like NeedRoom, but for memory that the command needs only while it runs, and that is about to grow from one size to
+// another. It checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply. A read
+// outside of an entry is checked at every feature level, and reserves the memory on this node.
 func (ctx *Context) GrowWorkingMemory(from, to int64) {
 	if to>>20 <= from>>20 {
 		return
@@ -21,8 +21,8 @@ func (ctx *Context) GrowWorkingMemory(from, to int64) {
 	ctx.NeedRoom(2 * to)
 }
 
-// KeepReply is GrowWorkingMemory for a reply of roughly the given size, which the command has not begun to write. The replies of an entry or
-// a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
+// KeepReply is like GrowWorkingMemory, but for a reply of roughly the given size, which the command has not begun to write. The replies of
+// an entry or a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
 //
 // All nodes must make the same calls to KeepReply, even those that discard the reply.
 func (ctx *Context) KeepReply(bytes int64) {

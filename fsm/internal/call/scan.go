@@ -30,7 +30,7 @@ func (ctx *Context) ParseScan(args [][]byte, withType bool) (o ScanOptions, ok b
 	return ctx.parseScan(args, withType, "")
 }
 
-// parseScan is ParseScan for a command that also has the option namesOnly, unless that is empty.
+// parseScan is like ParseScan, but for a command that also has the option namesOnly, unless that is empty.
 func (ctx *Context) parseScan(args [][]byte, withType bool, namesOnly string) (o ScanOptions, ok bool) {
 	o.Count = 10
 	for i := 0; i < len(args); i += 2 {
@@ -102,7 +102,7 @@ func (ctx *Context) ScanValue(open func(key []byte) (scan Scanner, found, ok boo
 	ctx.ScanPairs("", open)
 }
 
-// ScanPairs is ScanValue for a command with the option namesOnly, which is NoValues or NoScores.
+// ScanPairs is like ScanValue, but for a command with the option namesOnly, which is NoValues or NoScores.
 func (ctx *Context) ScanPairs(namesOnly string, open func(key []byte) (scan Scanner, found, ok bool)) {
 	cursor, ok := ctx.ParseCursor(ctx.Args[2])
 	if !ok {

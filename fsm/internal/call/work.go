@@ -154,7 +154,7 @@ func (m *Meter) check(n int64) {
 // begun to write its answer. The commands that follow have less left.
 func (m *Meter) SpendUnchecked(n int64) { m.Budget -= n }
 
-// SpendBytes is Spend for n bytes that are copied or compared.
+// SpendBytes is like Spend, but for n bytes that are copied or compared.
 func (m *Meter) SpendBytes(n int) { m.Spend(int64(n / BytesPerUnit)) }
 
 // Visit counts the work of visiting an element, and returns its size in bytes.

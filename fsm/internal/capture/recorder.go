@@ -103,7 +103,7 @@ func (r *Recorder) spill(offset uint64, frames []byte) {
 // write adds a change to the unit, unless the whole value of its key follows anyway.
 func (r *Recorder) write(change *changefeed.Record) { r.writeStreamed(change, nil) }
 
-// writeStreamed is write for a change whose commands continue in rest.
+// writeStreamed is like write, but for a change whose commands continue in rest.
 func (r *Recorder) writeStreamed(change *changefeed.Record, rest stream) {
 	if !change.Kind.HasKey() || !r.postponed.has(change.DB, change.Key) {
 		change.Back = r.writer.End() - r.unit

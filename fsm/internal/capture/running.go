@@ -182,7 +182,7 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 	c.forget()
 }
 
-// endWithKeys is endWithOneKey for a command that may have several keys.
+// endWithKeys is like endWithOneKey, but for a command that may have several keys.
 func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 	effects := r.effectsOf(ctx)
 	if len(effects.keys) == 0 {

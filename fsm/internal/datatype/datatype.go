@@ -1,7 +1,7 @@
-// Package datatype is the seam for data types: a type is one package, and one line in components.All.
+// Package datatype is the extension point for data types: a type is one package, and one line in components.All.
 //
-// The package of a type has its value (module.Value), its commands, and transcripts in testdata. It returns a Type. Snapshots, DUMP and
-// RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go follow from that.
+// A type's package contains its module.Value, its commands and its test transcripts, and exports a function that returns a Type. Snapshots,
+// DUMP and RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go follow from that.
 package datatype
 
 import (
@@ -13,7 +13,7 @@ import (
 
 // A Type declares a data type.
 type Type struct {
-	Module   command.Module // how clients know the type. Its Category is also the name of the type's folder
+	Module   command.Module // what clients see in MODULE LIST and ACL CAT. Its Category also names the type's folder
 	Level    uint64         // the feature level that introduces the commands, the category and the values
 	Codec    module.Codec   // zero if the type has no keys of its own
 	Commands func() []*command.Spec
@@ -43,7 +43,7 @@ func Read[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
 	return v, found, ok
 }
 
-// Write is Read for a value that the handler may change in place. After a change, the handler must call ctx.Touched.
+// Write is like Read, but returns a value that the handler may change in place. After a change, the handler must call ctx.Touched.
 func Write[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
 	ref, v, found, ok := lookup[V](ctx, key)
 	if found && ok {
@@ -52,7 +52,7 @@ func Write[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) 
 	return v, found, ok
 }
 
-// Writable is Write for a key that the handler has looked up itself, and that is a V. ref is not valid afterwards.
+// Writable is like Write, but for a key that the handler has already looked up. Its value must be a V. ref is not valid afterwards.
 func Writable[V module.Value](ctx *call.Context, key []byte, ref keyspace.Ref) V {
 	ctx.ChangesInPlace(key)
 	return ctx.DB.WritableModule(ref).(V)

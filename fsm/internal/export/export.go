@@ -71,7 +71,8 @@ func New(m *machine.Machine) (*Export, error) {
 // version cannot represent is left out, and reported to the function of Machine.OnLeftOut.
 func (e *Export) Write(w io.Writer, o Options) error { return e.write(w, o, nil) }
 
-// WriteShard is Write for one master of a sharded cluster. The file has e's functions, and database 0 from every export in groups.
+// WriteShard is like Write, but for one master of a sharded cluster. The file has e's functions, and database 0 from every export in
+// groups.
 func (e *Export) WriteShard(w io.Writer, groups []*Export) error {
 	return e.write(w, Options{NoKeys: true}, groups)
 }

@@ -29,8 +29,8 @@ func DebugDigestPart(m *machine.Machine) []byte {
 	return share[:]
 }
 
-// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. shares has each group's DebugDigestPart. The
-// digest does not depend on where the slots are.
+// DebugDigestWith is like DebugDigest, but for a cluster whose database 0 is in several groups. shares has each group's DebugDigestPart.
+// The digest does not depend on where the slots are.
 func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 	var keys, all keyspace.Digest
 	for _, share := range shares {

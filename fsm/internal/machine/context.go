@@ -47,7 +47,7 @@ func Handler(do func(ctx *Context)) call.Handler {
 	return func(c *call.Context) { do(ContextOf(c)) }
 }
 
-// Checker is Handler for command.Spec.Check.
+// Checker is like Handler, but for command.Spec.Check.
 func Checker(check func(ctx *Context) (problem string)) call.Checker {
 	return func(c *call.Context) string { return check(ContextOf(c)) }
 }

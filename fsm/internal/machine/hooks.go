@@ -100,7 +100,8 @@ type WriteHooks struct {
 
 	// KeyChanged is called after a key has changed, but before an expired key is deleted. It must not keep c.Key.
 	KeyChanged func(c KeyChange)
-	// HiddenKeyChanged is KeyChanged for the keys of database 0 that clients cannot see, because their slots are arriving or have left.
+	// HiddenKeyChanged is like KeyChanged, but for the keys of database 0 that clients cannot see, because their slots are arriving or have
+	// left.
 	HiddenKeyChanged func(key []byte)
 	// ChangeRepeated says that the last change counts n more times; see call.Context.TouchedNCompat.
 	ChangeRepeated func(n int)

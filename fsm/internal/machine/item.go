@@ -135,7 +135,7 @@ func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	return err == nil && m.CommandHasFlag(spec, args, flag)
 }
 
-// CommandHasFlag is HasFlag for a decoded item.
+// CommandHasFlag is like HasFlag, but for a decoded item.
 func (m *Machine) CommandHasFlag(spec *command.Spec, args [][]byte, flag command.Flags) bool {
 	h := ItemHooksOf(spec)
 	switch {

@@ -43,7 +43,8 @@ func MayTravel(spec *command.Spec) bool {
 	return spec.IsRead() && len(spec.Keys) > 0 && spec.Script == 0 && spec.Check == nil && !spec.Is(command.MayReplicate)
 }
 
-// runTravelling is Run for a read that travels in the log with its pipeline's writes. It limits the read to the rest of travelWork.
+// runTravelling is like Run, but for a read that travels in the log with its pipeline's writes. It limits the read to the rest of
+// travelWork.
 func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
 	m := ctx.Machine
 	p := &m.entry.pipeline

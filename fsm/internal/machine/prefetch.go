@@ -20,7 +20,7 @@ func prefetchCalls(p *keyspace.Prefetcher, db *keyspace.Database, calls []Call) 
 	p.Load(db)
 }
 
-// prefetchItems is prefetchCalls for items.
+// prefetchItems is like prefetchCalls, but for items.
 func (m *Machine) prefetchItems(items [][]byte) {
 	p := &m.entry.writer.prefetcher
 	db := m.state.Databases[0]

@@ -115,7 +115,7 @@ func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
 	return ended
 }
 
-// runUnlimited is Run without a limit. The work still counts for the entry.
+// runUnlimited is like Run, but without a limit. The work still counts for the entry.
 func (ctx *Context) runUnlimited(do call.Handler, size int) (ended bool) {
 	budget := ctx.Budget
 	ctx.Budget = call.UnboundedWork

@@ -49,7 +49,7 @@ func StartRedis(t testing.TB, dir string) string {
 	return StartServer(t, RedisTool(t, "redis-server"), dir)
 }
 
-// StartServer is StartRedis for the program at path.
+// StartServer is like StartRedis, but for the program at path.
 func StartServer(t testing.TB, path, dir string) string {
 	t.Helper()
 	socketDir, err := os.MkdirTemp("", "fsm") // because the path of a socket must be short

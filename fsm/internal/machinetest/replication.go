@@ -79,7 +79,7 @@ func (l *ReplicationLog) ExpectStream(script string) {
 	l.ExpectOutput(l.Sent, script)
 }
 
-// ExpectOutput is ReplicationLog.ExpectStream for any output of the machine.
+// ExpectOutput is like ReplicationLog.ExpectStream, but for any output of the machine.
 func (l *Log) ExpectOutput(sent func() string, script string) {
 	l.T.Helper()
 	for line := range strings.Lines(strings.TrimSpace(script)) {
@@ -107,7 +107,8 @@ func ReplicatedCommands(table *command.Table) []*command.Spec {
 		pfcount)
 }
 
-// ReplicatedCommand is RandomCommand with so few keys and fields that most commands change something, and with deadlines that are near.
+// ReplicatedCommand is like RandomCommand, but with so few keys and fields that most commands change something, and with deadlines that are
+// near.
 func ReplicatedCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 	if rnd.IntN(4) == 0 {
 		return RandomCommand(rnd, specs)

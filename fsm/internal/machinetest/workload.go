@@ -193,7 +193,7 @@ func (w *Workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argumen
 	return nil
 }
 
-// streamArgument is argument for commands on streams.
+// streamArgument is like argument, but for commands on streams.
 func (w *Workload) streamArgument(spec *command.Spec, a *usage.Argument, oneOf func(...string) []byte) []byte {
 	switch a.Name {
 	case "group", "groupname":

@@ -175,8 +175,8 @@ func (s *Store) Sweep(set *slots.Set, limit int) {
 	s.trim()
 }
 
-// sweepBlock is Sweep for blocks[i], and returns the number of removed records. It copies the remaining records, because a View may
-// share the block.
+// sweepBlock is like Sweep, but for blocks[i], and returns the number of removed records. It copies the remaining records, because a View
+// may share the block.
 func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 	var kept []byte
 	block, copied := s.blocks[i], 0

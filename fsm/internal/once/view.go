@@ -89,7 +89,7 @@ func (o *Outbox) TakeBacklog(size int) []byte {
 	return records
 }
 
-// TakeFresh is TakeBacklog for the fresh records.
+// TakeFresh is like TakeBacklog, but for the fresh records.
 func (o *Outbox) TakeFresh(size int) []byte {
 	records := o.fresh.take(nil, max(1, size), o.wants)
 	o.freshBytes -= int64(len(records))

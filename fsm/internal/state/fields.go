@@ -127,7 +127,7 @@ func (st *State) LoadField(name string, value []byte) error {
 	return st.loadOwnField(name, string(value))
 }
 
-// loadOwnField is LoadField for the fields that belong to no section.
+// loadOwnField is like LoadField, but for the fields that belong to no section.
 func (st *State) loadOwnField(name, text string) (err error) {
 	switch name {
 	case FieldFormat:

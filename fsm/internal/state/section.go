@@ -56,7 +56,7 @@ type Field struct {
 type Frozen struct {
 	// Save writes the section's fields. It runs without the lock, while entries change the state.
 	Save func(out *snapshot.Writer)
-	// SaveLibraries is like Save for the libraries of functions, which follow the fields of all sections.
+	// SaveLibraries is like Save, but for the libraries of functions, which follow the fields of all sections.
 	SaveLibraries func(out *snapshot.Writer)
 	// Release is called under the write lock when the snapshot has been written or abandoned.
 	Release func()

@@ -207,7 +207,7 @@ func (lp Listpack) IntAt(offset int) (n int64, end int) {
 	return e.number, e.End
 }
 
-// wideAt is like At for the encodings whose first byte contains no part of the value or its length.
+// wideAt is like At, but for the encodings whose first byte contains no part of the value or its length.
 func (lp Listpack) wideAt(offset int) Element {
 	p := lp[offset+1:]
 	switch lp[offset] {

@@ -90,7 +90,7 @@ func (g *Group) canKeepCounting(s *Stream) bool {
 	return g.EntriesRead != ReadUnknown && passedDeleted
 }
 
-// positionAfterGaps is like Position for a stream with entries, but gives up for every ID before a deleted entry.
+// positionAfterGaps is like Position, but for a stream with entries, but gives up for every ID before a deleted entry.
 func (s *Stream) positionAfterGaps(id ID) int64 {
 	if id != (ID{}) && id.Compare(s.MaxDeletedID) < 0 {
 		return ReadUnknown

@@ -52,7 +52,7 @@ func SplitAddr(addr string) (host, port string) {
 	return host, port
 }
 
-// HostAndPort is SplitAddr with the port as a number.
+// HostAndPort is like SplitAddr, but with the port as a number.
 func HostAndPort(addr string) (host string, port int) {
 	host, digits := SplitAddr(addr)
 	port, _ = strconv.Atoi(digits)

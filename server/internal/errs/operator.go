@@ -13,6 +13,7 @@ const (
 )
 
 // FilterLetters returns the error for unknown letters after FLAGS, CAPA or their negations. The option is in lower case.
+// Examples are "ERR Unknown flags found in the provided filter: x" and "ERR Unknown flags found in the NOT-FLAGS filter: x".
 func FilterLetters(option, value string) string {
 	filter := "provided"
 	name, negated := strings.CutPrefix(option, "not-")
@@ -60,7 +61,7 @@ const (
 	SlotStatsRepeated = "ERR Multiple filters of the same type are disallowed."
 )
 
-// UnknownArgs is the end of the error for an unknown command without arguments, in Redis 7.0.
+// UnknownArgs ends the error for an unknown command. Redis 7.0 appends it even if the command has no arguments.
 const UnknownArgs = ", with args beginning with: "
 
 // The errors of FAILOVER.

@@ -1,11 +1,11 @@
 // Package relayhost runs the commands that other nodes relay to this one, because they have no copy of a group.
 //
-// Each request names a group and describes its client. Its commands become a router.Request for this node's copy. What the copy refuses
-// goes back to the client's node, the origin, which finds the right group.
+// Each request names a group and describes its client. Its commands become a router.Request for this node's copy. Commands that the copy
+// rejects are returned to the origin (the node that the client is connected to), which finds the right group.
 //
-// The origin counts the commands, shows them to its monitors, and enforces the limits for its client. So a stream is not a client of this
-// node: CLIENT commands, pauses, maxclients and the idle timeout do not apply to it. It has its own goroutine instead of turns in the event
-// loop.
+// An origin sends its requests over a relay stream. The origin counts the commands, shows them to its monitors, and enforces the limits for
+// its client. So a stream is not a client of this node: CLIENT commands, pauses, maxclients and the idle timeout do not apply to it. It has
+// its own goroutine instead of turns in the event loop.
 package relayhost
 
 import (
@@ -33,7 +33,7 @@ type Config struct {
 	Router  *router.Router
 	// NewID returns an ID that no client of this node has had.
 	NewID func() uint64
-	// Patience is how long origins wait for a silent member.
+	// Patience is how long an origin waits to hear from this node before it gives up.
 	Patience time.Duration
 }
 
@@ -91,13 +91,13 @@ func (h *Host) all() []*stream {
 // Len returns the number of streams.
 func (h *Host) Len() int { return len(h.all()) }
 
-// EndIdle ends the streams that are not running a request, or that are waiting on this node only. It returns the number of streams that
-// remain.
+// EndIdle ends the streams that are not running a request, or whose command is blocked locally and not in the replicated state. It returns
+// the number of streams that remain.
 func (h *Host) EndIdle() (left int) {
 	for _, s := range h.all() {
-		if b := s.client.Blocked.Load(); b != nil && b.Origin == nil {
+		if b := s.client.Blocked.Load(); b != nil && b.Origin == nil { // the command has no ID in the replicated state
 			s.Kill()
-		} else if !s.killIfIdle() {
+		} else if !s.killIfIdle() { // an idle stream has now ended; a busy stream remains
 			left++
 		}
 	}

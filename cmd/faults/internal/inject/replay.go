@@ -13,7 +13,7 @@ import (
 // Replay lets a node take a snapshot and apply some entries, and restarts it. It must compute the same digests when it applies them again.
 func Replay(i *Injector) { i.replay(i.Others(nil)[0], i.Between(0, 500*time.Millisecond)) }
 
-// replay is Replay with a pause between the snapshot and the digests.
+// replay is like Replay, but with a pause between the snapshot and the digests.
 func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	_, err := n.Ask(time.Second, "RAFT", "SNAPSHOT")
 	i.Note("a snapshot on %s: %v", n.ID, err)

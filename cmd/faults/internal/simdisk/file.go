@@ -62,7 +62,7 @@ func (f *file) mayRead() error {
 	return nil
 }
 
-// change is Mount.change for an open file.
+// change is like Mount.change, but for an open file.
 func (f *file) change(op Op, do func(injected error) error) error {
 	return f.mount.change(op, f.Name(), func(injected error) error {
 		if f.inode == nil {

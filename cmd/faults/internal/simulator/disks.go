@@ -80,7 +80,7 @@ func drawFailure(i *inject.Injector) *trap {
 	return &trap{matches: func(e event) bool { return e.op == op }, skip: i.Rand.IntN(3)}
 }
 
-// fillSome is inject.FillSome with enough writes for the nodes to notice.
+// fillSome is like inject.FillSome, but with enough writes for the nodes to notice.
 func (w *world) fillSome(i *inject.Injector) {
 	stopWriting := w.writeHeavily()
 	defer stopWriting()

@@ -38,7 +38,7 @@ func workloads() []workloadKind {
 	}
 }
 
-// plain is workloadKind.create for a workload without settings.
+// plain is the workloadKind.create function for a workload without settings.
 func plain(w workload.Workload) func(*world) (workload.Workload, error) {
 	return func(*world) (workload.Workload, error) { return w, nil }
 }

@@ -18,7 +18,7 @@ const (
 // Await waits until f returns nil. After Timeout, the error says which condition was not met, and why.
 func Await(what string, f func() error) error { return AwaitFor(Timeout, 20*time.Millisecond, what, f) }
 
-// AwaitFor is Await with a timeout, and a pause between the calls of f. It gives up at once if f returns node.ErrEnded.
+// AwaitFor is like Await, but with a timeout, and a pause between the calls of f. It gives up at once if f returns node.ErrEnded.
 func AwaitFor(timeout, pause time.Duration, what string, f func() error) error {
 	deadline := time.Now().Add(timeout)
 	for {

@@ -103,7 +103,7 @@ func (s Server) Connect(ctx context.Context) (*client.Conn, error) {
 	return c, nil
 }
 
-// ConnectAt is Connect for the node at addr.
+// ConnectAt is like Connect, but for the node at addr.
 func (s Server) ConnectAt(ctx context.Context, addr string) (*client.Conn, error) {
 	return s.At(addr).Connect(ctx)
 }

@@ -43,7 +43,7 @@ func (p *Program) printCompletionScript(args []string) error {
 	return err
 }
 
-// complete is cli.Command.Complete for the whole program.
+// complete is the cli.Command.Complete function for the whole program.
 func (p *Program) complete(before []string, current string) string {
 	program := cli.Command{Sub: p.Commands(), PassOn: cmdline.Flags, Files: true}
 	dashes := slices.Index(before, "--")

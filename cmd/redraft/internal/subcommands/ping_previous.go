@@ -159,7 +159,7 @@ func replyField[T string | int64 | []any](reply any, name string) (value T) {
 	return value
 }
 
-// replyTexts is replyField for a list of strings.
+// replyTexts is like replyField, but for a list of strings.
 func replyTexts(reply any, name string) (texts []string) {
 	for _, element := range replyField[[]any](reply, name) {
 		text, _ := element.(string)

@@ -30,7 +30,7 @@ type Flush struct {
 	Slots slots.Set `json:"slots,omitzero"`
 }
 
-// CommandFlushAll is Flush.Command for FLUSHALL.
+// CommandFlushAll is the value of Flush.Command for FLUSHALL.
 const CommandFlushAll = "FLUSHALL"
 
 // String describes the flush for the log.

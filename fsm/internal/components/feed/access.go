@@ -56,7 +56,7 @@ func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Choo
 	return f.PageBySize(from, count, wants, func([]byte, int64) bool { return true })
 }
 
-// PageBySize is Page for a caller that must know the size of a key before it is copied.
+// PageBySize is like Page, but for a caller that must know the size of a key before it is copied.
 func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (p changefeed.Page, ok bool) {
 	src, ok := f.freeze(from)

@@ -42,8 +42,8 @@ func ParseFenced(status string) (last ownership.Arrival) {
 	return last
 }
 
-// SendSalvaged is Send for a machine that no longer belongs to a group, and to which nothing will be applied. It replaces the machine's
-// ownership with one in which the attempt is frozen. end has the number of keys and the clock for the receipt.
+// SendSalvaged is like Send, but for a machine that no longer belongs to a group, and to which nothing will be applied. It replaces the
+// machine's ownership with one in which the attempt is frozen. end has the number of keys and the clock for the receipt.
 func SendSalvaged(m *machine.Machine, a ownership.Attempt) (s *Sender, end ownership.Receipt, err error) {
 	m.Lock()
 	st := m.State()

@@ -82,7 +82,7 @@ func ForScript(user string, item []byte) []byte {
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
 }
 
-// DraftScript is ForScript for an item that is not encoded yet.
+// DraftScript is like ForScript, but for an item that is not encoded yet.
 func DraftScript(user string, item logitem.Draft) logitem.Draft {
 	return logitem.Draft{Args: [][]byte{[]byte(nameScript), []byte(user)}, Inner: []logitem.Draft{item}}
 }

@@ -33,7 +33,7 @@ func Translate(m *machine.Machine, f *ForeignStream, args [][]byte) (items [][]b
 	return translateAt(m, m.Level(), f, args)
 }
 
-// translateAt is Translate for items that will run at a feature level, or at a higher one.
+// translateAt is like Translate, but for items that will run at a feature level, or at a higher one.
 func translateAt(m *machine.Machine, level uint64, f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	if len(args) == 0 {
 		return nil, nil

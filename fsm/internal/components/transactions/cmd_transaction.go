@@ -30,7 +30,7 @@ func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte 
 	return d.Encode()
 }
 
-// DraftTransaction is Transaction for items that are not encoded yet.
+// DraftTransaction is like Transaction, but for items that are not encoded yet.
 func DraftTransaction(author *logitem.Origin, watched []byte, items []logitem.Draft) logitem.Draft {
 	return logitem.Draft{Header: logitem.Header{Author: author}, Args: [][]byte{[]byte(ItemName), watched}, Inner: items}
 }

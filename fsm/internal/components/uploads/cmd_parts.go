@@ -208,9 +208,9 @@ func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte,
 	return longArgument(m, spec, h.DB, args, minLen)
 }
 
-// mayRunUpload is like machine.Machine.CheckItem for the item that an upload contains. No node has checked that item before it got into the
-// log. All nodes get the same result, even if they run different versions. It does not call command.Spec.Check, because handlers repeat
-// those checks.
+// mayRunUpload is like machine.Machine.CheckItem, but for the item that an upload contains. No node has checked that item before it got
+// into the log. All nodes get the same result, even if they run different versions. It does not call command.Spec.Check, because handlers
+// repeat those checks.
 func mayRunUpload(m *machine.Machine, spec *command.Spec, args [][]byte) bool {
 	h := machine.ItemHooksOf(spec)
 	if !m.State().Introduced(spec) || h.NeverInParts {

@@ -73,7 +73,7 @@ func (l *tails) touched(key blocked.Key) {
 	}
 }
 
-// touchedAll is touched for every key that clients wait for.
+// touchedAll is like touched, but for every key that clients wait for.
 func (l *tails) touchedAll() {
 	if l.allReady || len(l.all) == 0 {
 		return

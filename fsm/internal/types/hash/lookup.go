@@ -33,7 +33,7 @@ func openHash(ctx *call.Context, h *value.Hash, ref keyspace.Ref, found bool) {
 	h.SortByDeadline(ctx.Dialect().Hashes.SortsByDeadline)
 }
 
-// lookupValues is like lookupHash for a command that needs the values of some fields of its key. It deletes any of these
+// lookupValues is like lookupHash, but for a command that needs the values of some fields of its key. It deletes any of these
 // fields that have expired.
 func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspace.Ref, ok bool) {
 	h, ref, ok = lookupHash(ctx, ctx.Args[1])
@@ -43,7 +43,7 @@ func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspac
 	return h, ref, ok
 }
 
-// lookupAll is like lookupValues for all fields.
+// lookupAll is like lookupValues, but for all fields.
 func lookupAll(ctx *call.Context) (h value.Hash, ref keyspace.Ref, ok bool) {
 	h, ref, ok = lookupHash(ctx, ctx.Args[1])
 	switch {

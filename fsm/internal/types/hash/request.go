@@ -208,7 +208,7 @@ func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (p
 	return problem
 }
 
-// parseFixedPairs is like parseFixedOrder for HSETEX.
+// parseFixedPairs is like parseFixedOrder, but for HSETEX.
 func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem string) {
 	for len(args) > 0 && !command.IsWord(args[0], "FIELDS") {
 		o := optionOf(args[0])

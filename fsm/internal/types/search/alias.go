@@ -37,7 +37,7 @@ func aliasUpdateCommand(ctx *call.Context) {
 	old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2]))
 	switch {
 	case x == nil:
-		conflict(ctx, errUnknownToAlias)
+		conflict(ctx, errAliasUnknownIndex)
 	case indexes.Named(alias) != nil:
 		conflict(ctx, errAliasIsIndex)
 	case len(alias) > maxAliasLen:
@@ -67,7 +67,7 @@ func aliasListCommand(ctx *call.Context) {
 	indexes, name := indexesFor(ctx), string(ctx.Args[1])
 	x := indexes.Named(name)
 	if x == nil {
-		ctx.Out.Error(errUnknownToAlias)
+		ctx.Out.Error(errAliasUnknownIndex)
 		return
 	}
 	if !permitted(ctx, x.Definition(), command.Access) {

@@ -31,8 +31,8 @@ func BuildIndexes() []byte { return machine.Item(nameBuildIndexes) }
 // errStalled is followed by the quoted name of an index.
 const errStalled = headroom.ErrOOM + " Reason: the index "
 
-// BuildOtherIndexes is BuildIndexes without the indexes that have stalled. stalls are the errors of earlier steps. The item answers null if
-// only those indexes are incomplete. No index stalls below call.LevelProduction, so earlier versions can apply the item.
+// BuildOtherIndexes is like BuildIndexes, but without the indexes that have stalled. stalls are the errors of earlier steps. The item
+// answers null if only those indexes are incomplete. No index stalls below call.LevelProduction, so earlier versions can apply the item.
 func BuildOtherIndexes(stalls []string) []byte {
 	words := []string{nameBuildIndexes}
 	for _, problem := range stalls {

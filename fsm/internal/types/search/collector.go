@@ -46,7 +46,8 @@ func (c *IndexCollector) ReadAux(name string, value []byte) error {
 	return nil
 }
 
-// Take returns the indexes that were found since its last call. None has a Problem.
+// Take returns the indexes that were found since the previous call to Take. Indexes that redraft cannot build (those with a Problem) are
+// left out.
 func (c *IndexCollector) Take() (indexes []foreign.Index) {
 	indexes, c.found = c.found, nil
 	return indexes

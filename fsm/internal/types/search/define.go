@@ -40,7 +40,7 @@ func defineCommands() []*command.Spec {
 func redefining(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if machine.ContextOf(ctx).State.Ownership.Group != 0 {
-			ctx.Out.Error(errOnlyGroup0)
+			ctx.Out.Error(errIndexChangeWithKeys)
 			return
 		}
 		ctx.Spend(int64(len(indexesFor(ctx).All()) + len(indexesFor(ctx).Aliases())))
@@ -85,7 +85,7 @@ func createCommand(ctx *call.Context) {
 }
 
 func alterCommand(ctx *call.Context) {
-	x := lookup(ctx, ctx.Args[1], errUnknown)
+	x := lookup(ctx, ctx.Args[1], errUnknownIndex)
 	if x == nil {
 		return
 	}

@@ -18,7 +18,7 @@ func deleteCommand(ctx *call.Context) {
 	case len(options) > 1 || len(options) == 1 && !command.IsWord(options[0], "DD"):
 		ctx.Out.Error(errArgument)
 	case indexesFor(ctx).Find(string(ctx.Args[1])) == nil:
-		ctx.Out.Error(errUnknown)
+		ctx.Out.Error(errUnknownIndex)
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errDatabase)
 	default:

@@ -26,7 +26,7 @@ func dropCommand(ctx *call.Context) {
 }
 
 func drop(ctx *call.Context) {
-	x := lookup(ctx, ctx.Args[1], errUnknownToDrop)
+	x := lookup(ctx, ctx.Args[1], errDropUnknownIndex)
 	switch {
 	case x == nil:
 	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py may send an empty string instead of DD
@@ -91,7 +91,7 @@ func deleteInSlots(ctx *call.Context) {
 		ctx.Out.Error(call.ErrSyntax)
 		return
 	}
-	x := lookup(ctx, ctx.Args[1], errUnknownToDrop)
+	x := lookup(ctx, ctx.Args[1], errDropUnknownIndex)
 	if x == nil || !mayDeleteKeys(ctx, x) {
 		return
 	}

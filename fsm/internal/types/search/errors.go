@@ -10,16 +10,16 @@ import (
 
 // RediSearch's error replies. Most have no error code.
 const (
-	errExists         = "Index already exists"
-	errUnknown        = "Unknown index name"
-	errUnknownToDrop  = "Unknown Index name"
-	errUnknownToAlias = "Unknown index name (or name is an alias itself)"
-	errAliasExists    = "Alias already exists"
-	errAliasIsIndex   = "Alias conflicts with an existing index name"
-	errNoAlias        = "Alias does not exist"
-	errCreateDatabase = "Cannot create index on db != 0"
-	errArgument       = "Unknown argument"
-	errRights         = "NOPERM User does not have the required permissions to query the index"
+	errExists            = "Index already exists"
+	errUnknownIndex      = "Unknown index name"
+	errDropUnknownIndex  = "Unknown Index name" // the capital I is RediSearch's
+	errAliasUnknownIndex = "Unknown index name (or name is an alias itself)"
+	errAliasExists       = "Alias already exists"
+	errAliasIsIndex      = "Alias conflicts with an existing index name"
+	errNoAlias           = "Alias does not exist"
+	errCreateDatabase    = "Cannot create index on db != 0"
+	errArgument          = "Unknown argument"
+	errRights            = "NOPERM User does not have the required permissions to query the index"
 )
 
 func errNoIndex(name []byte) string {
@@ -42,12 +42,13 @@ func errBuilding(ctx *call.Context) string {
 }
 
 const (
-	errDatabase     = "ERR Search indexes are in database 0"
-	errOnlyGroup0   = "ERR In a spread cluster, indexes cannot be changed together with keys"
-	errNestedDelete = "ERR In a spread cluster, FT.DROPINDEX DD is not supported in transactions and scripts"
-	errNestedCursor = "ERR WITHCURSOR is not supported in transactions and scripts"
-	errScriptSpread = "ERR In a spread cluster, scripts cannot query an index"
-	errMergeWork    = "ERR Merging the results of the groups needs more work than max-command-work allows"
+	errDatabase = "ERR Search indexes are in database 0"
+	// A transaction or script that runs in a data group, because it has keys, cannot also change indexes.
+	errIndexChangeWithKeys = "ERR In a spread cluster, indexes cannot be changed together with keys"
+	errNestedDelete        = "ERR In a spread cluster, FT.DROPINDEX DD is not supported in transactions and scripts"
+	errNestedCursor        = "ERR WITHCURSOR is not supported in transactions and scripts"
+	errScriptSpread        = "ERR In a spread cluster, scripts cannot query an index"
+	errMergeWork           = "ERR Merging the results of the groups needs more work than max-command-work allows"
 )
 
 func errTooMany(what string) string {

@@ -15,7 +15,7 @@ import (
 func queryCommands() []*command.Spec {
 	const usage = "index:string query [option [option ...]]"
 	shared := command.Spread{Scope: command.ScopeShared}
-	unknown := func([]byte) string { return errUnknown }
+	unknown := func([]byte) string { return errUnknownIndex }
 	return []*command.Spec{
 		reader{Command: request.Search, missing: errNoIndex}.declare(command.Spec{Name: "ft.search", Usage: usage,
 			Summary: "Return the documents that match a query", Complexity: "O(N) for N matching documents",

@@ -93,7 +93,7 @@ func errNoGroup(key, group []byte) string {
 	return bigcopy.Concat("NOGROUP No such key '", call.Quoted(key), "' or consumer group '", call.Quoted(group), "'")
 }
 
-// errNoGroupToRead is like errNoGroup for XREADGROUP.
+// errNoGroupToRead is like errNoGroup, but for XREADGROUP.
 func errNoGroupToRead(key, group []byte) string {
 	return bigcopy.Concat(errNoGroup(key, group), " in XREADGROUP with GROUP option")
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// asIsSince70 is call.AsIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
+// asIsSince70 is like call.AsIs, but for a command with options that Redis 6.2 does not know. For that version, the value of its key is
+// sent instead.
 func asIsSince70(ctx *call.Context) {
 	for version := range ctx.Receivers() {
 		if version >= call.Redis70 {

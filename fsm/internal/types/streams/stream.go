@@ -235,7 +235,7 @@ func streamOfKey(ctx *call.Context, key []byte) *stream.Stream {
 	return ctx.DB.StreamAt(ref)
 }
 
-// sourceStream is like lookupStream for a command that reads the key before it changes anything.
+// sourceStream is like lookupStream, but for a command that reads the key before it changes anything.
 func sourceStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeStream)
 	return streamAt(ctx, ref, found, ok)

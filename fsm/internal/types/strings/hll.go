@@ -51,7 +51,7 @@ func lookupSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok
 	return sketchAt(ctx, ref, found, ok)
 }
 
-// sourceSketch is like lookupSketch for a key that the command only reads.
+// sourceSketch is like lookupSketch, but for a key that the command only reads.
 func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeString)
 	return sketchAt(ctx, ref, found, ok)

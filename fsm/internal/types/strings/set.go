@@ -106,7 +106,7 @@ func asSet(ctx *call.Context) {
 	}
 }
 
-// asPlainSet is like asSet for SET. If SET has no options, it saves a lookup; `cmd/bench changes` shows the gain in workload W4.
+// asPlainSet is like asSet, but for SET. If SET has no options, it saves a lookup; `cmd/bench changes` shows the gain in workload W4.
 func asPlainSet(ctx *call.Context) {
 	if len(ctx.Args) == 3 {
 		ctx.Send("SET", ctx.Args[1:]...)

@@ -358,7 +358,7 @@ func lookupZSet(ctx *call.Context, key []byte) (z value.ZSet, ref keyspace.Ref, 
 	return z, ref, ok
 }
 
-// sourceZSet is like lookupZSet for a key that the command only reads.
+// sourceZSet is like lookupZSet, but for a key that the command only reads.
 func sourceZSet(ctx *call.Context, key []byte) (z value.ZSet, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeZSet)
 	return zsetAt(ctx, ref, found, ok)

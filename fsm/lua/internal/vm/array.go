@@ -4,21 +4,23 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// Set extends the array up to any key below MaxArrayIndex, which can take 64 MB for one value. Put extends it only to a key that is
-// near, and stores the others in the hash part until the array reaches them. It keeps these invariants:
+// These constants decide when a key is near enough to the array for Put to extend the array to it.
+const (
+	nearBase    = 1024 // keys up to this value are near
+	nearPerKey  = 8    // each key in the hash part raises that limit by this much
+	nearPastEnd = 16   // this many keys after the array are also near
+)
+
+// Put is like Set, but for tables that may be sparse or very long.
 //
-//  1. No key of the array has a position in the hash part.
-//  2. The key after the array has no value. So the array contains the whole sequence, in whatever order it was filled.
+// Set extends the array up to any key below MaxArrayIndex, which can take 64 MB for one value. Put extends it only to a nearby key (see
+// Growth), and stores other keys in the hash part until the array reaches them. It keeps these invariants:
+//
+//  1. No key in 1..len(Array) is also in the hash part.
+//  2. The key len(Array)+1 is not set. So the array contains the whole sequence, in whatever order it was filled.
 //  3. Keys move only when a new key is added, which Lua forbids during a traversal.
 //
 // Set does not maintain them, so numeric keys must not be added to one table with both Set and Put.
-const (
-	nearStart  = 1024 // keys up to this value are near
-	nearPerKey = 8    // nearStart grows by this much for each key in the hash part
-	nearEnd    = 16   // this many keys after the array are also near
-)
-
-// Put is like Set for tables that may be sparse or very long.
 func Put(table *lua.LTable, key, value lua.LValue) {
 	t := TableOf(table)
 	k, _ := key.(lua.LNumber)
@@ -36,7 +38,8 @@ func Put(table *lua.LTable, key, value lua.LValue) {
 func Growth(table *lua.LTable, k lua.LNumber) int {
 	t := TableOf(table)
 	n := len(t.Array)
-	near := k > lua.LNumber(n) && k <= lua.LNumber(max(n+nearEnd, nearStart+nearPerKey*t.Keys()))
+	// A key past the end of the array is near if it is within either of the two limits.
+	near := k > lua.LNumber(n) && k <= lua.LNumber(max(n+nearPastEnd, nearBase+nearPerKey*t.Keys()))
 	if !near || k != lua.LNumber(int(k)) {
 		return 0
 	}
@@ -95,7 +98,7 @@ func grow(values []lua.LValue, n int) []lua.LValue {
 		return values
 	}
 	grown := make([]lua.LValue, 0, max(4, len(values)+n, 2*len(values)))
-	//lint:ignore S1011 one append of all values could not be preempted
+	//lint:ignore S1011 a single append(grown, values...) cannot be preempted
 	for _, v := range values {
 		grown = append(grown, v)
 	}

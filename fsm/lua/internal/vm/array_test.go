@@ -17,7 +17,7 @@ func TestPut(t *testing.T) {
 		want := map[lua.LValue]lua.LValue{}
 		spread := 50 << (seed % 10)
 		for i := range 1 << rnd.IntN(12) {
-			key := lua.LNumber(nearStart - 10 + rnd.IntN(spread))
+			key := lua.LNumber(nearBase - 10 + rnd.IntN(spread))
 			if rnd.IntN(4) == 0 {
 				delete(want, key)
 				Put(table, key, lua.LNil)

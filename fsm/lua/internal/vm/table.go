@@ -102,7 +102,7 @@ func Get(table *lua.LTable, key lua.LValue) lua.LValue {
 	return lua.LNil
 }
 
-// Field is like Get for a string.
+// Field is like Get, but for a string.
 func Field(table *lua.LTable, name string) lua.LValue {
 	t := TableOf(table)
 	if t.k2i != nil {
@@ -119,7 +119,7 @@ func (t *Table) InArray(k lua.LNumber) bool {
 	return k >= 1 && k <= lua.LNumber(len(t.Array)) && k == lua.LNumber(int(k))
 }
 
-// searchString is like Position for a string and the small form.
+// searchString is like Position, but for a string and the small form.
 func (t *Table) searchString(name lua.LString) (at int, found bool) {
 	for i := 0; i < len(t.keys); i += 2 {
 		if s, ok := t.keys[i].(lua.LString); ok && s == name {
@@ -189,7 +189,7 @@ func setHash(table *lua.LTable, key, value lua.LValue) {
 	}
 }
 
-// setSmall is like Set for the small form. It reports false if the key does not fit.
+// setSmall is like Set, but for the small form. It reports false if the key does not fit.
 func (t *Table) setSmall(key, value lua.LValue) bool {
 	at, found := t.Position(key)
 	switch {

@@ -30,7 +30,7 @@ func DraftOf(value string) Draft {
 	return Draft{value, false}
 }
 
-// LineOf is DraftOf for a field that has only one line.
+// LineOf is like DraftOf, but for a field that has only one line.
 func LineOf(value string) Draft {
 	if strings.Contains(value, "\n") {
 		return Draft{observe.Printable(value), true}

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// MonitoredNode is NewNode with an HTTP port.
+// MonitoredNode is like NewNode, but with an HTTP port.
 func (t *T) MonitoredNode(name string, args ...string) *Node {
 	t.Helper()
 	return t.NewNode(name, append([]string{"--http-port", t.FreePort()}, args...)...)

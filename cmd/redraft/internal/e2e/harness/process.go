@@ -62,7 +62,7 @@ func (p *Node) Pid() int {
 	return p.run.pid
 }
 
-// Command is exec.Command with the environment of the test.
+// Command is like exec.Command, but with the environment of the test.
 func (t *T) Command(name string, args ...string) *exec.Cmd {
 	t.Helper()
 	if t.simulation != nil {

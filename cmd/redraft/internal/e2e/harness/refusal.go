@@ -17,7 +17,7 @@ func Refused(t *T, args []string, words ...string) {
 	checkRefusal(t, args, status, stderr, words)
 }
 
-// RefusedCommand is like Refused for a process that the test has prepared.
+// RefusedCommand is like Refused, but for a process that the test has prepared.
 func RefusedCommand(t *T, cmd *exec.Cmd, words ...string) {
 	t.Helper()
 	_, stderr, status := t.output(cmd, redistest.Timeout)

@@ -59,7 +59,7 @@ func (c *SpreadCluster) Unsettled() error {
 	return nil
 }
 
-// unsettledAt is Unsettled for one node of a sharded cluster.
+// unsettledAt is like Unsettled, but for one node of a sharded cluster.
 func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
 	groups, err := p.Groups()
 	if err != nil {

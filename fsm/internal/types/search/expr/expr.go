@@ -23,9 +23,10 @@ const (
 	maxDepth  = 128      // nesting of parentheses, calls and right-associative operators
 	maxBytes  = 64 << 20 // bytes that one evaluation may read and produce
 
+	// Costs, in the units of work that max-command-work limits.
 	workToken    = 8 // units for parsing a token
 	workNode     = 4 // units for evaluating a node
-	bytesPerUnit = 8 // functions look at strings byte by byte
+	bytesPerUnit = 8 // reading or producing this many bytes costs one unit
 )
 
 // An Expr is a parsed expression. It is immutable.
@@ -37,8 +38,8 @@ type Expr struct {
 // Properties returns the distinct names of the properties that e uses, without the @. The caller must not change them.
 func (e *Expr) Properties() []string { return e.properties }
 
-// Eval calculates e. values has one element for each of Properties. It is an error to use a missing value, except in exists.
-// An error's text is the complete reply to the client.
+// Eval calculates e. values has one element for each of Properties. It is an error to use a missing value, except as the argument of
+// exists(). An error's text is the complete reply to the client.
 func (e *Expr) Eval(values []Value, m module.Meter) (Value, error) {
 	ev := evaluation{values: values, meter: m}
 	return ev.eval(e.root)
@@ -65,7 +66,8 @@ type node interface {
 	eval(ev *evaluation) (Value, error)
 }
 
-// eval evaluates a node. It also counts the work that the node's parent may do on the result: one pass and a conversion.
+// eval evaluates a node. It also charges in advance for what the node's parent may do with the result: scan its bytes once, and convert it
+// to a number.
 func (ev *evaluation) eval(n node) (Value, error) {
 	ev.meter.Spend(workNode)
 	v, err := n.eval(ev)

@@ -47,15 +47,15 @@ var functions = [...]function{
 
 	{"timefmt", 1, 2, ".s", formatTime},
 	{"parsetime", 2, 2, "ss", parseTime},
-	{"minute", 1, 1, "", ofTime(startOf(time.Minute))},
-	{"hour", 1, 1, "", ofTime(startOf(time.Hour))},
-	{"day", 1, 1, "", ofTime(startOf(24 * time.Hour))},
-	{"month", 1, 1, "", ofTime(startOfMonth)},
-	{"dayofweek", 1, 1, "", ofTime(time.Time.Weekday)},
-	{"dayofmonth", 1, 1, "", ofTime(time.Time.Day)},
-	{"dayofyear", 1, 1, "", ofTime(func(t time.Time) int { return t.YearDay() - 1 })},
-	{"monthofyear", 1, 1, "", ofTime(func(t time.Time) time.Month { return t.Month() - 1 })},
-	{"year", 1, 1, "", ofTime(time.Time.Year)},
+	{"minute", 1, 1, "", timeFunc(startOf(time.Minute))},
+	{"hour", 1, 1, "", timeFunc(startOf(time.Hour))},
+	{"day", 1, 1, "", timeFunc(startOf(24 * time.Hour))},
+	{"month", 1, 1, "", timeFunc(startOfMonth)},
+	{"dayofweek", 1, 1, "", timeFunc(time.Time.Weekday)},
+	{"dayofmonth", 1, 1, "", timeFunc(time.Time.Day)},
+	{"dayofyear", 1, 1, "", timeFunc(func(t time.Time) int { return t.YearDay() - 1 })},
+	{"monthofyear", 1, 1, "", timeFunc(func(t time.Time) time.Month { return t.Month() - 1 })},
+	{"year", 1, 1, "", timeFunc(time.Time.Year)},
 }
 
 // findFunction returns the function with the given name, ignoring case, or nil.

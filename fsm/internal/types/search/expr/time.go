@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	maxSeconds  = 1 << 55 // about a billion years
-	maxTimeText = 1023    // maximum size of a formatted time, in bytes
-	workVerb    = 4       // units for each byte of a format
+	maxSeconds        = 1 << 55 // about a billion years
+	maxTimeText       = 1023    // maximum size of a formatted time, in bytes
+	workPerFormatByte = 4       // units of work (see module.Meter)
 )
 
 // toTime converts seconds since 1970.
@@ -22,8 +22,9 @@ func toTime(v Value) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// ofTime turns f into the body of a function. The body returns null unless its argument is a time in 1970 or later.
-func ofTime[T ~int | ~int64](f func(time.Time) T) body {
+// timeFunc wraps f as the body of a built-in function that takes a Unix time. The body returns null unless its argument is a time in 1970 or
+// later.
+func timeFunc[T ~int | ~int64](f func(time.Time) T) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		t, ok := toTime(args[0])
 		if seconds, _ := args[0].Float(); !ok || seconds < 0 {
@@ -53,22 +54,23 @@ var layouts = [256]string{
 	'M': "04", 'p': "PM", 'P': "pm", 'S': "05", 'y': "06", 'z': "-0700", 'Z': "GMT", '%': "%",
 }
 
-// walkFormat calls plain for each ordinary byte of a format, and verb for each verb. verb reports whether it knows the verb.
-func (ev *evaluation) walkFormat(format string, plain func(byte), verb func(byte) bool) error {
-	if err := ev.count(len(format) * workVerb * bytesPerUnit); err != nil {
+// walkFormat calls onLiteral for each ordinary byte of a format, and onVerb for each verb. onVerb returns false for an unknown verb.
+func (ev *evaluation) walkFormat(format string, onLiteral func(byte), onVerb func(byte) bool) error {
+	// count takes bytes, so convert the units of work to bytes.
+	if err := ev.count(len(format) * workPerFormatByte * bytesPerUnit); err != nil {
 		return err
 	}
 	for i := 0; i < len(format); i++ {
 		if format[i] != '%' || i+1 == len(format) {
-			plain(format[i])
+			onLiteral(format[i])
 			continue
 		}
 		i++
 		if long := shorthands[format[i]]; long != "" {
-			if err := ev.walkFormat(long, plain, verb); err != nil {
+			if err := ev.walkFormat(long, onLiteral, onVerb); err != nil {
 				return err
 			}
-		} else if !verb(format[i]) {
+		} else if !onVerb(format[i]) {
 			return errTimeVerb(format[i])
 		}
 	}
@@ -82,6 +84,7 @@ func formatTime(ev *evaluation, args []Value) (Value, error) {
 		return Null(), nil
 	}
 	var b strings.Builder
+	// The default format is ISO 8601. Ordinary bytes are copied to b, and verbs are expanded.
 	err := ev.walkFormat(textOr(args, 1, "%FT%TZ"), func(c byte) { b.WriteByte(c) }, func(verb byte) bool {
 		s := formatVerb(t, verb)
 		b.WriteString(s)

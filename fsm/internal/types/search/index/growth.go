@@ -94,7 +94,7 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// EstimateDump is like EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field contains all their
+// EstimateDump is like EstimateFields, but for arguments that contain a serialized value. It assumes that one TEXT field contains all their
 // words, unless the index has only vectors.
 func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)

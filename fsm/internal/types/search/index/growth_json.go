@@ -30,7 +30,7 @@ func kindsOf(def *schema.Definition, m module.Meter) fieldKinds {
 	return k
 }
 
-// EstimateJSON is like EstimateFields for arguments that contain one JSON document, or parts of it. Their place in the document is
+// EstimateJSON is like EstimateFields, but for arguments that contain one JSON document, or parts of it. Their place in the document is
 // not known yet, so a value counts if the index has any field of its type. An array of numbers with the dimension of a VECTOR field
 // counts as a vector.
 func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {

@@ -44,7 +44,7 @@ func (p *parser) anyField(name token) *schema.Field {
 	return f
 }
 
-// field is like anyField for a field that must be of the given kind.
+// field is like anyField, but for a field that must be of the given kind.
 func (p *parser) field(name token, k schema.Kind) *schema.Field {
 	if f := p.anyField(name); f == nil || f.Kind == k {
 		return f

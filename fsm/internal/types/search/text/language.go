@@ -93,7 +93,7 @@ func (l Language) Stem(term string) string {
 	return env.Current()
 }
 
-// IndexedStem is like Stem for a term of a document. As in Redis, a short term is its own stem.
+// IndexedStem is like Stem, but for a term of a document. As in Redis, a short term is its own stem.
 func (l Language) IndexedStem(term string) string {
 	if len(term) < minStemmed {
 		return term
