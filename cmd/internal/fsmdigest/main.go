@@ -108,14 +108,14 @@ func run(o options, w io.Writer) error {
 			d := newDice(o.seed, level<<48|uint64(first))
 			newEpisode(newWorld(r, d, table), level).run()
 			total.add(r.digests())
-			fmt.Fprintf(out, "level %d entries %d-%d %v\n", level, entries.first, entries.last, r.digests())
+			_, _ = fmt.Fprintf(out, "level %d entries %d-%d %v\n", level, entries.first, entries.last, r.digests()) // Flush reports an error
 			err = out.Flush()
 			if err != nil {
 				return err
 			}
 		}
 		if !showing {
-			fmt.Fprintf(out, "level %d total %v\n", level, total)
+			_, _ = fmt.Fprintf(out, "level %d total %v\n", level, total) // Flush reports an error
 		}
 	}
 	return out.Flush()

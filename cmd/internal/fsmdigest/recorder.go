@@ -89,7 +89,7 @@ func (r *recorder) record(t topic, group int, label string, values ...any) {
 		for _, v := range values {
 			r.line = appendValue(r.line, v, appendQuoted)
 		}
-		fmt.Fprintf(r.out, "%s\n", r.line)
+		_, _ = fmt.Fprintf(r.out, "%s\n", r.line) // Flush reports an error
 	}
 }
 
