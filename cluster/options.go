@@ -189,7 +189,7 @@ type Options struct {
 	// of snapshots is not logged.
 	SavedKeys func() (done, total int64)
 	// Archive copies entries from the log; see Node.AppliedLog. Entries that it has not copied yet stay in the log for longer than usual,
-	// while the disk has space. nil: there is no archive.
+	// while the disk has space. If it is nil, there is no archive.
 	Archive Archive
 	// OpenArchive returns the archive of a data group that is being opened. Archive covers only group 0. OpenArchive must not wait.
 	// nil: data groups have no archive.

@@ -15,7 +15,7 @@ import (
 // FindDamage looks for signs that the stores of the group in dir hold less than this node has acknowledged. It reads the log and the newest
 // snapshot from end to end, and changes nothing. It must be called before any store is opened, and only if the stores have been created.
 //
-// It returns nil if there are no signs. An error means that reading failed, for example on permissions, and says nothing about damage.
+// It returns nil if it finds no damage. An error, such as a denied permission, means only that the files could not be read.
 // docs/internals/consensus.md lists what is noticed.
 func FindDamage(dir string, o Options) (*damage.Error, error) {
 	err := o.findDamage(dir)

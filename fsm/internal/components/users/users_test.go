@@ -29,9 +29,12 @@ func TestUserGeneration(t *testing.T) {
 		t.Errorf("got generation %d, then %d; %d for another user, %d for the default user", first, generation("a"), generation("b"), generation(acl.Default))
 	}
 	l.Apply(nil, fsm.DeleteUsers("a"), fsm.SetUser("a", []string{"on"}))
-	if second := generation("a"); second == first {
+	second := generation("a")
+	if second == first {
 		t.Error("a new user has the generation of the deleted one")
-	} else if l.Apply(nil, fsm.ReplaceUsers(l.M.Access().Users)); generation("a") == second || generation(acl.Default) != 0 {
+	}
+	l.Apply(nil, fsm.ReplaceUsers(l.M.Access().Users))
+	if generation("a") == second || generation(acl.Default) != 0 {
 		t.Error("a loaded user has the generation of the previous one, or the default user has a new one")
 	}
 }
