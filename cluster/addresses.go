@@ -24,8 +24,8 @@ func (n *Node) addressOf(id string) (addr string, ok bool) {
 	return string(s.Address), ok && !roster.IsPlaceholder(s)
 }
 
-// recognizes reports whether this node may talk to a peer: it must take part in the group, and must not know the peer under a different
-// address. A peer that runs an earlier version does not send its address.
+// recognizes reports whether this node may talk to a peer. This node must be taking part in the group, and must not know the peer under a
+// different address. A peer that runs an earlier version does not send its address, so it skips the address check.
 func (g *group) recognizes(p link.Peer) bool {
 	switch {
 	case seeded.Bug == seeded.CopiedMember:
@@ -49,7 +49,7 @@ func (g *group) follows(p link.Peer) bool {
 }
 
 // admitsStream reports whether Raft may exchange messages with a peer. A peer that is not in the membership may be a new leader, or may
-// have joined a copy of the cluster. So this node listens to it only while it has no other leader.
+// have joined a copy of the cluster. So this node accepts a stream from such a peer only while it knows no other leader.
 func (g *group) admitsStream(p link.Peer, incoming bool) bool {
 	if !g.recognizes(p) {
 		return false

@@ -19,8 +19,9 @@ type appliedLog struct {
 	waitLinearizable func(context.Context) error
 }
 
-// Range leaves out the entries that a snapshot from the leader covers. Raft empties the log only after the Machine has loaded
-// that snapshot. Until then the log may have entries with these indexes that were never committed.
+// Range returns the indexes of the first and last applied entries in the log. It excludes the entries that a snapshot from the leader
+// covers, because Raft empties the log only after the Machine has loaded that snapshot. Until then the log may have entries with these
+// indexes that were never committed.
 func (l *appliedLog) Range() (first, last uint64) {
 	last = l.progress.Index() // read before l.installed, because the applier updates them in the opposite order
 	first, err := l.stores.Log.FirstIndex()

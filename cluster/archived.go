@@ -12,8 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/apply"
 )
 
-// This file has what backups and the archive need: the newest snapshot, the entries that were applied, and a way to apply
-// them again.
+// This file provides what backups and the archive need: the newest snapshot, the applied entries, and a way to replay those entries.
 
 // OpenSnapshot opens a snapshot of the given group with everything that this node has applied before the call, and returns its size in
 // bytes. It takes a new snapshot if the newest one is too old. The reader holds an open file but no lock, and stays valid when newer
@@ -42,7 +41,7 @@ func (n *Node) AppliedLog(groupNumber int) (archive.Log, error) {
 	return g.appliedLog, nil
 }
 
-// openArchive gives a data group its archive, before its goroutines start.
+// openArchive opens the archive of a data group. It is called before the group's goroutines start.
 func (g *group) openArchive() {
 	if open := g.options.OpenArchive; open != nil && g.number != 0 {
 		g.options.Archive = open(g.number, g.appliedLog)
@@ -60,9 +59,9 @@ func (g *group) closeArchive() {
 }
 
 // ApplyArchived applies an entry of an archive to a Machine that belongs to no node, in the same way as the nodes did. skipped
-// lists the names of the entries that the nodes skipped. If the entry is a command whose timestamp is later than until (in ms since the
-// epoch), ApplyArchived applies nothing and sets late. After an error the Machine must not be used.
-func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (late bool, err error) {
+// lists the names of the entries that the nodes skipped. If the entry is a command whose timestamp is later than maxTimestamp (in ms since
+// the epoch), ApplyArchived applies nothing and sets tooLate. After an error the Machine must not be used.
+func ApplyArchived(m Machine, e archive.Entry, skipped []string, maxTimestamp int64) (tooLate bool, err error) {
 	switch e.Kind {
 	case archive.NoOp:
 		return false, nil
@@ -82,7 +81,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (l
 	}()
 	items, _ = apply.PrepareEntry(m, &head, e.Term, items)
 	switch {
-	case head.Timestamp > until:
+	case head.Timestamp > maxTimestamp:
 		return true, nil
 	case slices.Contains(skipped, name):
 		m.Skip(e.Index, e.Term, name)

@@ -15,7 +15,8 @@ func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) (
 	return n.ask(ctx, number, id, protocol.CallAsk, request)
 }
 
-// AskSlow is like Ask in group 0, for a request whose answer may be large or take long. It does not delay the urgent messages.
+// AskSlow is like Ask in group 0, for a request whose answer may be large or take long. It does not use the priority connection, so it does
+// not delay urgent calls.
 func (n *Node) AskSlow(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return n.ask(ctx, 0, id, protocol.CallAskSlow, request)
 }

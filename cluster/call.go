@@ -37,7 +37,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		}
 		return nil, err
 	case err != nil && kind == protocol.CallForward:
-		return []byte{protocol.ReplyNotLeader}, nil // after an error the caller could not tell whether the frame was handled
+		return []byte{protocol.ReplyNotLeader}, nil // an error would leave the caller unsure whether the frame was handled
 	case err != nil && kind == protocol.CallRequest:
 		return transport.Commit{}.Append([]byte{protocol.ReplyNotLeader}), nil
 	case err != nil:
@@ -62,7 +62,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	case protocol.CallReadIndex:
 		return g.reads.HandleReadIndex(ctx, body), nil
 	case protocol.CallReadIndexCommit:
-		b := g.reads.HandleReadIndex(ctx, body) // first, so that the commit covers the read index
+		b := g.reads.HandleReadIndex(ctx, body) // before newestCommit, so that the commit covers the read index
 		return g.newestCommit().Append(b), nil
 	case protocol.CallMember:
 		return g.requests.HandleCall(ctx, from, body)
@@ -172,7 +172,8 @@ func (g *group) handleForward(ctx context.Context, from string, frame []byte) []
 	return append([]byte{protocol.ReplyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
 }
 
-// newestCommit returns the newest committed entry if this node leads, and a zero Commit otherwise.
+// newestCommit returns the position of the newest committed entry. It returns a zero Commit unless this node leads and has applied an entry
+// of its term.
 func (g *group) newestCommit() transport.Commit {
 	l := g.state.Leadership()
 	if l == nil || l.Term() == 0 {
@@ -186,7 +187,7 @@ func (g *group) newestCommit() transport.Commit {
 	return c
 }
 
-// recovering returns the joiner of a group that has lost data and does not run yet, or nil.
+// recovering returns the group's join.Client if this node has lost the group's data and is still recovering. Otherwise it returns nil.
 func (n *Node) recovering(number int) *join.Client {
 	joiner := n.joiner
 	if number != 0 {

@@ -2,7 +2,7 @@
 // to each node's Machine.
 //
 // A Node is one process in a cluster. It hosts groups, and each group is a Raft log with its Machine. A group is made of components, most
-// of which have a package below internal. wiring.go creates them, and gives each one only what it uses.
+// of which have their own package under cluster/internal. wiring.go creates them, and gives each one only what it uses.
 //
 // Writes and reads:
 //
@@ -11,7 +11,7 @@
 //	apply        applies committed entries to the Machine; skipping leaves out an entry that cannot be applied
 //	reads        makes a read linearizable; lease makes that cheap
 //	timekeeping  chooses the timestamps of entries, even if some clocks are wrong
-//	entry        the bytes of an entry
+//	entry        encodes and decodes entries
 //
 // Starting a node:
 //
@@ -36,8 +36,8 @@
 //	storage     the log, the term and vote, and snapshots on disk; datadir is the directory around them
 //	compaction  takes snapshots, truncates the log, and keeps the disk from filling up
 //	archive     copies applied entries to files; archived.go has what it needs from a node
-//	undo.go     what a node keeps to go back to just before a flush; history.go lets another process read it
-//	transport   Raft's messages between nodes; committed keeps late messages from destroying anything
+//	undo.go     the files that a node keeps so that a flush can be undone; history.go lets another process read them
+//	transport   Raft's messages between nodes; package committed keeps late messages from destroying committed entries
 //	protocol    all other calls between nodes; call.go answers them, and link has the connections
 //	reporting   the log lines about elections, members, outages and long-running work
 //
@@ -51,9 +51,9 @@
 //
 // # What hashicorp/raft is not relied on for
 //
-// The library's own notion of leadership (State, VerifyLeader, LastContact) is never taken as a proof for a read. Its network
-// transport, log store, stable store and snapshot store are wrapped, and each wrapper closes some of its gaps. Their comments
-// give the reasons, and docs/internals/consensus.md lists all rules with their tests.
+// No read relies on hashicorp/raft's own notion of leadership (State, VerifyLeader, LastContact). Its network transport, log store, stable
+// store and snapshot store are wrapped, and each wrapper closes some of the library's gaps. The wrappers' comments give the reasons, and
+// docs/internals/consensus.md lists all rules with their tests.
 //
 // docs/internals/threads.md lists the goroutines.
 package cluster
@@ -64,11 +64,11 @@ import "io"
 // goroutine at a time. The other methods may be called from any goroutine at any time.
 type Machine interface {
 	// Apply applies a committed entry: its items in order, with the leader's timestamp in ms since the epoch and a random seed.
-	// sinks[i] is the sink that Propose or Forward was given with item i on this node, if the session still waits; otherwise it is nil.
-	// items and sinks are valid only during the call. A panic stops the node.
+	// sinks[i] is the destination for the reply to item i, as passed to Propose or Forward on this node. It is nil unless that caller is
+	// still waiting. items and sinks are valid only during the call. A panic stops the node.
 	//
-	// Apply returns how many items it has applied: at least one, unless there are none. An entry whose items cost too much together ends
-	// early, at the same item on every node. The node that proposed the entry then proposes the remaining items again.
+	// Apply returns how many items it has applied: at least one, unless there are none. If the items are too expensive to apply in one
+	// entry, Apply stops early, at the same item on every node. The node that proposed the entry then proposes the remaining items again.
 	Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) (applied int)
 	// Advance moves the applied index to an entry that does not concern the Machine.
 	Advance(index, term uint64)

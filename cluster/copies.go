@@ -24,7 +24,7 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 	return nil
 }
 
-// markRejected saves a Place with CopyOf or ReplacedBy, and returns the error with which this node has to stop.
+// markRejected saves place, in which CopyOf or ReplacedBy is set, and returns the error with which this node has to stop.
 func (n *Node) markRejected(place datadir.Place) error {
 	n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Place = place })
 	return n.rejection(place)

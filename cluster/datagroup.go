@@ -43,9 +43,9 @@ func checkGroupNumber(number int) error {
 }
 
 // OpenGroup starts a data group on this node, and returns when its Raft runs. The node continues with the group's directory, creates
-// the group, or joins it. A node that has joined catches up and asks for its vote by itself.
+// the group, or joins it. A node that has joined catches up and asks to become a voter by itself.
 //
-// If the directory is gone or damaged, the node takes no part until a majority of the other voters has confirmed that it has everything;
+// If the directory is gone or damaged, the node takes no part in the group until a majority that excludes it has committed a new entry;
 // see package join. OpenGroup tries until it succeeds, ctx ends, DropGroup or Close is called, or the node is refused for good. After an
 // error it may be called again. ctx has no effect once OpenGroup has returned.
 func (n *Node) OpenGroup(ctx context.Context, o GroupOptions) error {
@@ -94,7 +94,7 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 	return err
 }
 
-// groupOptions returns the options of a data group: the node's options, without what concerns only group 0.
+// groupOptions returns the options of a data group: the node's options, without those that apply only to group 0.
 func (n *Node) groupOptions(group *GroupOptions) *Options {
 	o := n.options
 	o.Machine = group.Machine

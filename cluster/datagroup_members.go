@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file covers how the membership of a data group differs from that of group 0. Its members are nodes of group 0, which knows their
-// addresses.
+// This file covers how the membership of a data group differs from that of group 0. The members of a data group are also members of group
+// 0, which knows their addresses.
 
 var errNoLeaderFound = errors.New("no member of the group that answers knows a leader")
 

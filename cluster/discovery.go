@@ -106,8 +106,8 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 // knowsLeader reports whether an answer comes from a member that knows a leader.
 func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.KnowsLeader }
 
-// discoverMember returns the cluster address of a member. It prefers the leader, then a member that knows the leader, then any member. With
-// Options.Discovery it replaces Options.Join. The choice is random, so that members without a leader all find each other.
+// discoverMember returns the cluster address of a member. It prefers the leader, then a member that knows the leader, then any member. A
+// node with Options.Discovery uses it instead of Options.Join. The choice is random, so that members without a leader all find each other.
 //
 // If a node of another cluster answers, a member that is starting does not count, and the error includes link.ErrCluster. Otherwise two
 // members of a cluster that was replaced (salvage.go) would let each other start.
@@ -190,14 +190,14 @@ func (n *Node) saveToken() error {
 	})
 }
 
-// AwaitVoters waits until this node has its vote. A node that helped to bootstrap the cluster also waits until the cluster has
+// AwaitVoters waits until this node is a voter. A node that helped to bootstrap the cluster also waits until the cluster has
 // Discovery.Expect voters. Other nodes must not wait for that: their cluster may serve clients already, and would stop if a waiting node
 // led it. AwaitVoters returns at once without Options.Discovery, or if such a wait succeeded in an earlier run. It returns an error if ctx
 // ends.
 //
 // Until AwaitVoters returns, the node should neither accept writes nor report that it is ready. A write to a cluster that has just been
-// created would be on only one disk. Also, a program that replaces the nodes one by one must not stop the next node before this node has
-// its vote.
+// created would be on only one disk. Also, a program that replaces the nodes one by one must not stop the next node before this node is a
+// voter.
 func (n *Node) AwaitVoters(ctx context.Context) error {
 	g, err := n.group(0)
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {
@@ -222,10 +222,10 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	}
 }
 
-// roundWaiter pauses between two rounds. It tells the operator what the node waits for, without a line for each round.
+// roundWaiter pauses between two rounds. It tells the operator what the node waits for, without logging a line for each round.
 type roundWaiter struct {
 	node            *Node
-	message, last   string // last is the reason that was logged last
+	message, last   string // last is the most recently logged reason
 	noticed, warned time.Time
 }
 
@@ -233,7 +233,7 @@ func (n *Node) newRoundWaiter(message string) *roundWaiter {
 	return &roundWaiter{node: n, message: message, noticed: time.Now(), warned: time.Now()}
 }
 
-// pause logs the reason if that is due, and waits for roundPause. It returns an error if ctx ends.
+// pause logs the reason if a log line is due, and waits for roundPause. It returns an error if ctx ends.
 func (w *roundWaiter) pause(ctx context.Context, reason string) error {
 	now := time.Now()
 	switch {

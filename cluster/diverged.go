@@ -11,7 +11,8 @@ import (
 )
 
 // This file stops a node whose log contradicts the leader's; see package branch. The node does not start again until an operator has
-// decided which data to keep. After a restart it would no longer know which entries it has committed, and the leader could overwrite them.
+// decided which data to keep, because after a restart it would not know which entries it has committed, and the leader could overwrite
+// them.
 
 // divergedFile is the name of a file in the data directory. It records why the node stopped.
 const divergedFile = "DIVERGED"

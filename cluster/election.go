@@ -15,9 +15,10 @@ import (
 
 // This file decides when a follower stands for election.
 //
-// Raft checks the leader's silence at a random time every one to two heartbeat timeouts, so it may take three of them to notice. This file
-// makes Raft check as soon as the leader has been silent for the heartbeat timeout plus a short random delay. The delay lets one voter
-// start before the others. Package transport makes the others vote for it, although their own timers have not fired yet.
+// Raft checks the leader's silence at a random time every one to two heartbeat timeouts, so it may take three timeouts to notice a failure.
+// This file makes Raft check as soon as the leader has been silent for the heartbeat timeout plus a short random delay. The delay lets one
+// voter start before the others. Package transport makes the others vote for that candidate, even though their own timers have not fired
+// yet.
 
 // jitterDivisor limits the random delay to a third of the heartbeat timeout.
 const jitterDivisor = 3
@@ -65,15 +66,15 @@ func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 		return e.transport.CampaignDelay(e.timeout + jitter)
 	case raft.Leader:
 		// UntilNextRun returns at most 1.5 intervals, which is one timeout here. That is soon enough: if another node becomes the leader
-		// meanwhile, this node has to wait a full timeout for its messages anyway.
+		// meanwhile, this node has to wait a full timeout for that leader's messages anyway.
 		return periodic.UntilNextRun(e.timeout * 2 / 3)
 	default:
 		return periodic.UntilNextRun(e.timeout / jitterDivisor) // a candidate has Raft's own timer
 	}
 }
 
-// checkLeaderNow makes Raft check now how long the leader has been silent. Raft does that whenever its heartbeat timeout
-// becomes shorter.
+// checkLeaderNow makes Raft check now how long the leader has been silent. Raft checks whenever its heartbeat timeout is shortened, so
+// checkLeaderNow sets the full timeout and then lowers it by 1 ms.
 func (e *electionTimer) checkLeaderNow() error {
 	if err := e.setHeartbeatTimeout(e.timeout); err != nil {
 		return err

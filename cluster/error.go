@@ -5,16 +5,16 @@ import "errors"
 // restartNeeded is a fatal error that goes away when the node is restarted from the same directory.
 type restartNeeded struct {
 	cause       error
-	immediately bool // the error cannot come back
+	immediately bool // the error cannot recur; see AtOnce
 }
 
-// Error returns the text of the cause. The caller says who restarts the node.
+// Error returns the text of the cause. It does not mention the restart, because only the caller knows whether the node restarts by itself.
 func (e *restartNeeded) Error() string { return e.cause.Error() }
 
 // Unwrap returns the cause.
 func (e *restartNeeded) Unwrap() error { return e.cause }
 
-// StartAgain returns true.
+// StartAgain returns true. It marks the error as one that a restart fixes; see Options.Fatal.
 func (e *restartNeeded) StartAgain() bool { return true }
 
 // AtOnce reports whether the error cannot recur, so that the node may be restarted at once, even if it has only just started.

@@ -14,13 +14,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// This file creates a cluster that starts out with data. The data becomes its first snapshot, and its log begins after that. So a node that
-// joins receives it like any snapshot.
+// This file creates a cluster that starts out with data. The data becomes its first snapshot, and its log begins after that snapshot. So a
+// node that joins receives the data like any other snapshot.
 
 // errLoadUnfinished is the advice for a directory in which the creation of a cluster from data was interrupted.
 var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
 
-// chooseFirstData asks Options.ChooseFirstData. It returns nil unless this node has to create a cluster with data.
+// chooseFirstData calls Options.ChooseFirstData. It returns nil unless this node has to create a cluster with data.
 func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
 	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.joins(), Origin: id.Origin}
@@ -142,7 +142,7 @@ func (n *Node) writeFirstSnapshot(dir string, index, term uint64) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = sink.Cancel() }() // for a panic; otherwise it does nothing
+	defer func() { _ = sink.Cancel() }() // cleans up after a panic; otherwise it does nothing
 	n.log.Info("writing the first snapshot of the cluster")
 	if err := write(sink); err != nil {
 		return errors.Join(err, sink.Cancel())

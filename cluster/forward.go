@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// Forward sends a frame to the leader of a group. items is the number of items in the frame. sinks has one sink for each item, or is nil if
-// nobody needs the replies.
+// Forward sends a frame to the leader of a group. A frame is a batch of items, encoded by the caller for Options.HandleForward, and
+// itemCount is the number of items in it. sinks has one sink for each item, or is nil if nobody needs the replies.
 //
 // Normally Forward returns the result of the leader's Options.HandleForward. If the answer is lost or late, this node may learn from its
 // own log that the items were applied (cluster/proposal/request.go). In that case answer is nil, index identifies the entry that holds the
@@ -21,17 +21,17 @@ import (
 //
 // ctx may have a method Withdrawn() bool. Forward calls it, on the caller's goroutine, right before it sends the frame again or after a
 // dial. If it returns true, Forward gives up.
-func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int, sinks []any) (answer []byte, index uint64, err error) {
+func (n *Node) Forward(ctx context.Context, number int, frame []byte, itemCount int, sinks []any) (answer []byte, index uint64, err error) {
 	s := n.NewSubmission(nil)
-	s.Forward(number, frame, items, sinks)
+	s.Forward(number, frame, itemCount, sinks)
 	return s.Wait(ctx)
 }
 
 // ForwardTo sends a frame to the member of group 0 with the given ID, which the caller believes to be the leader of a group. This node need
 // not be a member of that group. ForwardTo returns the result of the member's Options.HandleForward.
 //
-// An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name a better node. The frame does
-// not identify a request, so after an error with Unknown() the outcome stays unknown, and the frame must not be sent again.
+// An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name the actual leader. The frame
+// is sent without a request ID, so after an error with Unknown() the outcome stays unknown, and the frame must not be sent again.
 func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byte) (answer []byte, err error) {
 	addr, ok := n.addressOf(id)
 	if !ok {
@@ -46,7 +46,7 @@ func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byt
 
 var errNoOutcome = errors.New("the leader could not tell the outcome")
 
-// forwardOnce sends a frame that does not identify a request. Forward uses it at feature levels before levelRequests. If id is this node's
+// forwardOnce sends a frame without a request ID. Forward uses it at feature levels before levelRequests. If id is this node's
 // ID, forwardOnce handles the frame locally.
 func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, frame []byte) (b []byte, err error) {
 	if id == n.id {

@@ -38,9 +38,9 @@ import (
 type groupBase struct {
 	node   *Node
 	number int
-	// options are the node's own in group 0. A data group has a copy with its own Machine; see Node.groupOptions.
+	// options points to the node's options in group 0. A data group has a copy with its own Machine; see Node.groupOptions.
 	options *Options
-	dir     *datadir.Dir // with the group's stores, and the identity that this node has in the group
+	dir     *datadir.Dir // holds the group's stores, and this node's identity in the group
 	joiner  *join.Client
 	log     *slog.Logger
 
@@ -115,7 +115,8 @@ type group struct {
 	branch      *branch.Guard
 }
 
-// fatal stops this node, unless the group has stopped. A call that was in flight when its group was dropped may fail in any way.
+// fatal stops this node, unless the group has stopped. Errors are ignored after that, because a call that was in flight when its group was
+// dropped may fail in any way.
 func (g *group) fatal(err error) {
 	switch {
 	case g.closed.Load():

@@ -43,8 +43,8 @@ func (g *group) recallMember(ctx context.Context, member raft.Server) {
 	_, _ = g.call(ctx, link.To("", g.members.Address(member)), protocol.CallRecall, notice)   // it is sent again a second later
 }
 
-// mayVoteWith reports whether this node and another may request or grant each other's votes. It exchanges positions first, unless they have
-// done so since this node started.
+// mayVoteWith reports whether this node and another may request or grant each other's votes. The two nodes first exchange their positions
+// (see package rollback), unless they have already done so since this node started.
 func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 	if g.positions.Exchanged(string(id)) {
 		return !g.transport.Silenced()
@@ -57,7 +57,7 @@ func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 // electionPoll is how often proposeEmpty checks whether the notice of this node's election has arrived.
 const electionPoll = 5 * time.Millisecond
 
-// proposeEmpty puts an empty entry in the log, through the leader, and waits until something has been applied here.
+// proposeEmpty puts an empty entry in the log, through the leader, and waits until this node has applied at least one more entry.
 func (g *group) proposeEmpty(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proposal.Timeout)
 	defer cancel()

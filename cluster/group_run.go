@@ -59,7 +59,7 @@ func (g *group) watchLeadership() {
 
 // watchLeader passes Raft's notices of a new leader on to the reporter and to State.LeaderChanged, until the group stops.
 func (g *group) watchLeader() {
-	changes := make(chan raft.Observation, 1) // if it is full, a notice is on its way already
+	changes := make(chan raft.Observation, 1) // if the channel is full, a notice is already pending
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		seen, ok := o.Data.(raft.LeaderObservation)
 		if ok { // Raft calls this function on its main loop, so the term is still the leader's
@@ -74,14 +74,14 @@ func (g *group) watchLeader() {
 	if term == g.state.Raft().CurrentTerm() {
 		g.reporter.LeaderSeen(raft.Server{ID: id, Address: addr}, term)
 	}
-	_, former := g.state.Raft().LeaderWithID()
+	_, oldLeader := g.state.Raft().LeaderWithID()
 	for {
 		select {
 		case <-changes:
 			g.state.NotifyLeaderChanged()
-			if _, id := g.state.Raft().LeaderWithID(); id != former && g.number == 0 {
-				g.peers.Poll(func(peer raft.ServerID) bool { return peer == former }) // refresh Peer.Down, which clients will soon ask for
-				former = id
+			if _, id := g.state.Raft().LeaderWithID(); id != oldLeader && g.number == 0 {
+				g.peers.Poll(func(peer raft.ServerID) bool { return peer == oldLeader }) // refresh Peer.Down before clients ask
+				oldLeader = id
 			}
 		case <-g.tasks.Done():
 			return
@@ -115,14 +115,14 @@ func (g *group) stop() error {
 	g.tasks.Wait()
 	g.snapshotter.InProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
 	defer g.snapshotter.InProgress.Unlock()
-	if !g.transport.Silenced() { // otherwise the disk may hang
+	if !g.transport.Silenced() { // after Abort or a fatal error, writing to the disk might hang
 		g.undo.close()
 	}
 	return errors.Join(err, g.stores.Close())
 }
 
 // drain waits until no proposal, change or transfer is in flight, but not longer than d. Once Raft stops, it may never report their
-// results. A node that no longer sends anything does not wait.
+// results. It does not wait if the transport was silenced by Abort or a fatal error.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
 	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.HasInFlight() }

@@ -15,19 +15,20 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// This file lets another process read the past of a group from a data directory, while the node runs.
+// This file lets another process read a group's snapshots and applied entries from a data directory, while the node runs.
 
 type (
-	// A History is a directory with snapshots and a log of one group: its stores, or what the node keeps to undo some flushes.
+	// A History is a directory with snapshots and a log of one group: its stores, or the files that the node keeps to undo flushes (see
+	// FlushReporter).
 	History = undo.History
-	// A KeptFlush says where in the log of a History a flush is.
+	// A KeptFlush is the position of a flush in the log of a History.
 	KeptFlush = undo.Flush
 )
 
 const (
 	// HistoryFile is the name of a file that each History has.
 	HistoryFile = undo.AppliedFile
-	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
+	// HistoryDelay is how long an applied entry may take to appear in a History, on a node that is not overloaded.
 	HistoryDelay = compaction.SpaceInterval + 400*time.Millisecond
 	// HistoryCurrentDelay is the maximum time by which History.Current lags behind the log's time on a node that is not overloaded.
 	HistoryCurrentDelay = protocol.StatusInterval + compaction.SpaceInterval + time.Second
@@ -39,7 +40,7 @@ func ReadHistory(dir string) (History, error) { return undo.ReadHistory(dir) }
 // HistorySnapshots lists the snapshots in a History. The node may remove them at any time.
 func HistorySnapshots(h History) ([]snapshots.StateFile, error) { return snapshots.StateFiles(h.Dir) }
 
-// HistoryLog reads the entries of a History. It holds their files, so the node may truncate its log meanwhile.
+// HistoryLog reads the entries of a History. It keeps their files open, so the node may truncate its log meanwhile.
 type HistoryLog struct{ log *storage.Reader }
 
 // OpenHistoryLog opens the log of a History. The caller must call Close.
@@ -56,7 +57,8 @@ func OpenHistoryLog(h History) (*HistoryLog, error) {
 	}
 }
 
-// Read returns an entry from History.First to History.Last. Entries outside that range may never have been committed.
+// Read returns the entry at index, which should be between History.First and History.Last, inclusive. Entries outside that range may never
+// have been committed.
 func (l *HistoryLog) Read(index uint64) (archive.Entry, error) {
 	var e raft.Log
 	if err := l.log.Read(index, &e); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// hostedGroups holds the groups that run on a node. It lets one OpenGroup or DropGroup at a time work on each number.
+// hostedGroups holds the groups that run on a node. It allows only one OpenGroup or DropGroup at a time for each group number.
 type hostedGroups struct {
 	running atomic.Pointer[runningGroups] // replaced under mu, never changed
 
@@ -122,8 +122,8 @@ func (h *hostedGroups) lastVote(number int, started time.Time) time.Time {
 	return started
 }
 
-// begin waits until no other change of a group is under way, and begins one. If cause is not nil, it cancels the other change instead of
-// just waiting for it. The returned context ends when this change is cancelled. The caller must call end.
+// begin waits until no other change of a group is under way, and begins one. If cause is not nil, it cancels the other change with that
+// cause before waiting for it. The returned context ends when this change is cancelled. The caller must call end.
 func (h *hostedGroups) begin(ctx context.Context, number int, cause error) (context.Context, *groupChange, error) {
 	for {
 		h.mu.Lock()

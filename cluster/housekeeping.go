@@ -26,7 +26,7 @@ type housekeeping struct {
 	awake awakeTime
 }
 
-// pauseAfter is the smallest gap between two rounds of housekeeping that means that the process was paused.
+// pauseAfter is the smallest gap between two rounds of housekeeping that counts as a pause of the process.
 const pauseAfter = 10 * housekeepingInterval
 
 // awakeTime tracks how long the process has run without being paused. A write that spans a pause does not mean that the disk hangs.

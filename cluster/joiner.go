@@ -15,9 +15,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
-// newJoiner returns the client with which this node joins the group, or recovers in it. find returns the address of a member. started is
-// the last time at which this node may have voted in the group.
-func (b *groupBase) newJoiner(find func(context.Context) (string, error), started time.Time) *join.Client {
+// newJoiner returns the client with which this node joins the group, or recovers in it. findMember returns the address of a member.
+// lastVote is the last time at which this node may have voted in the group.
+func (b *groupBase) newJoiner(findMember func(context.Context) (string, error), lastVote time.Time) *join.Client {
 	n, number := b.node, b.number
 	level := b.options.newestLevel()
 	return &join.Client{
@@ -33,11 +33,11 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 		LeaseTimeout:     b.options.LeaseTimeout,
 		Dir:              b.dir,
 		Storage:          b.storageOptions(),
-		Find:             find,
+		Find:             findMember,
 		Call: func(ctx context.Context, addr string, request []byte) ([]byte, error) {
 			return n.calls.Call(ctx, addr, protocol.CallMember, number, request)
 		},
-		Started: started,
+		Started: lastVote,
 		Log:     b.log,
 		OnStep:  b.options.onRecoveryStep,
 		OnWait: func(what string, cause error) {
@@ -61,8 +61,8 @@ func (b *groupBase) storageOptions() storage.Options {
 func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.SendCheck(ctx) }
 
 // createCluster makes this node, whose directory is empty, the first member of a new cluster. The first entry of the log is
-// written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, and a start after a crash
-// continues there.
+// written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, so that a restart after a crash still
+// writes that entry.
 func (n *Node) createCluster() error {
 	exists, err := fileutil.Exists(n.dir.Stores())
 	if err != nil {
@@ -97,21 +97,21 @@ func (n *Node) becomeFirstMember(id *datadir.Identity) {
 // isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
 func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
 
-// saveSkipEntries records in the group's node.json which of its entries Options.SkipEntries names.
+// saveSkipEntries adds the names in Options.SkipEntries that belong to this group to the group's node.json.
 func (b *groupBase) saveSkipEntries() error {
 	names, err := skipping.EntriesOf(b.number, b.options.SkipEntries)
 	if err != nil {
 		return err
 	}
-	known := b.dir.Identity().SkipEntries
-	all := slices.Clip(known)
+	saved := b.dir.Identity().SkipEntries
+	merged := slices.Clip(saved)
 	for _, name := range names {
-		if !slices.Contains(all, name) {
-			all = append(all, name)
+		if !slices.Contains(merged, name) {
+			merged = append(merged, name)
 		}
 	}
-	if len(all) == len(known) {
+	if len(merged) == len(saved) {
 		return nil
 	}
-	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
+	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = merged })
 }

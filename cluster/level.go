@@ -15,7 +15,7 @@ import (
 
 // This file raises the feature level.
 //
-// A rolling upgrade replaces the nodes one after the other, so for a while two versions apply the same log. They must do the same with it.
+// A rolling upgrade replaces the nodes one after the other, so for a while two versions apply the same log. Both must reach the same state.
 // So any change that a new version makes to Apply is gated by the feature level, a number in the replicated state:
 //
 //  1. Each node says, in its answer to protocol.CallStatus, the highest feature level that its Machine can apply. A version that says
@@ -88,7 +88,8 @@ func (r *levelRaiser) propose(ctx context.Context, level uint64) error {
 	return err
 }
 
-// commonLevel returns the highest feature level that all other members know, or 0 if any member's status is older than roster.MaxStatusAge.
+// commonLevel returns the highest feature level that all other members know, or 0 if any member's status is missing or older than
+// roster.MaxStatusAge.
 func (r *levelRaiser) commonLevel(now time.Time) uint64 {
 	common := ^uint64(0)
 	for _, member := range r.members.All() {

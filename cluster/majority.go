@@ -18,10 +18,10 @@ const (
 	VoterCurrent  = quorum.VoterCurrent  // it is up, has its data, and has caught up
 )
 
-// CheckMajority returns nil if a majority of a group's voters is current, not counting the node whose ID is without. That node need not be
-// a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is also an error.
+// CheckMajority returns nil if a majority of a group's voters is current, not counting the node excludedID. That node need not be a voter,
+// and excludedID may be empty. An empty list of voters means that no leader has answered, which is also an error.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
-func CheckMajority(group int, voters []Voter, without string) error {
-	return quorum.CheckMajority(group, voters, without)
+func CheckMajority(group int, voters []Voter, excludedID string) error {
+	return quorum.CheckMajority(group, voters, excludedID)
 }

@@ -79,9 +79,8 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 	return g.changes.Transfer(ctx, id)
 }
 
-// BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots, Close and Abort wait
-// for f, so it must not wait for a client or for another node.
-// If ctx ends before f can begin, BetweenSnapshots returns that error.
+// BetweenSnapshots calls f while no snapshot is being taken or installed, and returns f's error. Snapshots, Close and Abort wait for f, so
+// f must not wait for a client or for another node. If ctx ends before f can begin, BetweenSnapshots returns ctx.Err().
 //
 // The argument of f wraps a writer so that it pauses while clients are writing, as the writer of a snapshot does.
 func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced func(io.Writer) io.Writer) error) error {

@@ -22,9 +22,10 @@ import (
 
 // This file keeps a node from creating a cluster at the address of a member of a running one. Package recall has the protocol.
 //
-// If a leader claims an empty node, that node records the members and the ID of the claimed member in node.json. Then it joins them, even
-// after a crash. Any other node stays unready until it is stopped. It stays unready even if the leader stops contacting it, because the
-// other cluster may just be holding an election, or be cut off.
+// A leader claims a node by showing that its cluster has a member at the node's address. If the claimed node is empty, it records that
+// cluster's members and the claimed member's ID in node.json. Then it joins them, even after a crash. A claimed node that has data stays
+// unready until it is stopped. It stays unready even if the leader stops contacting it, because the other cluster may just be holding an
+// election, or be cut off.
 
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
@@ -34,19 +35,19 @@ var errRecalled = errors.New("a running cluster has a member at this node's addr
 func (n *Node) mustListenFirst(data *FirstData) bool {
 	id := n.dir.Identity()
 	switch {
-	case n.options.FirstWait <= 0 || strings.HasSuffix(n.options.Listen, ":0"): // nobody knows a port that the system chooses
+	case n.options.FirstWait <= 0 || strings.HasSuffix(n.options.Listen, ":0"): // no cluster knows a port that the system chooses
 		return false
 	case id.ClusterID != "":
 		return (id.Unused && len(id.Members) <= 1) || id.ClusterID == n.options.ForceNewCluster
 	case data != nil:
 		return true
 	}
-	hasStores, _ := fileutil.Exists(n.dir.Stores()) // createCluster refuses them, and reports an error
+	hasStores, _ := fileutil.Exists(n.dir.Stores()) // createCluster reports this error, and rejects existing stores
 	return !n.options.joins() && !isRecalled(id) && !hasStores
 }
 
-// beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. By then the node has
-// its own cluster ID, so no connection from another cluster survives the wait.
+// beginCluster creates the cluster unless a leader claims this node. It opens the cluster port, and closes it again before it returns. By
+// then the node has its own cluster ID, so no connection from another cluster survives the wait.
 func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: protocol.CallRecall, PingKind: protocol.CallStatus,
 		Wait: n.options.FirstWait, Ask: n.verifyLeader})
@@ -138,7 +139,7 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 	return "", errors.Join(failures...)
 }
 
-// verifyLeader implements recall.Options.Ask, with calls that earlier versions know.
+// verifyLeader implements recall.Options.Ask, using only calls that earlier versions support.
 func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error) {
 	answer, err := l.Call(ctx, to, protocol.CallReadIndex, 0, protocol.ReadStrict)
 	if err != nil {
@@ -159,12 +160,12 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 	return response.Members, err
 }
 
-// memberCallPause is the pause before each connection of callMembersMeanwhile.
+// memberCallPause is how long callMembersMeanwhile pauses before each attempt to connect.
 const memberCallPause = 100 * time.Millisecond
 
 // callMembersMeanwhile keeps connecting to every other member in node.json, until it succeeds or stop is called. It is used by a member
 // that cannot start Raft yet, because it is waiting for the node in Options.Join. If that node has lost its directory, the connection tells
-// it that an election may follow.
+// it that an election may follow, so it listens for longer before it creates a cluster.
 func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var calls sync.WaitGroup

@@ -24,9 +24,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// Node is one process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds data groups. A method
-// that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero value. The methods may be
-// called from any goroutine until Close or Abort.
+// Node is one process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds data groups. If the
+// given group is not open, a method returns either a zero value or an error that has a NotLeader method. The methods may be called from any
+// goroutine until Close or Abort.
 type Node struct {
 	options         Options
 	id              string
@@ -156,7 +156,7 @@ func (n *Node) group(number int) (*group, error) {
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
 
-// fatal stops this node's participation in the cluster for good. Closing the node may take a while, but it stops leading at once:
+// fatal stops this node's participation in the cluster for good. Closing the node may take a while, but the node stops leading at once:
 // it no longer sends anything to followers, and holds no lease. Only the first call reports its error.
 func (n *Node) fatal(err error) {
 	n.hosted.silence()
@@ -203,14 +203,14 @@ func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error 
 	return g.progress.Wait(ctx, index)
 }
 
-// Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It is very cheap. It is not
-// proof that another node does not lead already, so no read may rely on it.
+// Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It is very cheap. Another node
+// may already have taken over, so no read may rely on it.
 func (n *Node) Leads(number int) bool {
 	g, err := n.group(number)
 	return err == nil && g.state.LeadsAndIsReady()
 }
 
-// ClockLag returns how many ms the Machine's clock is behind the present time in the log. It lags because only entries set it.
+// ClockLag returns how many ms the Machine's clock is behind the present time in the log. The clock lags because only entries advance it.
 // The leader knows the present time. Other nodes estimate it from the last entry, or from the leader's last report if that is newer.
 func (n *Node) ClockLag(number int) int64 {
 	g, err := n.group(number)
@@ -232,7 +232,7 @@ func (n *Node) showWait(what string, cause error) {
 	}
 }
 
-// firstSegment returns the size in bytes of a new log segment. It is used before there is a group to ask.
+// firstSegment returns the size in bytes of a new log segment. It is used where no running group can supply the size.
 func (n *Node) firstSegment() int64 {
 	_, total, err := n.options.Disk.Space(n.dir.Path())
 	if err != nil {

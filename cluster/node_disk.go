@@ -5,8 +5,8 @@ import "github.com/redraftdb/redraft/cluster/internal/undo"
 // defaultTrailingBytes is how many bytes of the log are kept before a snapshot's index, for followers that lag. KeepLog changes it.
 const defaultTrailingBytes = 64 << 20
 
-// KeepLog sets roughly how many bytes of each group's log are kept after a snapshot has covered them, for nodes that come back. At least
-// twice the size of the snapshot is kept. LimitLog and a disk that is filling up may leave less.
+// KeepLog sets roughly how many bytes of each group's log are kept after a snapshot has covered them, so that returning nodes can catch up
+// from the log. At least twice the size of the snapshot is kept. Less may be kept because of LimitLog, or if the disk is filling up.
 func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 
 // DiskStatus says how much space a group has on this node's disk, in bytes.
@@ -58,7 +58,8 @@ func (n *Node) LimitLog(bytes int64) {
 // UndoStatus says what this node keeps to undo flushes. It does not wait.
 func (n *Node) UndoStatus() UndoStatus { return n.undo.Status() }
 
-// openUndo opens the node's files for undo. It removes them if the disk is so full that the stores might not open otherwise.
+// openUndo opens the node's files for undo. It removes the oldest of them for as long as the disk is so full that the stores might not open
+// otherwise.
 func (n *Node) openUndo() *undo.Store {
 	o := undo.Options{Disk: n.options.Disk, DataDir: n.dir.Path(), Limits: n.options.UndoLimits, Now: n.options.WallClock, Log: n.log}
 	if o.Limits == nil {

@@ -13,11 +13,11 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 	return n.poller.FindLeader(ctx, number, ids)
 }
 
-// CheckWithout returns nil as soon as it has verified that a group keeps a majority without the node with the given ID. Otherwise it keeps
-// trying until ctx ends, and returns CheckMajority's error, so ctx needs a deadline. ids are the nodes to ask for the leader, as for
-// FindLeader.
-func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
-	return n.poller.CheckWithout(ctx, number, ids, id)
+// CheckWithout returns nil as soon as it has verified that a group keeps a majority without the node excludedID. Otherwise it keeps
+// trying until ctx ends, and returns CheckMajority's error, so ctx needs a deadline. leaderCandidates lists the IDs of the nodes to ask for
+// the leader, as for FindLeader.
+func (n *Node) CheckWithout(ctx context.Context, number int, leaderCandidates []string, excludedID string) error {
+	return n.poller.CheckWithout(ctx, number, leaderCandidates, excludedID)
 }
 
 // callNode makes a call to a group on the member of group 0 with the given ID, which may be this node.

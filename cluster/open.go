@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// idlePause is the minimum time that the library waits before it sends a follower a message without entries. The maximum is twice that.
+// idlePause is the minimum time that hashicorp/raft waits before it sends a follower a message without entries. The maximum is twice that.
 // Package transport tells followers of new commits sooner, and sends these messages itself once the leader is idle.
 const idlePause = 50 * time.Millisecond
 
@@ -118,22 +118,23 @@ func (g *group) snapshotCompleted(path string) {
 
 // startRaft starts Raft, which loads the newest snapshot at once, and replays the log when it knows a leader.
 func (g *group) startRaft(config *raft.Config) error {
-	last, err := g.stores.Log.LastIndex()
+	lastIndex, err := g.stores.Log.LastIndex()
 	if err != nil {
 		return err
 	}
-	from := g.stores.Snapshots.Newest().Index
-	g.reporter.SetStartIndex(max(last, from, g.joiner.Confirmed()))
+	snapshotIndex := g.stores.Snapshots.Newest().Index
+	g.reporter.SetStartIndex(max(lastIndex, snapshotIndex, g.joiner.Confirmed()))
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err
 	}
 	g.state.SetRaft(r)
-	g.tasks.Spawn(func() { g.loads.Replay(from, last) })
+	g.tasks.Spawn(func() { g.loads.Replay(snapshotIndex, lastIndex) })
 	return nil
 }
 
-// newRaft starts Raft with the stores. The library panics if an entry is missing between the snapshot and the end of the log.
+// newRaft starts Raft with the stores. If an entry is missing between the snapshot and the end of the log, hashicorp/raft panics, and
+// newRaft returns the panic as an error.
 func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -159,7 +160,8 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 	return r, err
 }
 
-// config returns the library's configuration. The library never takes snapshots by itself; the snapshotter decides.
+// config returns the configuration for hashicorp/raft. It keeps Raft from taking snapshots by itself; the snapshotter decides when to take
+// them.
 func (g *group) config(logger hclog.Logger) *raft.Config {
 	o := g.options
 	c := raft.DefaultConfig()

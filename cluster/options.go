@@ -29,16 +29,16 @@ type Options struct {
 	Disk fileutil.Disk
 	// NodeID is the id of this node, which never changes. If it is empty, it is read from Dir, or a random one is made.
 	NodeID string
-	// Listen is the address of the cluster port, and Advertise the one that other nodes connect to. If Advertise is empty, it is
-	// the address that was bound.
+	// Listen is the address of the cluster port, and Advertise the one that other nodes connect to. If Advertise is empty, the bound
+	// address is used, or 127.0.0.1 if Listen is a wildcard address with a fixed port.
 	Listen, Advertise string
 	// ListenNetwork is "tcp4" or "tcp6" to restrict a wildcard address in Listen to one family. Empty means "tcp", which opens both.
 	ListenNetwork string
 	// Network opens the cluster port, and makes all connections to other nodes. nil means TCP.
 	Network Network
-	// ClientAddr is this node's address for clients. The other nodes are told.
+	// ClientAddr is this node's address for clients. It is announced to the other nodes.
 	ClientAddr string
-	// SentinelPort is the port at which this node speaks Sentinel's protocol, or 0 for none. The other nodes are told.
+	// SentinelPort is the port at which this node speaks Sentinel's protocol, or 0 for none. It is announced to the other nodes.
 	SentinelPort int
 	// Secret is the key with which the nodes of a cluster authenticate each other.
 	Secret []byte
@@ -67,7 +67,7 @@ type Options struct {
 	// DataBytes returns an approximate upper bound for the size of the Machine's next snapshot, in bytes. If it is nil, the size is assumed
 	// to be that of the last snapshot plus the log since then.
 	DataBytes func() int64
-	// DataLimit returns the largest DataBytes of a group for which this node has memory, or 0 for no limit. The leader learns that once a
+	// DataLimit returns the largest DataBytes of a group for which this node has memory, or 0 for no limit. The leader asks for it every
 	// second; see Node.DataLimit. It must not wait. nil: there is no limit.
 	DataLimit func(group int) int64
 	// VerifySnapshot reads all of a snapshot that another node has sent, and returns an error if it is damaged. It does not change the
@@ -76,17 +76,17 @@ type Options struct {
 	// NeedsSpace reports whether an item may make the Machine's snapshots larger. Small proposals without such items, such as deletes, are
 	// accepted even when the disks are nearly full. nil: no item needs space.
 	NeedsSpace func(item []byte) bool
-	// HeartbeatTimeout is how long a follower waits for its leader, and ElectionTimeout how long a candidate waits for votes. 0
-	// means 300 ms. ElectionTimeout is never less than HeartbeatTimeout.
+	// HeartbeatTimeout is how long a follower waits for its leader, and ElectionTimeout how long a candidate waits for votes. A
+	// HeartbeatTimeout of 0 means 300 ms. ElectionTimeout is never less than HeartbeatTimeout, which is also its default.
 	HeartbeatTimeout, ElectionTimeout time.Duration
 	// LeaseTimeout is the duration of the leases that this node requests and grants, see package lease. 0 means 300 ms. It is
 	// never more than HeartbeatTimeout. A leader whose LeaseTimeout is longer than a voter's gets no lease from that voter.
 	LeaseTimeout time.Duration
 	// LeaseClock returns the time since some moment in the past, for leases and for WaitFresh. It must never go back, and must keep running
-	// while the computer sleeps. A node in a bubble of testing/synctest needs one that follows package time.
+	// while the computer sleeps. A node in a testing/synctest bubble needs a clock that is based on package time.
 	//
-	// nil means lease.BootTime. On a system where that may not count sleep, the node grants leases but holds none, and WaitFresh behaves
-	// like WaitLinearizable.
+	// nil means lease.BootTime. On a system where that clock may stop during sleep, the node grants leases but holds none, and WaitFresh
+	// behaves like WaitLinearizable.
 	LeaseClock func() time.Duration
 	// CommitTimeout is how long the leader waits after a commit before it notifies the followers, unless later entries have told them by
 	// then. 0 means 4 ms.
@@ -101,9 +101,9 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
-	// FirstWait is how long a node listens, before it creates a cluster, for the leader of a running cluster that has a member at its
-	// address. If such a leader appears, an empty node joins its cluster. On a node that has data, Open blocks until its context ends. 0: the
-	// node does not listen.
+	// FirstWait is how long a node listens before it creates a cluster, in case a running cluster has a member at the node's address. If
+	// the leader of such a cluster makes contact, an empty node joins that cluster. On a node that has data, Open blocks until its context
+	// ends. 0: the node does not listen.
 	FirstWait time.Duration
 	// JoinSettings are sent to the leader when this node joins. The leader passes them to its CheckJoinSettings, which gets nil if the node
 	// runs an earlier version. An error rejects the node permanently, before it becomes a member. Both may be nil.
@@ -114,32 +114,36 @@ type Options struct {
 	// MayRemove is called on the leader before it removes a member that is gone (Discovery), or that withdraws. After an error the member
 	// stays for now. It may be nil.
 	MayRemove func(id string) error
-	// IsStandby reports whether a member without a vote is replaced like a voter (Discovery). It must not block. nil means false.
+	// IsStandby reports whether a non-voter is a standby, which is replaced like a voter when it is gone (see Discovery). It must not
+	// block. nil means false.
 	IsStandby func(id string) bool
-	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
+	// WantsVote reports whether this node, which has joined, may ask to become a voter now. nil: it asks at once.
 	WantsVote func() bool
 	// Stopping reports whether this node has begun to shut down. Then other nodes do not rely on it (see CheckMajority), and their
 	// DialSession fails. It may be nil.
 	Stopping func() bool
-	// OnCluster, if not nil, is called with the ID of the cluster when the directory is locked, before Raft gives anything to the Machine.
+	// OnCluster, if not nil, is called with the cluster's ID once Dir is locked and the node is a member, before Raft gives anything to the
+	// Machine.
 	OnCluster func(id string)
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)
 	// OnWait, if not nil, is told why Open waits for other nodes. what is a sentence without addresses, or "" when the wait is over. cause
 	// is the last failure, and may be nil.
 	OnWait func(what string, cause error)
-	// ChooseFirstData chooses the data that a new cluster starts with; a nil result means an empty cluster. It is called once, after Dir is
-	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
-	// not create a cluster, the data is ignored. ChooseFirstData may be nil.
+	// ChooseFirstData chooses the data that a new cluster starts with; a nil result means an empty cluster. It is called after Dir is
+	// locked and before any stores are created, and again if Open starts over to join a running cluster (see FirstWait). It is not called
+	// if the node refuses to use Dir. An error ends the start. If the node does not create a cluster, the data is ignored. ChooseFirstData
+	// may be nil.
 	ChooseFirstData func(Start) (*FirstData, error)
-	// Contents says in a few words what the Machine holds that would be missed, such as "keys", or returns "" if there is
-	// nothing. nil: the Machine always holds something.
+	// Contents describes in a few words what would be lost if the Machine's data were discarded, such as "keys". It returns "" if nothing
+	// would be lost. nil: the Machine always holds something.
 	Contents func() string
 	// ForceNewCluster is the id of a cluster that has lost a majority of its voters for good. If Dir belongs to that cluster,
 	// this node becomes a new cluster, alone, with the data that can be read in Dir; see docs/recovery.md.
 	ForceNewCluster string
 	// SkipEntries names entries of the log that the Machine cannot apply. A node that stops because of such an entry logs its
-	// name. The entries are skipped if a majority of the voters is told to. The name of an entry of data group N begins with "N/".
+	// name. The entries are skipped if a majority of the voters is configured to skip them. The name of an entry of data group N begins
+	// with "N/".
 	SkipEntries []string
 	// Replica makes a joining node a member that never gets a vote.
 	Replica bool
@@ -167,8 +171,8 @@ type Options struct {
 	// MaxFeatureLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
 	MaxFeatureLevel uint64
 	// Fatal is called once, when this node can no longer be sure that it follows the log. Nothing is applied after that, and the node must be
-	// shut down with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has StartAgain(),
-	// it is enough to open the node again with the same Dir.
+	// shut down with Abort or Close. Fatal must return soon, and must not call Abort or Close itself, because they would wait for it. If
+	// the error has a StartAgain method, it is enough to open the node again with the same Dir.
 	//
 	// A panic on a goroutine of the node or in Open, including in the Machine or in a function of these options, is such an error. Log gets
 	// the stack. A panic on a goroutine that has called a method of Node is left to that caller.
@@ -183,7 +187,7 @@ type Options struct {
 	// it and before older ones are removed. It must not change the content. Calls never overlap. It may be nil.
 	OnSnapshot func(path string)
 	// OnLoad is called when the Machine begins to load a snapshot, or to replay the log after the start. OnReceive is called when the
-	// leader begins to send a snapshot. The meter counts bytes. ended is called when the work is over. Both may be nil.
+	// leader begins to send a snapshot. The meter counts bytes. The returned function is called when the work is over. Both may be nil.
 	OnLoad, OnReceive func(*meter.Meter) (ended func())
 	// SavedKeys returns how many keys the Machine has written to the current snapshot, and the total that it will write. nil: the progress
 	// of snapshots is not logged.
@@ -225,7 +229,7 @@ type Network interface {
 }
 
 // AskFunc asks the node that listens at a cluster address for its address for clients. Both nodes prove that they know the cluster
-// secret. The error is a link.ErrRemote if a node with that secret answers, and has not joined a cluster or loaded its data yet.
+// secret. The error is a link.ErrRemote if the other node knows the secret, but has not joined a cluster or loaded its data yet.
 type AskFunc func(ctx context.Context, clusterAddr string) (clientAddr string, err error)
 
 // Limits and defaults of the options.

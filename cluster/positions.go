@@ -59,7 +59,7 @@ func (g *positionsGroup) Exchange(ctx context.Context, addr string, positions []
 	return answer, err
 }
 
-// Lost stops this node.
+// Lost stops this node, and makes its next start discard the group's state and fetch the leader's.
 func (g *positionsGroup) Lost(why string, storesCreated int64) {
 	g.discardState(why, storesCreated)
 }

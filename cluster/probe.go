@@ -12,7 +12,8 @@ import (
 // Probe returns the client address of the node whose cluster port is at addr, which may belong to another cluster. It fails unless both
 // nodes have the same secret, or accept each other's certificates.
 //
-// Nodes of different clusters refuse each other before they compare secrets. So Probe uses a link of its own, as a node without a cluster.
+// Nodes of different clusters refuse each other before they compare secrets. So Probe opens a separate link, on which it appears as a node
+// without a cluster.
 func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err error) {
 	l, err := link.Listen(link.Options{
 		Listen:    "127.0.0.1:0",

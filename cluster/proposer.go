@@ -30,8 +30,8 @@ func (g *proposalGroup) Leadership() *proposal.Leadership { return g.state.Leade
 // NotLeader returns the error for a proposal to a node that does not lead.
 func (g *proposalGroup) NotLeader() error { return g.state.NotLeader() }
 
-// BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the log
-// holds no command at all, the first entry has the items that begin the cluster's history.
+// BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the group has never
+// had a command, BeginTerm returns the group's initial items, which go into the term's first entry.
 func (g *proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
 	last, found, err := g.stores.LastTimestamp()
 	if err != nil {
@@ -51,7 +51,7 @@ func (g *proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFutu
 	return raftstate.AbandonOnShutdown(g.state, g.state.Raft().Apply(data, timeout))
 }
 
-// NamesTerms reports whether the feature level has entries that name their term.
+// NamesTerms reports whether the feature level is high enough for entries to include their term.
 func (g *proposalGroup) NamesTerms() bool { return knowsRequests(g.machine) }
 
 // Due returns the timestamp at which the Machine needs an entry even if nobody proposes one.
@@ -63,5 +63,5 @@ func (g *proposalGroup) Clock() int64 { return g.machine.Clock() }
 // Fatal stops this node.
 func (g *proposalGroup) Fatal(err error) { g.fatal(err) }
 
-// TransferStuck stops this node, so that it is restarted.
+// TransferStuck is called if a leadership transfer never ends. It stops this node with an error that asks for a restart.
 func (g *proposalGroup) TransferStuck() { g.fatal(&restartNeeded{cause: errTransferStuck}) }

@@ -17,7 +17,7 @@ func (n *Node) LeaderChanged(number int) <-chan struct{} {
 	return g.state.LeaderChanged()
 }
 
-// The pauses of AwaitRetry. A new leader accepts requests only a few ms after the others have learned of it.
+// The limits of AwaitRetry's pause. A new leader starts to accept requests a few ms after the other nodes have learned of it.
 const (
 	shortestRetryPause = 5 * time.Millisecond
 	longestRetryPause  = 100 * time.Millisecond
@@ -44,7 +44,7 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	return ctx.Err()
 }
 
-// retryRead makes a request for a read, and retries it while no leader answers. If ctx ends meanwhile, it returns
+// retryRead calls request, which prepares a read, and retries it while no leader answers. If ctx ends meanwhile, it returns
 // the last error.
 func (n *Node) retryRead(ctx context.Context, number int, request func(*group) error) error {
 	g, err := n.group(number)

@@ -11,7 +11,8 @@ import (
 // shorter round trip, that would cost more CPU time than it saves in latency. See docs/internals/decisions/batching.md.
 const longRoundTrip = 3 * time.Millisecond
 
-// adaptToRoundTrip tells the components of a group whether the round trip is long. Housekeeping calls it. Only speed depends on the result.
+// adaptToRoundTrip tells the components of a group whether the round trip is long. Housekeeping calls it. The result affects only
+// performance.
 func (g *group) adaptToRoundTrip() {
 	d := g.roundTrip()
 	if d < longRoundTrip {
@@ -33,17 +34,17 @@ func (g *group) roundTrip() time.Duration {
 		return g.node.link.RoundTrip(link.To(id, addr))
 	}
 	voters := g.members.Voters()
-	var known []time.Duration
+	var roundTrips []time.Duration
 	for _, v := range voters {
 		if v.ID == g.node.raftID() {
-			known = append(known, 0)
+			roundTrips = append(roundTrips, 0)
 		} else if d := g.node.link.RoundTrip(g.members.Locate(v)); d > 0 {
-			known = append(known, d)
+			roundTrips = append(roundTrips, d)
 		}
 	}
-	if len(known) <= len(voters)/2 {
+	if len(roundTrips) <= len(voters)/2 {
 		return 0
 	}
-	slices.Sort(known)
-	return known[len(voters)/2]
+	slices.Sort(roundTrips)
+	return roundTrips[len(voters)/2]
 }

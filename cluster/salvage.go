@@ -19,13 +19,13 @@ import (
 //
 // In that case nobody can tell which writes were acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries
 // after it, in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, and those that only
-// the lost nodes had. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a new id,
-// so that the nodes of the old cluster do not talk to it.
+// the lost nodes had. It may have writes that were never acknowledged. So the new cluster is created only if an operator asks for it. It
+// has a new id, so that the nodes of the old cluster do not talk to it.
 
 // forceNewCluster creates a new cluster if Options.ForceNewCluster names this node's cluster. A crash may interrupt its steps
 // anywhere:
 //
-//  1. It records a loss in node.json and moves the group's files aside, as package join does. From then on these are only read.
+//  1. It records a loss in node.json and moves the group's files aside, as package join does. From then on those files are only read.
 //  2. It creates new stores from them under another name: a snapshot of all that can be read, with this node as the only member;
 //     an empty log; and a term that is not lower than that of any entry.
 //  3. It replaces the old stores with the new ones.
@@ -120,7 +120,7 @@ func (n *Node) replay(dir string, salvaged *storage.Salvaged, wrap func(*apply.A
 	}
 	g.stores.Log = salvaged.Log()
 	self := raft.Server{ID: n.raftID(), Address: raft.ServerAddress(n.addr)}
-	_, addrEncoder := raft.NewInmemTransport(self.Address) // the library only uses it to encode addresses
+	_, addrEncoder := raft.NewInmemTransport(self.Address) // hashicorp/raft uses it only to encode addresses
 	return raft.RecoverCluster(g.config(raftLogger), wrap(g.applier), salvaged, g.stores.Stable, g.stores.Snapshots, addrEncoder,
 		raft.Configuration{Servers: []raft.Server{self}})
 }

@@ -69,23 +69,23 @@ func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCop
 	return KeptCopy{}, nil
 }
 
-// readStores is like ReadKeptCopy, but for one of the stores in a directory.
+// readStores is like ReadKeptCopy, but reads only the stores at the given path, which is one of aside.Stores.
 func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside, stores string, m Machine) (KeptCopy, error) {
-	links := filepath.Join(aside.Path, "reading-"+datadir.RandomID())
-	if err := n.options.Disk.Mkdir(links, 0o700); err != nil {
+	linkDir := filepath.Join(aside.Path, "reading-"+datadir.RandomID())
+	if err := n.options.Disk.Mkdir(linkDir, 0o700); err != nil {
 		return KeptCopy{}, err
 	}
-	defer func() { _ = n.options.Disk.RemoveAll(links) }() // it has only links to a snapshot
+	defer func() { _ = n.options.Disk.RemoveAll(linkDir) }() // it contains only links to a snapshot's files
 	o := n.storageOptions()
 	o.Kind = aside.Identity.LogStore
-	salvaged, err := storage.Salvage(stores, links, o)
+	salvaged, err := storage.Salvage(stores, linkDir, o)
 	if err != nil {
 		return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
 	}
 	defer func() { _ = salvaged.Close() }() // it was only read
 	if m != nil {
 		skipped, _ := skipping.EntriesOf(number, n.options.SkipEntries) // Open has checked the names
-		err = n.restoreLinked(m, salvaged, links)
+		err = n.restoreLinked(m, salvaged, linkDir)
 		if err == nil {
 			err = applySalvaged(ctx, m, salvaged, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
 		}

@@ -37,7 +37,7 @@ func (e *otherCluster) Unwrap() error { return e.cause }
 const maxEmptySnapshot = 1 << 20
 
 // giveUpCluster lets this node join another cluster, provided that it is the only member of its own cluster, which holds no data. refusal
-// is the error that says that the node belongs to another cluster.
+// is the error that reported the mismatch between the two clusters.
 //
 // The node's membership is removed from node.json first, so after a crash the node joins as if its directory were empty. The node then has
 // to restart, because it has already used the Machine to check that the cluster holds no data.
@@ -103,9 +103,9 @@ func (n *Node) contents() (string, error) {
 	return held, err
 }
 
-// examine salvages the group's files in srcDir, without changing them, and passes the result to the callback use. The callback may create
+// examine salvages the group's files in srcDir, without changing them, and passes the result to inspect. That function may create
 // stores in dir, a temporary directory that holds the newest snapshot.
-func (n *Node) examine(srcDir string, use func(dir string, salvaged *storage.Salvaged) error) error {
+func (n *Node) examine(srcDir string, inspect func(dir string, salvaged *storage.Salvaged) error) error {
 	dir := n.dir.Stores() + ".examined"
 	defer func() { _ = n.options.Disk.RemoveAll(dir) }()
 	if err := errors.Join(n.options.Disk.RemoveAll(dir), n.options.Disk.MkdirAll(dir, 0o700)); err != nil {
@@ -116,7 +116,7 @@ func (n *Node) examine(srcDir string, use func(dir string, salvaged *storage.Sal
 		return err
 	}
 	defer func() { _ = salvaged.Close() }() // it was only read
-	return use(dir, salvaged)
+	return inspect(dir, salvaged)
 }
 
 // loader is an applier that takes no snapshot.

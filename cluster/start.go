@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file starts a node, step by step. The files that it calls have the details of each step.
+// This file starts a node, step by step. The details of each step are in other files.
 
 // Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
 // Options.Join, or creates one; see also Options.FirstWait. It tries to join until it succeeds, ctx ends, or it is refused for good. The
-// caller must call Close or Abort. After an error, nothing of the node is left in the process.
+// caller must call Close or Abort. After an error, there is nothing to clean up.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	n, err := newNode(o)
 	if err != nil {
@@ -86,24 +86,24 @@ func (n *Node) openPort(ctx context.Context, data *FirstData) error {
 	return n.prepareStores(ctx, data)
 }
 
-// saveLeaseDuration records the longest lease that this node may grant in node.json, before it grants one. After a start, the
+// saveLeaseDuration records in node.json the longest lease that this node may grant, before it grants any. After a start, the
 // node has forgotten its grants, and votes for nobody for as long as a lease of that duration may last (package lease).
 //
 // If node.json records longer leases, they may not have expired yet. In that case the record is kept, and enrollment.Registration lowers it
 // later.
 func (n *Node) saveLeaseDuration() error {
-	own := n.options.LeaseTimeout.Milliseconds()
-	if n.dir.Identity().LeaseMS >= own {
+	leaseMS := n.options.LeaseTimeout.Milliseconds()
+	if n.dir.Identity().LeaseMS >= leaseMS {
 		return nil
 	}
-	return n.dir.Save(func(id *datadir.Identity) { id.LeaseMS = own })
+	return n.dir.Save(func(id *datadir.Identity) { id.LeaseMS = leaseMS })
 }
 
 // ensureMembership makes this node a member of a cluster, unless it already is one.
 func (n *Node) ensureMembership(ctx context.Context) error {
-	known := n.dir.Identity().ClusterID != ""
+	isMember := n.dir.Identity().ClusterID != ""
 	switch {
-	case known && n.options.joins():
+	case isMember && n.options.joins():
 		stop := n.callMembersMeanwhile(ctx)
 		err := n.joiner.Check(ctx)
 		stop()
@@ -111,7 +111,7 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 			return n.giveUpCluster(&otherCluster{dir: n.dir.Path(), cause: err})
 		}
 		return err
-	case known:
+	case isMember:
 		return nil
 	case n.options.Discovery != nil:
 		return n.foundOrJoin(ctx)
@@ -125,7 +125,8 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 }
 
 // detectEarlyCopy records a loss if the directory is a copy that was made while this node was the only member, and Options.Join finds a
-// member with a newer log. Such a copy needs no votes, so it would elect itself before any leader could answer it.
+// member with a newer log. It checks only a node that starts at a new address. Such a copy needs no other node's vote, so it would elect
+// itself before any leader could answer it.
 func (n *Node) detectEarlyCopy(ctx context.Context) error {
 	id := n.dir.Identity()
 	if id.ClusterAddr == n.addr || !id.IsOnlyMember() || id.Loss != nil {

@@ -17,7 +17,8 @@ type Status struct {
 	Role string
 	// Voter says that this node has a vote, and Removed that it is no longer a member.
 	Voter, Removed bool
-	// Joining says that this node is new, and has not become a voter yet. A node that was demoted does not ask for a vote again.
+	// Joining says that this node is new, and has not become a voter yet. It stays false after a demotion, so a demoted node does not ask
+	// to become a voter again.
 	Joining bool
 	// Moving says that this node has a new address, which no leader of the group has confirmed yet.
 	Moving bool
@@ -135,16 +136,16 @@ func (n *Node) Removed(number int) bool {
 	return err == nil && g.members.WasRemoved()
 }
 
-// AskMembers updates Status.Peers on a node that is not the leader. The leader updates them every second anyway. AskMembers returns when
-// all members have answered, or ctx ends.
+// AskMembers updates Status.Peers on a node that is not the leader. The leader updates them every second anyway. Members whose status is
+// less than a second old are not asked. AskMembers returns when all the others have answered, or ctx ends.
 func (n *Node) AskMembers(ctx context.Context, number int) {
 	if g, err := n.group(number); err == nil && g.state.Leadership() == nil {
 		g.peers.Ask(ctx)
 	}
 }
 
-// AskForEntry updates Status.Peers for the members that are not known to have the entry at index. It does not wait for their answers,
-// and may be called often: at most one such request to each member is in flight.
+// AskForEntry updates Status.Peers for the members that are not known to have the entry at index, except those whose last request failed.
+// It does not wait for their answers, and may be called often: at most one such request to each member is in flight.
 func (n *Node) AskForEntry(number int, index uint64) {
 	if g, err := n.group(number); err == nil {
 		g.peers.AskForEntry(index)

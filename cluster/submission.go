@@ -23,7 +23,7 @@ type Submission struct {
 
 // NewSubmission returns a Submission without a request.
 //
-// ready is called at least once per request, when Wait can return the outcome or has work to do: following the items that an entry left
+// ready is called at least once per request, when Wait can return the outcome or has work to do: tracking the items that an entry left
 // unapplied, dialing, resending, or waiting for disk space. It may also be called too early, or after Wait has returned. It runs on any
 // goroutine, possibly inside Propose or Forward and while the node holds locks, so it must be short and must not call into this package. It
 // may be nil. If the leader is silent, ready may never be called, so the owner needs a timer.
@@ -42,12 +42,12 @@ func (s *Submission) Propose(group int, items [][]byte, sinks []any) {
 }
 
 // Forward starts what Node.Forward does. It does not block. frame and sinks must not be changed until Wait returns.
-func (s *Submission) Forward(group int, frame []byte, items int, sinks []any) {
+func (s *Submission) Forward(group int, frame []byte, itemCount int, sinks []any) {
 	if g := s.begin(group, true); g != nil {
 		if s.forwarder == nil {
 			s.forwarder = forwarding.New(s.ready)
 		}
-		s.forwarder.Start(g.route, frame, items, sinks)
+		s.forwarder.Start(g.route, frame, itemCount, sinks)
 	}
 }
 

@@ -102,18 +102,18 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	return survey, nil
 }
 
-// newSurvey selects the members among the nodes that were found. own is this node.
-func newSurvey(clusterID string, own *Survivor, found map[string]*Survivor) *Survey {
-	best := own
+// newSurvey selects the members among the nodes that were found. self is this node.
+func newSurvey(clusterID string, self *Survivor, found map[string]*Survivor) *Survey {
+	best := self
 	for _, other := range found {
 		if other.Compare(best) > 0 {
 			best = other
 		}
 	}
 	// Only the node with the most data knows the newest members.
-	s := &Survey{ClusterID: clusterID, Members: []Survivor{*own}}
+	s := &Survey{ClusterID: clusterID, Members: []Survivor{*self}}
 	for _, m := range best.members {
-		if m.ID == own.ID {
+		if m.ID == self.ID {
 			s.Members[0].Voter = m.Voter
 			continue
 		}
@@ -121,7 +121,7 @@ func newSurvey(clusterID string, own *Survivor, found map[string]*Survivor) *Sur
 		other.Voter = m.Voter
 		s.Members = append(s.Members, other)
 	}
-	// A node of an older version may have more than best, so it may be a member that best does not know.
+	// A node of an older version may have more data than best, so it may be a member that best does not know.
 	for id, other := range found {
 		if other.Intact && other.Undecided && !slices.ContainsFunc(s.Members, func(m Survivor) bool { return m.ID == id }) {
 			s.Members = append(s.Members, *other)
@@ -130,7 +130,8 @@ func newSurvey(clusterID string, own *Survivor, found map[string]*Survivor) *Sur
 	return s
 }
 
-// surveyContact asks the member that Options.Join finds. It knows the members that have moved.
+// surveyContact surveys the member that Options.Join finds, and adds it to the map. That member knows the new addresses of the members that
+// have moved.
 func (n *Node) surveyContact(ctx context.Context, found map[string]*Survivor) {
 	if n.joiner.Find == nil {
 		return
@@ -147,7 +148,8 @@ func (n *Node) surveyContact(ctx context.Context, found map[string]*Survivor) {
 	}
 }
 
-// surveyOthers asks every member that a node in found lists, and adds it to found. It repeats that until no new members turn up.
+// surveyOthers surveys the members listed by the nodes already found, and adds them to the map. It repeats that until no new members turn
+// up.
 func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 	tried := map[datadir.Member]bool{}
 	for {
@@ -218,11 +220,11 @@ func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err 
 	return reached, err
 }
 
-// mergeMembers returns the members in first, and those in second whose id is not in first.
-func mergeMembers(first, second []datadir.Member) []datadir.Member {
-	all := slices.Clone(first)
-	for _, m := range second {
-		if !slices.ContainsFunc(first, func(known datadir.Member) bool { return known.ID == m.ID }) {
+// mergeMembers returns all preferred members, followed by the extra members whose IDs are not among them.
+func mergeMembers(preferred, extra []datadir.Member) []datadir.Member {
+	all := slices.Clone(preferred)
+	for _, m := range extra {
+		if !slices.ContainsFunc(preferred, func(known datadir.Member) bool { return known.ID == m.ID }) {
 			all = append(all, m)
 		}
 	}

@@ -14,8 +14,8 @@ var (
 )
 
 // RequestTransfer asks the leader of a term to transfer the leadership to the voter with the given ID. Unlike TransferLeadership, it works
-// on any member. The leader of another term refuses, so a request that arrives late or twice causes no second transfer. After an error the
-// transfer may have taken place.
+// on any member. The leader of any other term rejects the request, so a request that arrives late or twice causes no second transfer. After
+// an error the transfer may have taken place.
 func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id string) error {
 	g, err := n.group(number)
 	if err != nil {

@@ -23,13 +23,15 @@ type notifyingLog struct {
 	dir       *datadir.Dir // its identity records the confirmed entry
 }
 
-// GetLog implements raft.LogStore. The transport and the applier fill the stubs that it returns.
+// GetLog implements raft.LogStore. For a large entry it may return a stub without the data. The transport and the applier load the data
+// with storage.Log.Fill.
 func (l notifyingLog) GetLog(index uint64, e *raft.Log) error { return l.GetLogOrStub(index, e) }
 
 var errLacksConfirmed = errors.New("a node cannot lead before it has the entry with which this one has joined")
 
-// StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. That happens if
-// this node has elected itself in an old membership: the first entry of its term is refused, and the error makes it a follower again.
+// StoreLogs implements raft.LogStore. It rejects an entry that contradicts Identity.Confirmed, the entry with which a leader last confirmed
+// this node; see step 6 of package join. That happens if this node has elected itself in an old membership: the first entry of its term is
+// rejected, and the error makes it a follower again.
 func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 	confirmed := l.dir.Identity().Confirmed
 	if len(entries) > 0 && entries[0].Index <= confirmed.Index && entries[0].Term > confirmed.Term {

@@ -29,7 +29,8 @@ type (
 	UndoStatus = undo.Status
 )
 
-// A FlushReporter is a Machine with items that destroy so much that an operator may want to undo them. Such an item is called a flush.
+// A FlushReporter is a Machine in which some items destroy so much data that an operator may want to undo them. Such an item is called a
+// flush.
 type FlushReporter interface {
 	// LastFlush is called after each Apply. It returns the position of the entry's first flush, and a description for the log, which is
 	// also stored as JSON. The description is nil if the entry had no flush.
@@ -75,7 +76,7 @@ func (u *groupUndo) applied(index uint64, timestamp int64) {
 	if flush == nil {
 		return
 	}
-	details, _ := json.Marshal(flush) // the flush can be undone without them
+	details, _ := json.Marshal(flush) // ignore the error: the flush can be undone without the details
 	u.Add(undo.Flush{Index: index, Item: item, Time: timestamp, Details: details})
 	if !u.reporter.IsReplayed(index) {
 		at := time.UnixMilli(timestamp).UTC().Format("2006-01-02T15:04:05.000Z")
@@ -83,8 +84,8 @@ func (u *groupUndo) applied(index uint64, timestamp int64) {
 	}
 }
 
-// snapshotCompleted is called before older snapshots and entries are removed. It waits until they are linked. It does not wait for copies,
-// which would hold up the truncation of the log.
+// snapshotCompleted is called before older snapshots and entries are removed. It waits until the files needed to undo a flush have been
+// hard-linked. With BoltDB it does not wait, because the entries have to be copied, which would hold up the truncation of the log.
 func (u *groupUndo) snapshotCompleted() {
 	if u.dir.Identity().LogStore != storage.BoltDB {
 		u.Sync()

@@ -35,7 +35,7 @@ import (
 //
 // There are two rounds. newGroup creates what must exist before the stores are opened. wireToTransport creates the rest, once the transport
 // exists, and before Raft starts. Where a component needs something that is created after it, it gets a function literal that reads the
-// field of the group at each call. A method value such as g.transport.Sending would keep the nil pointer.
+// field of the group at each call. A method value such as g.transport.Sending would capture the pointer while it is still nil.
 
 // newGroup returns a group without its stores, its transport and Raft. That is enough to apply entries; see Node.replay.
 func newGroup(base groupBase) *group {

@@ -13,7 +13,7 @@ import (
 //  1. The leader remembers the entry that confirmed the join of a node that was not a member before.
 //  2. The node asks for its removal, and names that entry. So a late request does not undo a later join.
 //  3. The leader removes it, if it still leads in the term of that entry.
-//  4. The node records that in node.json. Its next start joins as if the directory were empty.
+//  4. The node records the removal in node.json. Its next start joins as if the directory were empty.
 //
 // A member that has only lost its directory stays a member. So does a node whose request fails.
 

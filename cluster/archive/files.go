@@ -53,7 +53,7 @@ func ParseName(path string) (f File, ok bool) {
 	return f, err == nil && f.Last >= f.First
 }
 
-// List returns the files in some directories, ordered by their first index. It does not read them.
+// List returns the archive files in dirs, ordered by their first index. It does not read them.
 func List(dirs ...string) ([]File, error) {
 	var files []File
 	for _, dir := range dirs {
@@ -98,9 +98,9 @@ func (f File) open() (*os.File, *decoder, error) {
 }
 
 // PruneOn removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so
-// it is removed only if it was last modified before the given time. The caller must choose a time at which no entry after index had been
-// applied. It returns the number of files that it has removed.
-func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, before time.Time) (removed int, err error) {
+// it is removed only if it was last modified before cutoff. The caller must choose a cutoff at which no entry after index had been applied.
+// PruneOn returns the number of files that it has removed.
+func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, cutoff time.Time) (removed int, err error) {
 	files, err := List(dir)
 	if err != nil {
 		return 0, err
@@ -113,7 +113,7 @@ func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, before time.
 		if err != nil {
 			continue
 		}
-		if f.Last == 0 && !info.ModTime().Before(before) { // a partial file that may have later entries
+		if f.Last == 0 && !info.ModTime().Before(cutoff) { // a partial file that may have later entries
 			continue
 		}
 		if h, err := f.Header(); err != nil || h.Cluster != cluster {

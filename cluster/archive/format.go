@@ -2,8 +2,8 @@
 // docs/internals/formats/archive.md describes the files.
 //
 // The archive of a cluster is a directory with the cluster's id as its name. Each file has consecutive entries. A node appends
-// to a partial file. When that file is large or old, the node completes it: it renames the file after its first and last index.
-// All nodes apply the same entries, so the files of different nodes are interchangeable. They may overlap, and several nodes may
+// to a partial file. When that file is large or old, the node completes it: it gives the file a name that contains its first and last
+// index. All nodes apply the same entries, so the files of different nodes are interchangeable. They may overlap, and several nodes may
 // write to one directory.
 //
 // A Writer copies entries from a node's log to the archive. A Reader reads entries in order, from the files of any nodes.
@@ -61,13 +61,13 @@ func frameChecksum(length, content []byte) uint32 {
 	return crc32.Update(crc32.Checksum(length, table), table, content)
 }
 
-// appendFrame appends a frame whose content is head followed by rest.
-func appendFrame(dst, head, rest []byte) []byte {
+// appendFrame appends a frame, which consists of a length, a checksum and the content. The content is prefix followed by payload.
+func appendFrame(dst, prefix, payload []byte) []byte {
 	start := len(dst)
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(head)+len(rest)))
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(prefix)+len(payload)))
 	dst = append(dst, 0, 0, 0, 0) // room for the checksum
-	dst = append(dst, head...)
-	dst = append(dst, rest...)
+	dst = append(dst, prefix...)
+	dst = append(dst, payload...)
 	binary.LittleEndian.PutUint32(dst[start+4:], frameChecksum(dst[start:start+4], dst[start+frameHead:]))
 	return dst
 }

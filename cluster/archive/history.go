@@ -16,37 +16,38 @@ type history struct {
 	disputed Entry  // the log entry that differed from the archive; the zero value if there is none
 }
 
-// checkHistory returns an error if the log, which has the entries from first to last, contradicts the files that resume has found.
+// checkHistory returns an error if the log, which has the entries from firstIndex to lastIndex, contradicts the files that resume has
+// found.
 //
 // That happens if all nodes start from old copies of their directories. The cluster keeps its id, and uses indexes a second time. If the
-// Writer continued where the archive ends, a restore would apply new entries to old ones, and reach a state that never existed.
+// Writer continued where the archive ends, a restore would apply new entries on top of old ones, and reach a state that never existed.
 //
 // Comparing one entry is enough, because each command has a timestamp and a random seed. An entry that cannot be read proves nothing.
-func (w *Writer) checkHistory(first, last uint64) error {
-	own := w.past.disputed // the log may have lost it since
-	if own.Index == 0 {
-		index := min(last, w.past.found)
-		if index < first || index <= w.past.compared {
+func (w *Writer) checkHistory(firstIndex, lastIndex uint64) error {
+	logEntry := w.past.disputed // a saved copy, because the log may have been truncated since
+	if logEntry.Index == 0 {
+		index := min(lastIndex, w.past.found)
+		if index < firstIndex || index <= w.past.compared {
 			return nil
 		}
 		w.past.compared = index
 		var err error
-		own, err = w.applied.Read(index)
+		logEntry, err = w.applied.Read(index)
 		if err != nil {
 			return nil
 		}
 	}
 	w.past.disputed = Entry{}
-	r, err := NewReader(w.cluster, []string{w.dir}, own.Index, func(error) {})
+	r, err := NewReader(w.cluster, []string{w.dir}, logEntry.Index, func(error) {})
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	e, err := r.Next()
-	same := e.Term == own.Term && e.Kind == own.Kind && bytes.Equal(e.Data, own.Data)
+	same := e.Term == logEntry.Term && e.Kind == logEntry.Kind && bytes.Equal(e.Data, logEntry.Data)
 	if err == nil && !same {
-		w.past.disputed = own
-		return fmt.Errorf("entry %d in %s is not the one in the log; %w", own.Index, w.dir, errOtherHistory)
+		w.past.disputed = logEntry
+		return fmt.Errorf("entry %d in %s is not the one in the log; %w", logEntry.Index, w.dir, errOtherHistory)
 	}
 	return nil
 }
