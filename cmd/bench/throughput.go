@@ -21,12 +21,12 @@ type workload struct {
 	valueSize   int
 }
 
-// traits is a set of ways in which a workload differs from batches of random commands at the first node.
+// traits is a set of ways in which a workload differs from the default, which is to send batches of random commands to the first node.
 type traits int
 
 const (
 	allNodes   traits = 1 << iota // the connections are distributed over all nodes
-	atFollower                    // they go to a redraft follower; Redis gets them at its master, because its replicas take no writes
+	atFollower                    // the connections go to a follower; with Redis, to the master, because its replicas reject writes
 	inTurn                        // the commands of the mix alternate
 	shared                        // each connection has threadsPerConn commands outstanding
 	piped                         // redis-cli --pipe sends the commands
@@ -83,7 +83,7 @@ type sample struct {
 	ended    time.Time // when the last reply arrived
 }
 
-// chooseWorkloads returns the workloads with the given names, or all if there are no names.
+// chooseWorkloads returns the workloads with the given names, or all workloads if chosen is empty.
 func chooseWorkloads(chosen []string) ([]workload, error) {
 	var list []workload
 	for _, w := range workloads() {
@@ -156,8 +156,8 @@ func measure(o *options, w workload, c *cluster) (sample, error) {
 }
 
 func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
-	used := c.cpuTime()
-	usedFirst := cpuTimeOf(c.nodes[0])
+	cpuBefore := c.cpuTime()
+	cpuFirstBefore := cpuTimeOf(c.nodes[0])
 	r, err := load.Run(l)
 	if err != nil {
 		return sample{}, err
@@ -170,8 +170,8 @@ func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
 	}
 	if r.Commands > 0 {
 		commands := r.Rate() * (load.WarmUp + o.length).Seconds()
-		s.cpu = float64((c.cpuTime() - used).Microseconds()) / commands
-		s.cpuFirst = float64((cpuTimeOf(c.nodes[0]) - usedFirst).Microseconds()) / commands
+		s.cpu = float64((c.cpuTime() - cpuBefore).Microseconds()) / commands
+		s.cpuFirst = float64((cpuTimeOf(c.nodes[0]) - cpuFirstBefore).Microseconds()) / commands
 	}
 	return s, nil
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // embeddings returns n vectors of float32, the same in every run. Like real embeddings, they vary in far fewer directions than they have
-// elements: each is a random point of 32 dimensions, projected into dim, plus a little noise.
+// elements: each is a random point of 32 dimensions, projected into dim dimensions, plus a little noise.
 func embeddings(n, dim int) []string {
 	const latent, noise = 32, 0.05
 	random := rand.New(rand.NewPCG(1, 2))
@@ -52,7 +52,7 @@ func embeddings(n, dim int) []string {
 	return blobs
 }
 
-// vectorHashes returns the commands that store vectors. The key of each is its position.
+// vectorHashes returns the commands that store vectors. Each vector's key is its position in blobs.
 func vectorHashes(blobs []string) func(i int) []string {
 	return func(i int) []string { return []string{"HSET", strconv.Itoa(i), "v", blobs[i]} }
 }
@@ -65,7 +65,7 @@ func hnswSchema(dim int) string {
 	return fmt.Sprintf("v VECTOR HNSW 10 TYPE FLOAT32 DIM %d DISTANCE_METRIC L2 M %d EF_CONSTRUCTION %d", dim, hnswM, hnswEFConstruction)
 }
 
-// answers holds the positions of the nearest vectors, query by query.
+// answers holds the positions of the nearest vectors, query by query. Each query takes up the same number of elements; see neighbors.
 type answers []uint32
 
 // recall returns the fraction of the exact answers that are in a.
@@ -83,7 +83,7 @@ func (a answers) recall(exact answers) float64 {
 // A searcher answers all queries, one at a time. ef is the number of candidates for HNSW, and 0 for FLAT.
 type searcher func(ef int) (answers, error)
 
-// searcherAt returns a searcher that asks an index of a node.
+// searcherAt returns a searcher that sends the queries to an index on node n.
 func searcherAt(n *node.Node, index string, queries []string) searcher {
 	return func(ef int) (found answers, err error) {
 		client, err := n.Dialer.Dial(context.Background(), n.Addr)
@@ -120,7 +120,7 @@ type searchSample struct {
 	rate  float64 // queries per second
 }
 
-// measure repeats the queries for the length of a run.
+// measure repeats the queries until o.length has passed.
 func (search searcher) measure(o *options, ef int) (s searchSample, err error) {
 	began := time.Now()
 	for count := queryCount; ; count += queryCount {
@@ -187,8 +187,8 @@ func compareSearchers(o *options, flat searcher, names []string, searchers ...se
 		if err != nil {
 			return err
 		}
-		for i, own := range samples {
-			p := tradeoff{own[0].found.recall(exact.found), median(len(own), func(round int) float64 { return own[round].rate })}
+		for i, rounds := range samples {
+			p := tradeoff{rounds[0].found.recall(exact.found), median(len(rounds), func(round int) float64 { return rounds[round].rate })}
 			fmt.Printf(row, names[i], ef, p.recall, p.rate, p.rate/exact.rate)
 			curves[i] = append(curves[i], p)
 		}

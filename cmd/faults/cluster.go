@@ -45,10 +45,10 @@ type clusterOptions struct {
 	// power puts each node's directory on a block device, so that the node can lose power.
 	power bool
 	tcp   bool   // real TCP between the nodes, where that is allowed
-	rate  string // bandwidth limit of tcp, as for network.NewNamespaces
+	rate  string // bandwidth limit if tcp is set, in the format of network.NewNamespaces
 
 	spread bool // the cluster is going to be sharded
-	// clusterMode makes every second node speak Redis Cluster to its clients.
+	// clusterMode makes every other node speak the Redis Cluster protocol to its clients.
 	clusterMode bool
 }
 
@@ -165,7 +165,8 @@ func (c *cluster) place(p *process, host, announced string, ports []int) {
 	n.Dialer = p.Dialer
 }
 
-// introduce gives each node the addresses of the others. The first node gets them only after it has created the cluster.
+// introduce gives each node the addresses of the others. The first node gets them only when it restarts, because its first start has to
+// create the cluster.
 func (c *cluster) introduce() {
 	for i, p := range c.processes {
 		var others []string
@@ -183,13 +184,13 @@ func (c *cluster) introduce() {
 	}
 }
 
-// mixVersions gives the program old to the first node, and to a random subset of the others, but not to all. The first node creates the
-// cluster at its own feature level, so an older node could not join a cluster that a newer node has created.
-func (c *cluster) mixVersions(rnd *rand.Rand, old string) {
-	c.processes[0].Bin = old
+// mixVersions makes the first node run oldBin, and also a random subset of the others, but never all of them. The first node must be old
+// because it creates the cluster at its own feature level, and an older node could not join a cluster at a newer level.
+func (c *cluster) mixVersions(rnd *rand.Rand, oldBin string) {
+	c.processes[0].Bin = oldBin
 	others := c.processes[1:]
 	for _, i := range rnd.Perm(len(others))[:rnd.IntN(len(others))] {
-		others[i].Bin = old
+		others[i].Bin = oldBin
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// holdVariable is the environment variable that names the directory of the files that hold up movers; see fileHolds.
+// holdVariable is the environment variable that names a directory. A file in that directory makes a mover, which moves slots between
+// groups, wait before a step; see fileHolds.
 const holdVariable = "REDRAFT_HOLD_MOVES"
 
 // heldSuffix is appended to the name of a step to form the name of the file that a held mover writes.
@@ -49,7 +50,8 @@ func (f fileHolds) Release(step string) (failed error) {
 	return failed
 }
 
-// StepReport returns a line with the number of faults at each step of a move. counts is a sum of results of Run.Steps.
+// StepReport returns a line with the number of faults at each step of a move. counts holds the results of Run.Steps, summed over several
+// runs.
 func StepReport(counts map[string]int) string {
 	var parts []string
 	for _, name := range inject.StepNames() {

@@ -12,7 +12,7 @@ type Kind struct {
 	large  int    // if not 0, values of this many bytes are written continuously, so that the log grows
 	clocks bool   // wall clocks are changed, so keys may expire at any time
 
-	rolling      bool // a run counts only if nodes were replaced one after the other
+	rolling      bool // a run counts only if at least inject.MinReplacements nodes were replaced
 	lateSnapshot bool // a run counts only if a snapshot was delayed beyond a commit
 	// snapshots is set for runs with small logs. Each run picks one of these values as the number of entries between snapshots.
 	snapshots []string
@@ -24,7 +24,8 @@ type Kind struct {
 // small reports whether the nodes have small logs.
 func (k *Kind) small() bool { return k.snapshots != nil }
 
-// Kinds returns the kinds of runs, in the order in which they take turns. mixed and rolling-replace are for mixed versions.
+// Kinds returns the kinds of runs, in the order in which they take turns. The kinds "mixed" and "rolling-replace" are meant for clusters
+// whose nodes run different versions.
 func Kinds() []Kind {
 	const onRequest = "1000000" // more entries than a run has, so snapshots are only taken on request
 	often := []string{"100", "300"}

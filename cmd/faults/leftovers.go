@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
-// rootPrefix, followed by the id of this process, is the name of the directory that a cluster writes to.
+// rootPrefix begins the name of the directory that a cluster writes to. The ID of this process, a hyphen and a random number follow.
 const rootPrefix = "redraft-faults-"
 
-// removeLeftovers removes the directories of processes that have died, and unmounts what is mounted below them. Their nodes and
-// networks ended with them.
+// removeLeftovers removes the directories of test processes that have died, and unmounts what is mounted below those directories. Nodes and
+// networks need no cleanup, because they disappear with their test process.
 func removeLeftovers() error {
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), rootPrefix+"*-*"))
 	for _, dir := range dirs {

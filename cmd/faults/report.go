@@ -11,9 +11,10 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// A run that does less than this proves nothing. In a sharded run, every client soon waits if one of the groups has no leader.
+// A run that does less than this proves nothing. The minimum rate is lower for a sharded run, because every client soon has to wait if any
+// one group has no leader.
 const (
-	minRate       = 300 // answers per second to the clients of the registers
+	minRate       = 300 // replies per second to the clients of workload.Registers
 	minSpreadRate = 100
 	minMoves      = 5 // moves of the slots that clients use
 	minSearches   = 20

@@ -51,16 +51,16 @@ func NewRun(kinds []Kind, seed uint64, number int, duration time.Duration) *Run 
 	r.noExpiry = rnd.IntN(2) == 0
 	r.ballast = []int{0, 0, 0, 20_000}[rnd.IntN(4)]
 	if r.Kind.lateSnapshot {
-		r.ballast = 0 // the timeout of a snapshot grows with its size
+		r.ballast = 0 // the fault waits for a snapshot to time out, and the timeout grows with the snapshot's size
 	}
 	if r.Kind.spread {
 		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
-		r.clusterMode = rnd.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
+		r.clusterMode = rnd.IntN(3) == 0 && r.ballast == 0 // not with ballast, whose script writes to many slots
 	}
 	return r
 }
 
-// newRand returns the run's random number generator for one purpose, which is a number below 256.
+// newRand returns the run's random number generator for one purpose. Each purpose has its own number, below 256.
 func (r *Run) newRand(purpose uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+purpose))
 }
@@ -98,7 +98,7 @@ func (r *Run) workloads() (list []workload.Workload) {
 	var feed *workload.Feed
 	if r.cluster.redis != nil {
 		feed = &workload.Feed{Target: r.cluster.redis, KeepBytes: 128 << 20, LatestStart: r.Duration / 2}
-		feed.Flushes = !r.Kind.small() && r.Kind.disk == "" // a flush keeps files for undo
+		feed.Flushes = !r.Kind.small() && r.Kind.disk == "" // not with small logs or disks: a flush keeps files for undo
 		if r.Kind.disk != "" {
 			feed.KeepBytes = 32 << 20
 		}

@@ -28,15 +28,15 @@ type Options struct {
 	// KeysAt, if not nil, maps each address to the numbers of the keys that its connections use.
 	KeysAt map[string][]int32
 
-	// Requests are what the command Prepared sends. Each is one command in RESP.
+	// Requests holds the requests that [Prepared] picks from. Each is one command, encoded in RESP.
 	Requests [][]byte
 
 	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.
 	InTurn bool
 
 	// Outstanding, if not 0, is the number of commands that each connection keeps in flight, as if that many threads shared it. A batch
-	// replaces the commands that have just completed, and is sent in chunks of Pipeline commands. A command is complete with its own reply,
-	// or if it is a write and Replicas is set, with the WAIT of its batch.
+	// replaces the commands that have just completed, and is sent in chunks of Pipeline commands. A command is complete when its reply
+	// arrives. If Replicas is set, a write is complete only when the reply to its batch's WAIT arrives.
 	Outstanding int
 }
 
@@ -59,7 +59,7 @@ type Result struct {
 	Duration time.Duration       // the duration of the measurement
 	Latency  *stats.Distribution // the latency of the commands
 	Errors   map[string]int      // error replies by their text
-	Total    int                 // Commands, and those that succeeded before or after the measurement
+	Total    int                 // Commands, plus the commands that succeeded before or after the measurement
 }
 
 // Rate returns the number of successful commands per second.

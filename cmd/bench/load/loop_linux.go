@@ -21,7 +21,7 @@ type loop struct {
 	requests    *requests
 	epoll       int
 	connections map[int32]*connection // by file descriptor
-	left        int                   // keys to write, if o.Fill
+	left        int                   // keys that remain to be written, if o.Fill is set
 
 	measureFrom, end time.Time
 	stop             atomic.Bool // Options.While has returned
@@ -39,7 +39,7 @@ type connection struct {
 
 	awaited  []awaitedReply // in the order of the requests
 	open     int            // commands that are not complete
-	answered int            // open commands that have succeeded, and will complete at the end of their batch
+	answered int            // commands counted in open that have succeeded, and will complete at the end of their batch
 	failed   bool           // the current command got an error reply
 }
 
@@ -48,10 +48,10 @@ type awaitedReply struct {
 	sent        time.Time
 	endsCommand bool // it is the last reply to a command
 	completes   bool // that command is complete without waiting for the end of its batch
-	endsBatch   bool // it is the last reply of a batch; unless it ends a command, it answers WAIT
+	endsBatch   bool // it is the last reply of a batch; if endsCommand is false, it is the reply to WAIT
 }
 
-// run is like Run, but for valid options.
+// run implements Run, which has validated the options.
 func run(o Options) (*Result, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -183,7 +183,8 @@ func (l *loop) handle(c *connection, events uint32) error {
 	return l.refill(c, now)
 }
 
-// refill sends the next batch if the connection may have more in flight. It closes the connection if nothing is left to send or to await.
+// refill sends the next batch if the connection may have more commands in flight. It closes the connection if nothing is left to send or to
+// await.
 func (l *loop) refill(c *connection, now time.Time) error {
 	size := 0
 	if l.o.Outstanding > 0 {
@@ -232,7 +233,7 @@ func (l *loop) sendBatch(c *connection, size int) error {
 	return l.send(c)
 }
 
-// send writes as much as the socket accepts, and the rest when it can be written again.
+// send writes as much of c.out as the socket accepts. If bytes remain, it asks epoll to report when the socket is writable again.
 func (l *loop) send(c *connection) error {
 	n, err := unix.Write(c.fd, c.out)
 	if err != nil && !errors.Is(err, unix.EAGAIN) {
@@ -243,11 +244,11 @@ func (l *loop) send(c *connection) error {
 	if !blocked {
 		return nil
 	}
-	// The socket is edge-triggered, so one event is enough each time it has been full.
+	// Switch to edge-triggered events, so that epoll reports the socket as writable only once each time it has been full.
 	return unix.EpollCtl(l.epoll, unix.EPOLL_CTL_MOD, c.fd, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLET, Fd: int32(c.fd)})
 }
 
-// receive reads what has arrived.
+// receive appends the bytes that have arrived to c.in.
 func (c *connection) receive() error {
 	for {
 		const room = 16 << 10
@@ -329,7 +330,7 @@ func (l *loop) errorIn(reply []byte, isWait bool) string {
 	switch {
 	case reply[0] == '-':
 		return string(bytes.TrimSpace(reply[1:]))
-	case reply[0] == '*': // the reply to EXEC, whose other elements are integers
+	case reply[0] == '*': // the reply to EXEC; its elements are integers or errors, so a line that begins with "-" is an error
 		_, rest, _ := bytes.Cut(reply, []byte("\n-"))
 		text, _, _ := bytes.Cut(rest, []byte("\r"))
 		return string(text)

@@ -13,7 +13,8 @@ import (
 // Command is a command that a load can send.
 type Command int
 
-// The commands. Commands on one key pick it at random from Options.Keys; the others use elements of one large value.
+// The commands. HSet, ZAdd and LPush each add elements to a single large value. Prepared uses the keys in its requests. The others pick one
+// of the Options.Keys keys at random.
 const (
 	Get Command = iota
 	Set
@@ -24,7 +25,7 @@ const (
 	Transaction // MULTI, INCR, EXPIRE and EXEC on one key, which count as one command
 	Script      // EVALSHA of TokenBucket on one key
 	Prepared    // a random request from Options.Requests
-	SetOnce     // Set in RAFT ONCE, with a new random token of 32 bytes
+	SetOnce     // Set wrapped in RAFT ONCE, with a new random token of 32 bytes
 )
 
 // TokenBucket is a rate limiter in Lua. The servers must have loaded it before a run with Script. Its argument is the time in ms.
@@ -54,7 +55,7 @@ type requests struct {
 	random   *rand.Rand
 	next     int     // the next key, if o.Fill
 	connKeys []int32 // the keys of the current connection; nil for all
-	text     []byte  // values are slices of it
+	text     []byte  // random letters; each value is a slice of them
 	key      [keySize]byte
 	token    [32]byte
 	turn     int    // commands so far, if o.InTurn
@@ -139,7 +140,7 @@ func (r *requests) nextToken() []byte {
 	return hex.AppendEncode(r.token[:0], bits[:])
 }
 
-// formatKey writes the prefix and a decimal number with leading zeros over b.
+// formatKey overwrites all of b with prefix followed by n in decimal, padded with leading zeros.
 func formatKey(b []byte, prefix string, n int) []byte {
 	for i := len(b) - 1; i >= len(prefix); i-- {
 		b[i] = byte('0' + n%10)

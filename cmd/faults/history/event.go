@@ -22,7 +22,7 @@ import (
 // Outcome says whether a command was applied, as far as its client knows.
 type Outcome int
 
-// The outcomes. An Unknown command may still be applied at any time, or never.
+// The outcomes. An Unknown command may be applied at any later time, or never.
 const (
 	Acknowledged Outcome = iota
 	NotApplied
@@ -164,8 +164,8 @@ func (h *History) Save(path string) error {
 	return f.Close()
 }
 
-// AnswerText formats a reply as the models do: null is "nil", and the fields of a hash are sorted. answer is a string, an int64,
-// nil, or a slice of answers.
+// AnswerText formats a reply in the form that the models (see keyModel) use: null is "nil", and the fields of a hash are sorted. answer is
+// a string, an int64, nil, or a slice of answers.
 func AnswerText(verb string, answer any, err error) string {
 	list, isList := answer.([]any)
 	switch {
@@ -192,7 +192,7 @@ func AnswerText(verb string, answer any, err error) string {
 	return fmt.Sprint(answer)
 }
 
-// listText formats a list of tokens like a string to which they were appended.
+// listText concatenates the tokens in a list, so that the list looks like a string to which the same tokens were appended.
 func listText(list []any) string {
 	var b strings.Builder
 	for _, token := range list {

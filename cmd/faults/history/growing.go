@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// monotonicValue is a value that only ever grows: a string or a list to which tokens were appended, or a counter. Its size shows which
-// state a reader saw, so the guarantee of every consistency level can be checked.
+// monotonicValue is a value that only ever grows: a string or a list to which tokens were appended, or a counter. A token is a unique
+// string that ends with a semicolon. The size of the value shows which state a reader saw, so the guarantee of every consistency level can
+// be checked.
 type monotonicValue struct {
 	key    string
 	events []*Event // in order of calls
-	final  string   // what all nodes have in the end, empty for no key
+	final  string   // the value on all nodes after the run; empty if the key does not exist
 
 	ends   map[string]int // where each token ends in final; checkTokens sets it
 	faults []string
@@ -26,13 +27,14 @@ func (g *monotonicValue) fault(format string, args ...any) {
 
 // check compares what the clients saw with the final value, and returns what was wrong. The rules:
 //
-//   - An acknowledged write is there exactly once, at the position that its answer gives. A rejected write is
-//     not there. A write with an unknown outcome is there at most once.
+//   - An acknowledged write appears in the final value exactly once, at the position that its answer gives. A rejected write does not
+//     appear. A write with an unknown outcome appears at most once.
 //   - Every read returns a state that existed.
 //   - The answer to a write or a linearizable read shows a state at least as new as the newest that any client
-//     knew when the command was called. For bounded:MS, only what was known MS before the call.
-//   - A read at level session or above shows a state at least as new as the answers to the earlier commands of its connection.
-//   - No answer shows a write that its connection has sent later.
+//     knew when the command was called. A read at bounded:MS need only reflect what was known MS milliseconds before the call.
+//   - A read at level session, or at a linearizable level, shows a state at least as new as the answers to the earlier commands of its
+//     connection.
+//   - No answer shows a write that was sent later on the same connection.
 func (g *monotonicValue) check() []string {
 	if g.hasTokens() {
 		g.checkTokens()
@@ -118,7 +120,7 @@ func (g *monotonicValue) checkCount() {
 	}
 }
 
-// size returns the size of the state that an event's answer shows, and false if it shows none.
+// size returns the size of the state that an event's answer shows, and false if the answer shows no state.
 func (g *monotonicValue) size(e *Event) (int, bool) {
 	switch {
 	case e.Outcome != Acknowledged:
@@ -144,7 +146,7 @@ func maxStaleness(level string) (time.Duration, bool) {
 // checkOrder checks that events reflect the earlier events of all clients, as far as their level requires it.
 func (g *monotonicValue) checkOrder() {
 	type minState struct {
-		by   time.Duration // the event must reflect what clients knew at this time
+		by   time.Duration // in known: when a client learned the size; in required: e must reflect what clients knew by then
 		e    *Event
 		size int
 	}
@@ -185,7 +187,7 @@ func (g *monotonicValue) checkOrder() {
 
 // checkSessions checks that events reflect the earlier events of the same connection.
 func (g *monotonicValue) checkSessions() {
-	last := map[int]int{}
+	maxSize := map[int]int{}
 	for _, e := range g.events {
 		size, ok := g.size(e)
 		if !ok {
@@ -193,10 +195,10 @@ func (g *monotonicValue) checkSessions() {
 		}
 		_, limited := maxStaleness(e.Level)
 		hasSession := e.Level == "session" || limited && !strings.HasPrefix(e.Level, "bounded")
-		if e.reads() && hasSession && size < last[e.Conn] {
-			g.fault("its own connection had seen %d before %v", last[e.Conn], e)
+		if e.reads() && hasSession && size < maxSize[e.Conn] {
+			g.fault("its own connection had seen %d before %v", maxSize[e.Conn], e)
 		}
-		last[e.Conn] = max(last[e.Conn], size)
+		maxSize[e.Conn] = max(maxSize[e.Conn], size)
 	}
 }
 

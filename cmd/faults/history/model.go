@@ -23,7 +23,7 @@ type keyState struct {
 // keyModel checks the events of one key. It makes these assumptions about the expiry of keys:
 //
 //   - A key that got a TTL d from a command called at t exists at least until t + minLifetime(d). minLifetime allows for leader
-//     timestamps that run ahead. In a run that sets clocks it is 0, because timestamps may jump forward with a new leader.
+//     timestamps that run ahead. In a run that sets clocks, minLifetime is 0, because timestamps may jump forward with a new leader.
 //   - From then on the key may expire at any moment, but only once, and for all clients: after one client has found it gone, no
 //     client may find it again.
 //   - The key may outlive its TTL as long as no leader's clock advances. So it must be gone only for an event with AfterExpiry set,
@@ -32,8 +32,8 @@ type keyModel struct {
 	minLifetime func(d time.Duration) time.Duration
 }
 
-// normalClocks is the value of keyModel.minLifetime for runs that leave the clocks alone. Timestamps deviate by at most a tenth. A command
-// may have to wait before it gets its timestamp, but not afterwards. The 20 ms allow for rounding.
+// normalClocks is the value of keyModel.minLifetime for runs that leave the clocks alone. Timestamps run at most a tenth faster than real
+// time. A command may have to wait before it gets its timestamp, but that only makes its key expire later. The 20 ms allow for rounding.
 func normalClocks(d time.Duration) time.Duration { return max(0, d-d/10-20*time.Millisecond) }
 
 // changedClocks is the value of keyModel.minLifetime for runs that set the clocks.
@@ -101,7 +101,7 @@ func (m keyModel) apply(s keyState, e *Event) (string, keyState) {
 	return m.applyText(s, e)
 }
 
-// withTTL returns s with a TTL in ms, which counts from the event's call.
+// withTTL returns s with a TTL of ms milliseconds, counted from the event's call.
 func (m keyModel) withTTL(s keyState, e *Event, ms string) keyState {
 	n, _ := strconv.Atoi(ms)
 	s.expiresFrom = max(1, e.Called+m.minLifetime(time.Duration(n)*time.Millisecond))
@@ -118,7 +118,7 @@ func (s keyState) ttl() string {
 	return ttlText(0)
 }
 
-// orNil returns a text as an answer, which is "nil" if the text is empty.
+// orNil returns text, or the answer "nil" if text is empty.
 func orNil(text string) string {
 	if text == "" {
 		return "nil"
@@ -171,8 +171,8 @@ func (m keyModel) applyText(s keyState, e *Event) (string, keyState) {
 	panic("no model of " + w[0])
 }
 
-// integer parses a number like Redis; an empty text is 0. The clients' numbers never overflow: they increment only what a SET has
-// written, and the tokens that they append are not numbers.
+// integer parses a number as Redis does; an empty string is 0. Numbers never overflow: the clients increment only what a SET has written,
+// and the tokens that they append are not numbers.
 func integer(text string) (int64, bool) {
 	if text == "" {
 		return 0, true
@@ -224,7 +224,7 @@ func applyHash(s keyState, w []string) (string, keyState) {
 	return answer, s
 }
 
-// operations converts the events of a key to Porcupine operations, keeping those that have a place in the single order. It leaves out reads
+// operations converts the events of a key to Porcupine operations, keeping those for which Event.linear is true. It leaves out reads
 // whose answer is unknown, and commands that were certainly not applied.
 func operations(events []*Event) []porcupine.Operation {
 	var ops []porcupine.Operation

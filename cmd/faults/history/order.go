@@ -14,8 +14,8 @@ type operation struct {
 	event  *Event       // its first command
 	before []*operation // the operations that must precede it
 
-	onPath bool       // the search is currently among its predecessors
-	latest *Event     // of this operation and its predecessors, the event that was called last; nil until they are visited
+	onPath bool       // visit is currently searching this operation's predecessors
+	latest *Event     // the event that was called last among this operation and its predecessors; nil until they are visited
 	via    *operation // the predecessor that leads to latest; nil if latest is this operation's own event
 }
 
@@ -29,7 +29,7 @@ func (o *operation) follow(earlier *operation) {
 // checkAcrossKeys looks for a single order of the acknowledged writes and linearizable reads of all values. The order must agree with:
 //
 //  1. the size that each reply reports: values only grow, so a smaller size means an earlier operation;
-//  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without one;
+//  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without a hash tag;
 //  3. atomicity: all commands of a transaction or script share one position in the order;
 //  4. real time.
 //
@@ -102,13 +102,13 @@ func (g *orderGraph) addConnections() {
 		conn int
 		tag  string
 	}
-	last := map[scope]*operation{}
+	previous := map[scope]*operation{}
 	bySeq := func(a, b *operation) int { return cmp.Compare(a.event.Seq, b.event.Seq) }
 	for _, o := range slices.SortedFunc(maps.Values(g.pipelined), bySeq) {
 		_, tag, _ := strings.Cut(o.event.key(), "{")
 		s := scope{o.event.Conn, tag}
-		o.follow(last[s])
-		last[s] = o
+		o.follow(previous[s])
+		previous[s] = o
 	}
 }
 

@@ -14,10 +14,11 @@ import (
 //	JSON.SET key version
 //	FT.SEARCH index field class
 //
-// A search asks the index of one field for the documents of a class. It is a read of every key that the index covers, whether it has found
-// that key or not. Each of these reads may take effect at its own instant, because the groups of a sharded cluster answer independently.
+// A search asks the index of one field for the documents of a class. It is a read of every key that the index covers, whether or not the
+// search finds that key. Each of these reads may take effect at its own instant, because the groups of a sharded cluster answer
+// independently.
 
-// The kinds of documents. Their keys begin with the kind and a colon, and the names of their indexes with the kind and a hyphen.
+// The kinds of documents. Their keys begin with the kind and a colon, and the names of their indexes begin with the kind and a hyphen.
 const (
 	HashDocuments = "hdoc"
 	JSONDocuments = "jdoc"
@@ -38,7 +39,7 @@ func (e *Event) covers(key string) bool {
 	return strings.HasPrefix(key, kind+":")
 }
 
-// matches reports whether a search must find a document with a version.
+// matches reports whether a search must find a document that has the given version.
 func (e *Event) matches(version string) bool {
 	return e.Words[3] == AnyClass || strings.HasPrefix(version, e.Words[3])
 }
@@ -61,7 +62,8 @@ func (h *History) searches() []*Event {
 	return slices.DeleteFunc(slices.Clone(h.events), func(e *Event) bool { return !e.Searched() })
 }
 
-// readsOf returns what searches have read from one key. A read names the key instead of the index, and its answer is the version or "nil".
+// readsOf converts each search that covers key into a read of that key. A read names the key instead of the index, and its answer is the
+// version or "nil".
 func readsOf(key string, searches []*Event) []*Event {
 	var reads []*Event
 	for _, e := range searches {
@@ -104,7 +106,7 @@ func applyDocument(s keyState, e *Event) (string, keyState) {
 	panic("no model of " + e.Verb())
 }
 
-// checkSearches returns the violations of what a search guarantees at every consistency level.
+// checkSearches checks the guarantees that a search gives regardless of its consistency level, and returns the violations.
 func (h *History) checkSearches() (violations []string) {
 	written := map[string]bool{}
 	for _, e := range h.events {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// Active is a fault of one node that lasts until End is called. Several can last at the same time.
+// Active is a fault of one node that lasts until End is called. Several faults can be active at the same time.
 type Active struct{ End func() }
 
 // timeouts returns redraft's timeouts that a fault may exceed: for heartbeats, dials, calls and handshakes.
@@ -16,7 +16,7 @@ func timeouts() []time.Duration {
 	return []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second, 5 * time.Second}
 }
 
-// messageTimeouts returns the timeouts of messages between nodes, without and with the pause after a failure.
+// messageTimeouts returns the timeout of a message between nodes, and the same timeout plus the pause that follows a failure.
 func messageTimeouts() []time.Duration {
 	return []time.Duration{10 * time.Second, 10400 * time.Millisecond}
 }
@@ -68,7 +68,7 @@ func (i *Injector) loseEach(n *testbed.Node, from, to network.Loss) Active {
 	}}
 }
 
-// longPackets returns the loss that lets heartbeats and votes pass, but no batch of entries and no snapshot.
+// longPackets returns a loss that lets heartbeats and votes pass, but drops batches of entries and snapshots.
 func longPackets() network.Loss { return network.Loss{Percent: 100, LongerThan: 600} }
 
 // silence begins a fault after which a node sends nothing new. What its kernel has buffered still arrives.

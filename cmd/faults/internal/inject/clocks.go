@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file implements the runs in which a minority of the wall clocks is wrong. No key may expire early in them.
+// This file implements the runs in which a minority of the wall clocks is wrong. No key may expire early in such a run.
 
 // drawOffset returns the offset of a wrong clock: one to nine hours, usually ahead.
 func drawOffset(rnd *rand.Rand) time.Duration {
@@ -28,7 +28,8 @@ type WrongClocks struct {
 	nodes []*testbed.Node
 }
 
-// SetWrongClocks makes the clocks of the largest minority wrong before the nodes start. The node that creates the cluster may be among them.
+// SetWrongClocks gives wrong clocks to as many nodes as possible while keeping them a minority. It is called before the nodes start. The
+// node that creates the cluster may be among them.
 func SetWrongClocks(c *testbed.Cluster, rnd *rand.Rand) (w *WrongClocks, err error) {
 	w = new(WrongClocks)
 	for _, at := range rnd.Perm(len(c.Nodes))[:(len(c.Nodes)-1)/2] {
@@ -42,11 +43,11 @@ func SetWrongClocks(c *testbed.Cluster, rnd *rand.Rand) (w *WrongClocks, err err
 }
 
 // clockTurnPause is the minimum time between correcting one clock and making another one wrong. A node reads the clocks one after the
-// other, and must not see a majority of wrong clocks.
+// other, so without the pause it could see both clocks as wrong, and thus a majority of wrong clocks.
 const clockTurnPause = 2 * time.Second
 
-// Disturb is a Fault. It changes a wrong clock, or corrects it and makes another one wrong. Then it makes that node lead, or causes
-// elections.
+// Disturb is a Fault. It changes a wrong clock, or corrects it and makes another one wrong. Then it transfers the leadership to the node
+// with that wrong clock, or causes elections.
 func (w *WrongClocks) Disturb(i *Injector) {
 	at := i.Rand.IntN(len(w.nodes))
 	n := w.nodes[at]

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// DamageOne damages the files of one node while it is stopped, and waits until the node has recovered. At most one node, a minority,
-// therefore lacks something that it has acknowledged.
+// DamageOne damages the files of one node while it is stopped, and waits until the node has recovered. So at any time at most one node,
+// which is a minority, lacks entries that it has acknowledged.
 func DamageOne(i *Injector) {
 	n := i.Minority()[0]
 	all := node.Damages()
@@ -45,9 +45,9 @@ func EmptyBeforeElection(i *Injector) {
 	i.awaitRepair(n, d)
 }
 
-// CorruptBeforeElection zeroes a sector of a follower just before another follower, which has been down, needs its vote. The leader is cut
-// off, so no node can tell the damaged follower that it used to have more entries. It has to find the damage itself. The cluster has three
-// nodes.
+// CorruptBeforeElection zeroes a sector in a follower's files just before another follower, which has been down, needs its vote. The leader
+// is cut off, so no node can tell the damaged follower that it used to have more entries. That follower has to find the damage itself. The
+// cluster must have three nodes.
 func CorruptBeforeElection(i *Injector) {
 	leader := i.Leader()
 	if leader == nil {
@@ -114,7 +114,7 @@ func (i *Injector) damageAmidFaults(n *testbed.Node, d node.Damage) {
 	i.End(after)
 }
 
-// damageBeforeElection plays the schedule in which a damaged follower must not vote. Random faults seldom bring it about.
+// damageBeforeElection plays the schedule in which the damaged follower n must not vote. Random faults seldom produce this schedule.
 //
 //  1. Another follower gets only short packets from the leader. It lacks the entries that n and the leader acknowledge. But it answers
 //     heartbeats, so the leader keeps its leadership in step 2.
@@ -147,7 +147,8 @@ func (i *Injector) stopAndDamage(n *testbed.Node, d node.Damage) Active {
 	return stopped
 }
 
-// damageSilently does damage that the node cannot detect. The other nodes have all the data, and keep it until the node has caught up.
+// damageSilently does damage that the node cannot detect. The other nodes have all the data beforehand, and are not disturbed until the
+// node has recovered.
 func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
 	stopped := i.Stop(n)
 	i.Fail(n.Copy())
@@ -214,7 +215,7 @@ func (i *Injector) othersHaveGroups(n *testbed.Node) error {
 	})
 }
 
-// LosePower simulates a power failure of a minority or of all nodes, at the same moment, and starts them again.
+// LosePower simulates a simultaneous power failure on a minority of the nodes or on all of them, and starts those nodes again.
 func LosePower(i *Injector) {
 	victims := i.Nodes
 	if i.Chance(50) {
@@ -222,7 +223,7 @@ func LosePower(i *Injector) {
 	}
 	i.Note("%v lose their power", testbed.IDs(victims))
 	for _, n := range victims {
-		n.Suspend() // all at once
+		n.Suspend() // suspend them all first, so that they stop at the same moment
 	}
 	for _, n := range victims {
 		i.Fail(n.LosePower(i.Rand))

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// Dice makes the random choices of a fault that do not depend on the state of the cluster.
+// Dice makes those of a fault's random choices that do not depend on the state of the cluster.
 type Dice struct{ Rand *rand.Rand }
 
 // Between returns a random duration from low up to, but not including, high.
@@ -35,7 +35,8 @@ func (d Dice) around(timeouts []time.Duration) time.Duration {
 	return d.Between(timeout*98/100, timeout*107/100)
 }
 
-// drawLoss chooses which packets are lost: all, a random share, or only long ones, as on a path whose MTU is smaller than its ends assume.
+// drawLoss chooses which packets are lost: all, a random share, or only long ones, as on a path whose MTU is smaller than the endpoints
+// assume.
 func (d Dice) drawLoss() network.Loss {
 	switch {
 	case d.Chance(40):

@@ -41,8 +41,8 @@ func FillAll(minMiB, maxMiB int) Fault {
 	return func(i *Injector) {
 		leave := int64(minMiB+i.Rand.IntN(maxMiB-minMiB+1)) << 20
 		i.Note("leave %d MiB on all disks", leave>>20)
-		// The disks are filled in turn, in steps that get smaller. Filling a disk takes seconds on a busy machine, and a node may exit if
-		// its disk is the only full one for that long.
+		// The disks are filled in turn, in steps that get smaller. Filling each disk in one go would take seconds on a busy machine, and a
+		// node may exit if its disk is the only full one for that long.
 		for _, extra := range []int64{64 << 20, 32 << 20, 16 << 20, 8 << 20, 4 << 20, 2 << 20, 1 << 20, 0} {
 			for _, n := range i.Nodes {
 				i.Fail(n.FillDisk(leave + extra))

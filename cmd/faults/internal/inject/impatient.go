@@ -26,14 +26,14 @@ const (
 	impatientClients = 12
 	leaderlessPeriod = 500 * time.Millisecond
 	maxClientTimeout = 2500 * time.Millisecond
-	// abandonedPeriod starts when all clients have closed their connections. Added to the clients' timeout, it is much longer than an
+	// abandonedPeriod starts when all clients have closed their connections. Together with the clients' timeout, it is much longer than an
 	// election, but shorter than the request timeout, after which a node rejects a write anyway.
 	abandonedPeriod = 2 * time.Second
 )
 
-// AbandonWrites takes the majority away, and lets clients give up on their writes in the meantime.
+// AbandonWrites kills nodes until there is no majority, lets clients send writes and give up on them, and restarts the nodes.
 func AbandonWrites(i *Injector) {
-	survivors := 1 // two nodes of a sharded cluster may be the majority of a group
+	survivors := 1 // in a sharded cluster, two survivors could be the majority of a group
 	if !i.Spread {
 		survivors += i.Rand.IntN((len(i.Nodes) - 1) / 2)
 	}
@@ -46,7 +46,7 @@ func AbandonWrites(i *Injector) {
 		faults = append(faults, i.Stop(n))
 	}
 	if err := awaitLeaderless(nodes[:survivors]); err != nil {
-		i.Note("no client gives up: %v", err) // a new group has only one voter
+		i.Note("no client gives up: %v", err) // not a violation: a new group has only one voter, which may have survived
 	} else {
 		i.sendAndLeave(nodes[:survivors])
 		time.Sleep(abandonedPeriod)

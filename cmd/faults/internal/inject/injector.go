@@ -27,11 +27,12 @@ func OneOf(faults ...Fault) Fault {
 type Options struct {
 	// Seed determines the choices of each fault. Which nodes they affect also depends on which node leads.
 	Seed uint64
-	// Duration is how long faults are injected, even if more are left; 0 for no limit.
+	// Duration is the time after which the injector stops, even if faults remain; 0 for no limit.
 	Duration time.Duration
 	// Stretch multiplies how long faults last, for nodes with long timeouts. 0 means 1.
 	Stretch int
-	// Holds holds movers for DisturbStep. It may be nil in other runs.
+	// Holds makes movers wait before the steps of a slot move, for DisturbStep, RestoreWhilePaused and ReplaceDead. It may be nil in runs
+	// without these faults.
 	Holds Holds
 }
 
@@ -40,7 +41,7 @@ type Tally struct {
 	Faults        int            // not counting skipped faults
 	Steps         map[string]int // the number of faults at each step of a move
 	Replays       int            // groups whose digests Replay has compared
-	Probes        int            // reads at a deposed leader after a write of its successor
+	Probes        int            // reads sent to a deposed leader after its successor has acknowledged a write
 	Abandoned     int            // writes whose clients have given up; see AbandonWrites
 	Replaced      int            // nodes that ReplaceInTurn has replaced
 	LateSnapshots int            // how often, in DelaySnapshot, a commit depended on the node with the late snapshot
@@ -75,7 +76,7 @@ func (i *Injector) Run(faults iter.Seq[Fault]) error {
 	number := uint64(0)
 	for fault := range faults {
 		number++
-		i.Rand = rand.New(rand.NewPCG(i.options.Seed, number)) // so that no fault changes the choices of the next
+		i.Rand = rand.New(rand.NewPCG(i.options.Seed, number)) // so that one fault's draws do not affect the next fault
 		i.Wait(i.Between(300*time.Millisecond, 2*time.Second))
 		if i.err != nil || i.violations != nil || i.Failure() != nil || i.isOver() {
 			break
@@ -137,9 +138,9 @@ func (i *Injector) Others(n *testbed.Node) (list []*testbed.Node) {
 }
 
 // Rest returns the IDs of all nodes except the given ones.
-func (i *Injector) Rest(some []*testbed.Node) (ids []string) {
+func (i *Injector) Rest(excluded []*testbed.Node) (ids []string) {
 	for _, n := range i.Nodes {
-		if !slices.Contains(some, n) {
+		if !slices.Contains(excluded, n) {
 			ids = append(ids, n.ID)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func DisturbInstall(i *Injector) {
 	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
 	if leader := i.Leader(); leader != nil && i.Chance(85) {
-		n = i.Others(leader)[0] // a new leader would first send entries to the old one
+		n = i.Others(leader)[0] // prefer a follower: a new leader would first send entries to the old leader
 	}
 	killed := i.Chance(70)
 	var outage Active
@@ -78,19 +78,19 @@ func DelaySnapshot(i *Injector) {
 	if err == nil {
 		i.Tally.LateSnapshots++
 	}
-	time.Sleep(200 * time.Millisecond) // for the replies to the clients
+	time.Sleep(200 * time.Millisecond) // let the replies reach the clients
 	killed := i.Stop(leader)
 	n.AwaitLog("Installed remote snapshot", 5*time.Second)
 	for _, f := range away {
 		f.End()
 	}
-	time.Sleep(4 * time.Second) // for their start and the election
+	time.Sleep(4 * time.Second) // let the followers start and elect a leader
 	killed.End()
 }
 
-// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether the
-// leader gave up. Two messages time out before that: the entries that the leader was sending when the follower was killed, and the
-// snapshot.
+// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending the snapshot. It reports
+// whether the leader gave up. Two messages time out before that: the entries that the leader was sending when the follower was killed, and
+// the snapshot.
 func (i *Injector) loseSnapshot(leader, n *testbed.Node) bool {
 	outage := i.Stop(n)
 	if !i.awaitTruncation() {
@@ -116,7 +116,7 @@ func (i *Injector) killAtSnapshot(n *testbed.Node, outage Active) {
 	killed.End()
 }
 
-// awaitSnapshot waits until a snapshot on a node has reached a random stage, which it finds in the node's log: a received
+// awaitSnapshot waits until a snapshot on a node has reached a random stage, as seen in the node's log: a received
 // snapshot is about to be loaded, it was loaded, a new snapshot begins, or the log is truncated after it. It gives up
 // after a few seconds.
 func (i *Injector) awaitSnapshot(n *testbed.Node) {
@@ -131,8 +131,8 @@ func (i *Injector) awaitSnapshot(n *testbed.Node) {
 	i.Note("%s logged %q: %v", n.ID, point, found)
 }
 
-// WriteBallast grows the log of the group that owns a busy tag's slot, without changing the data. Errors are ignored: they only mean that
-// the log does not grow.
+// WriteBallast grows the log of the group that owns the slot of testbed.BusyTag(tag), without changing the data. Errors are ignored: they
+// only mean that the log does not grow.
 func WriteBallast(n *testbed.Node, tag int) {
 	const ballastBytes = 256 << 10
 	key := "ballast{" + testbed.BusyTag(tag) + "}"
@@ -153,13 +153,14 @@ func (i *Injector) TruncateLogs(away *testbed.Node) {
 			WriteBallast(others[tag%len(others)], tag)
 		}
 		for _, other := range others {
-			_, _ = other.Ask(time.Second, "RAFT", "SNAPSHOT") // it may already be taking a snapshot
+			_, _ = other.Ask(time.Second, "RAFT", "SNAPSHOT") // ignore the error: the node may already be taking a snapshot
 		}
 	}
 }
 
 // awaitTruncation waits until the leader has truncated all log entries that exist now, so that a node that is away from now on
-// needs a snapshot. It requests snapshots, because there may be no others. It returns false if that takes too long, or the run ends.
+// needs a snapshot. It requests snapshots, because the leader may not take any by itself. It returns false if that takes too long, or the
+// run ends.
 func (i *Injector) awaitTruncation() bool {
 	commitIndex := 0
 	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline) && !i.isOver(); i.Wait(300 * time.Millisecond) {
@@ -169,11 +170,11 @@ func (i *Injector) awaitTruncation() bool {
 		}
 		if commitIndex == 0 {
 			text, _ := leader.Status("commit_index")
-			commitIndex, _ = strconv.Atoi(text) // 0 if it did not answer
+			commitIndex, _ = strconv.Atoi(text) // 0 if the leader did not answer
 			continue
 		}
 		WriteBallast(leader, 0)
-		_, _ = leader.Ask(time.Second, "BGSAVE") // rejected if one is in progress
+		_, _ = leader.Ask(time.Second, "BGSAVE") // ignore the error: a snapshot may already be in progress
 		_, to, _ := strings.Cut(leader.LastLogged("compacting logs"), " to=")
 		if index, _ := strconv.Atoi(to); index > commitIndex {
 			i.Note("%s has truncated its log to %d, beyond %d", leader.ID, index, commitIndex)

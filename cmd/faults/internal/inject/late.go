@@ -11,7 +11,7 @@ import (
 )
 
 // AnswerLate delays the replies to a node, usually the leader. Then it suspends the node, or blocks its messages. The replies that still
-// arrive make the node believe that it has a majority, which has already elected another leader.
+// arrive make the node believe that a majority still follows it, although that majority has already elected another leader.
 func AnswerLate(i *Injector) {
 	n := i.Minority()[0]
 	delayed := i.delayReplies(n, 120*time.Millisecond, 220*time.Millisecond)
@@ -42,16 +42,16 @@ func TransferLate(i *Injector) {
 }
 
 // probeTransfer delays the replies to a leader, and probes it while it transfers the leadership.
-func (i *Injector) probeTransfer(old *testbed.Node) {
-	delayed := i.delayReplies(old, 80*time.Millisecond, 120*time.Millisecond) // with longer delays, the transfer would time out
+func (i *Injector) probeTransfer(oldLeader *testbed.Node) {
+	delayed := i.delayReplies(oldLeader, 80*time.Millisecond, 120*time.Millisecond) // with longer delays, the transfer would time out
 	defer delayed.End()
 	var transfer sync.WaitGroup
 	defer transfer.Wait()
 	transfer.Go(func() { // the probe cannot wait for this reply, because by then the old leader knows of the new one
-		_, err := old.Ask(testbed.Timeout, "RAFT", "TRANSFER")
-		i.Note("RAFT TRANSFER at %s: %v", old.ID, err)
+		_, err := oldLeader.Ask(testbed.Timeout, "RAFT", "TRANSFER")
+		i.Note("RAFT TRANSFER at %s: %v", oldLeader.ID, err)
 	})
-	i.probe(old)
+	i.probe(oldLeader)
 }
 
 // delayReplies delays the messages to a node, and lets the cluster run like that for a while. Each sender gets its own delay, so that the
@@ -69,12 +69,13 @@ func (i *Injector) delayReplies(n *testbed.Node, minDelay, maxDelay time.Duratio
 	}}
 }
 
-// probe sends writes to the other nodes until one succeeds, for up to a second. It then immediately reads from a node that may still
-// believe that it leads. The workloads' clients seldom hit that moment, because most of them are waiting for the old leader.
-func (i *Injector) probe(old *testbed.Node) {
+// probe sends writes to the other nodes until one succeeds, for up to a second. It then immediately reads from oldLeader, which may still
+// believe that it leads. A stale value is a violation. The workloads' clients seldom hit that moment, because most of them are waiting for
+// the old leader.
+func (i *Injector) probe(oldLeader *testbed.Node) {
 	timeout := 40 * time.Millisecond * time.Duration(i.options.Stretch)
 	key := "probe{" + testbed.BusyTag(0) + "}"
-	others := i.Others(old)
+	others := i.Others(oldLeader)
 	for attempt := range 25 {
 		next := time.After(timeout)
 		answer, _ := others[attempt%len(others)].Ask(timeout, "INCR", key)
@@ -84,9 +85,9 @@ func (i *Injector) probe(old *testbed.Node) {
 			continue
 		}
 		i.Tally.Probes++
-		answer, err := old.Ask(6*timeout, "GET", key) // long enough for a late reply
+		answer, err := oldLeader.Ask(6*timeout, "GET", key) // long enough for a late reply
 		if read, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && read < written {
-			i.RecordViolation(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))
+			i.RecordViolation(fmt.Errorf("%s has read %v from %s, after a write had made it %d", oldLeader.ID, answer, key, written))
 		}
 		return
 	}

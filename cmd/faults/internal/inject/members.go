@@ -43,7 +43,7 @@ func (i *Injector) demoteOne() {
 }
 
 // replaceOne removes a node and adds it again with an empty directory. It empties the directory only if the removal was
-// acknowledged: as long as the node's vote may count, the node must not forget it.
+// acknowledged: as long as the node's vote may count, the node must not forget how it voted.
 func (i *Injector) replaceOne() {
 	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
 	if !i.Change("REMOVE", n) {
@@ -67,8 +67,9 @@ func (i *Injector) adminTarget() *testbed.Node {
 	return n
 }
 
-// Change asks for a membership change until it is acknowledged or the time is over. It waits for each answer: a node that is still looking
-// for the leader could otherwise make the change after the cluster has been healed.
+// Change requests a membership change until it is acknowledged or changeTimeout has passed, and reports whether it was acknowledged. It
+// waits for the reply to each request: a node that is still looking for the leader could otherwise make the change after the cluster has
+// been healed.
 func (i *Injector) Change(verb string, n *testbed.Node) bool {
 	n.MayBeDemoted = n.MayBeDemoted || verb == "DEMOTE"
 	n.MayBeRemoved = n.MayBeRemoved || verb == "REMOVE"

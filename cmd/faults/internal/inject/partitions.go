@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// Isolate cuts nodes off from the others. Their connections break at once, late, or not at all. In the last case, bytes in
-// transit arrive when the partition is healed.
+// Isolate cuts nodes off from the others. Their connections break at once, just before the partition is healed, or not at all. In the last
+// case, bytes in transit arrive when the partition is healed.
 func Isolate(i *Injector) {
 	victims := i.Minority()
 	resetWhen := i.Rand.IntN(3) // 0: at once, 1: just before the healing, 2: never
@@ -26,8 +26,8 @@ func Isolate(i *Injector) {
 	i.Fail(i.Network.Heal())
 }
 
-// OneWay blocks the messages from some nodes, or those to them, or leaves them with connections that the other
-// end has closed.
+// OneWay blocks the messages from some nodes, or the messages to them, or makes their connections half-open by closing only the dialer's
+// end.
 func OneWay(i *Injector) {
 	victims := i.Minority()
 	switch i.Rand.IntN(3) {

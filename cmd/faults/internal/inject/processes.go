@@ -35,8 +35,8 @@ func KillAll(i *Injector) {
 	i.Wait(i.Between(time.Second, 5*time.Second))
 }
 
-// PauseSome suspends nodes and resumes them. In half of the cases the network is slow, too, so that the messages in transit to
-// them are older than they assume.
+// PauseSome suspends nodes and resumes them. In half of the cases the network is slow, too, so that a resumed node receives messages that
+// are older than it assumes.
 func PauseSome(i *Injector) {
 	everybody := i.Rest(nil)
 	delay := time.Duration(0)
@@ -61,8 +61,8 @@ func PauseSome(i *Injector) {
 	i.Fail(i.Network.Heal())
 }
 
-// SetClocks shifts clocks by an hour or by seconds, forward or back, and makes another node lead, which takes its first timestamp from its
-// own clock.
+// SetClocks shifts clocks by an hour or by seconds, forward or back, and then tries to make another node lead. A new leader takes its first
+// timestamp from its own clock.
 func SetClocks(i *Injector) {
 	offsets := []time.Duration{-time.Hour, -3 * time.Second, 0, 0, 3 * time.Second, time.Hour}
 	for _, n := range i.Nodes {

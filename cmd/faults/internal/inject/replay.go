@@ -10,10 +10,11 @@ import (
 
 // This file checks that a group's copy on a node behaves the same whether or not it has loaded a snapshot.
 
-// Replay lets a node take a snapshot and apply some entries, and restarts it. It must compute the same digests when it applies them again.
+// Replay lets a node take a snapshot and apply some entries, and restarts it. The node must compute the same digests when it applies those
+// entries again.
 func Replay(i *Injector) { i.replay(i.Others(nil)[0], i.Between(0, 500*time.Millisecond)) }
 
-// replay is like Replay, but with a pause between the snapshot and the digests.
+// replay implements Replay for node n. pause is the time between the snapshot and the digests.
 func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	_, err := n.Ask(time.Second, "RAFT", "SNAPSHOT")
 	i.Note("a snapshot on %s: %v", n.ID, err)
@@ -24,11 +25,11 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	before := readDigests(n)
 	stopped := i.Stop(n)
 	stopped.End()
-	for range 60 { // wait until the entries are applied again; give up in the end, since a newer snapshot may cover them
+	for range 60 { // wait until the entries are applied again; give up eventually, since a newer snapshot may cover them
 		i.Wait(50 * time.Millisecond)
-		for group, now := range readDigests(n) {
-			if earlier, ok := before[group]; ok && earlier.Index == now.Index {
-				i.RecordViolation(testbed.CompareDigests(group, []testbed.Digests{earlier, now}))
+		for group, current := range readDigests(n) {
+			if earlier, ok := before[group]; ok && earlier.Index == current.Index {
+				i.RecordViolation(testbed.CompareDigests(group, []testbed.Digests{earlier, current}))
 				i.Tally.Replays++
 				delete(before, group)
 			}
@@ -52,8 +53,9 @@ func readDigests(n *testbed.Node) map[int]testbed.Digests {
 	return all
 }
 
-// RestoreWhilePaused holds a mover while its slots are paused, until a key in them is due to expire. Then the other members of its group
-// take turns to replay (see Replay). They do so several times, because the set of expiring keys changes while the slots stay paused.
+// RestoreWhilePaused holds a mover while writes to its slots are paused, until a key in those slots is due to expire. Then the other
+// members of its group take turns to replay (see Replay). They do so several times, because the set of expiring keys changes while the
+// slots stay paused.
 func RestoreWhilePaused(i *Injector) {
 	h := i.holdWithDeadline()
 	if h == nil {
@@ -77,8 +79,9 @@ func RestoreWhilePaused(i *Injector) {
 // pausedStep is a step at which the slots that are being moved are already paused.
 const pausedStep = "give"
 
-// holdWithDeadline holds a mover before pausedStep, with a key in its slots that is about to expire. It may take several tries, because an
-// attempt may have no busy slot, and another mover may come to the step first. It returns nil if they all fail.
+// holdWithDeadline holds a mover before pausedStep, with a key in its slots that is about to expire. It may take several tries, because a
+// mover's slots may include no busy slot (see testbed.BusyTags), and another mover may reach the step first. It returns nil if all tries
+// fail.
 func (i *Injector) holdWithDeadline() *HeldMover {
 	for range 4 {
 		var written *HeldMover

@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// MinReplacements is the number of nodes that ReplaceInTurn replaces even if the time is over.
+// MinReplacements is the number of nodes that ReplaceInTurn replaces even if the run's time is up.
 const MinReplacements = 2
 
 // leaseOver is the time after a node's death by which every lease that depended on that node has expired.
 const leaseOver = 500 * time.Millisecond
 
-// ReplaceInTurn replaces each node in turn with a node that has an empty directory. Between two replacements, it waits only for RAFT
-// SAFETOSTOP on the next node. While that node is down, every group must have a majority.
+// ReplaceInTurn replaces each node in turn with a node that has an empty directory. Between two replacements, it waits only until RAFT
+// SAFETOSTOP succeeds on the next node. While that node is down, every group must have a majority.
 func ReplaceInTurn(i *Injector) {
 	for count, n := range i.Others(nil) {
 		if count >= MinReplacements && i.isOver() {

@@ -10,12 +10,13 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// This file injects faults at the individual steps of a slot move.
+// This file injects faults at the individual steps of a slot move. A mover (package mover) drives the moves out of one group, on that
+// group's leader. An attempt is one try at moving a set of slots. A busy slot is a slot whose keys the clients change.
 
 // step is a step of a move.
 type step struct {
 	name string
-	// A rare step has to be provoked: a mover is held before the step named by after, and provoke is called.
+	// A rare step has to be provoked: a mover is held before the step that the field after names, and provoke is called with that mover.
 	after   string
 	provoke func(*Injector, *HeldMover)
 }
@@ -111,7 +112,7 @@ func (i *Injector) hold(s step) *HeldMover {
 		}
 		i.arm(s.name)
 		s.provoke(i, first)
-		time.Sleep(50 * time.Millisecond) // give the target group time to learn of it
+		time.Sleep(50 * time.Millisecond) // give the target group time to learn of what provoke has done
 		i.release(s.after)
 	} else {
 		i.arm(s.name)
@@ -134,7 +135,7 @@ func DisturbStep(i *Injector) {
 
 // disturbStep implements DisturbStep. It reports whether a mover reached the step.
 func (i *Injector) disturbStep() bool {
-	groups, _ := i.Groups() // now, so that the mover is not held for long
+	groups, _ := i.Groups() // ask before holding the mover, so that it is not held for long
 	all := steps()
 	s := all[i.Rand.IntN(len(all))]
 	h := i.hold(s)
@@ -213,7 +214,7 @@ func (i *Injector) preferredVictim() *testbed.Node {
 	return leaders[i.Rand.IntN(len(leaders))]
 }
 
-// ReplaceDead kills a node, removes it, and starts it with an empty directory. It waits until the groups are complete again.
+// ReplaceDead kills a node, removes it, and starts it with an empty directory. It waits until every group has all its members again.
 func ReplaceDead(i *Injector) {
 	n := i.Minority()[0]
 	i.Stop(n)

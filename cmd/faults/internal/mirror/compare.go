@@ -13,8 +13,9 @@ import (
 // maxNamedKeys is the maximum number of differing keys that an error names per database.
 const maxNamedKeys = 10
 
-// Compare returns an error that names the keys in which the server differs from the cluster. The consumer must have caught up, and the data
-// must be at rest. Compare deletes the journaled keys from the cluster, and the cursor from the server, so that the digests can be equal.
+// Compare returns an error that names the keys in which the redis-server differs from the cluster. The consumer must have caught up, and no
+// client may be writing. Compare deletes the journaled keys from the cluster, and the journals and the cursor from the server, so that the
+// digests can be equal.
 func (m *Mirror) Compare() error {
 	cluster := database{dial: m.Dial, addr: m.Nodes[0], transient: m.Transient}
 	server := database{dial: m.Target.Dialer, addr: m.Target.Addr, transient: func(error) bool { return false }, shift: century}
@@ -27,7 +28,7 @@ func (m *Mirror) Compare() error {
 	if err != nil {
 		return err
 	}
-	properties := []property{deadlineOf} // a digest says only whether a key has a TTL
+	properties := []property{deadlineOf} // always compare expiry times: a digest says only whether a key has a TTL
 	if got[0] != want[0] {
 		err = fmt.Errorf("redis-server has the digest %v, and the cluster has %v", got[0], want[0])
 		properties = []property{digestOf, deadlineOf}
@@ -39,8 +40,8 @@ func (m *Mirror) Compare() error {
 	return err
 }
 
-// compareJournals replays the journals in the cluster's ownDB, and compares the results with the original keys. If they are equal, it
-// deletes the keys, the replayed copies and the journals.
+// compareJournals replays the server's journals into the cluster's ownDB, and compares the results with the original keys. If they are
+// equal, it deletes the keys, the replayed copies and the journals.
 func (m *Mirror) compareJournals(cluster, journals database) error {
 	keys, err := allKeys(cluster, journals)
 	if err != nil {
@@ -150,7 +151,7 @@ func (d database) at(number int) database {
 	return d
 }
 
-// describe formats an answer as text. It undoes the shift of expiry times, so that they are the cluster's.
+// describe formats an answer as text. It undoes the shift of expiry times, so that they can be compared with the cluster's.
 func (d database) describe(answer any) string {
 	if list, ok := answer.([]any); ok {
 		var parts []string
@@ -165,7 +166,7 @@ func (d database) describe(answer any) string {
 	return fmt.Sprint(answer)
 }
 
-// ask returns the answers to commands, which it may send more than once.
+// ask sends commands and returns their replies. After a transient error, it may send a command more than once.
 func (d database) ask(commands ...[]string) (all []any, err error) {
 	for batch := range slices.Chunk(commands, 500) {
 		err := d.use(func(conn *node.Client) error {
@@ -180,7 +181,7 @@ func (d database) ask(commands ...[]string) (all []any, err error) {
 	return all, nil
 }
 
-// use calls f with a new connection to the database, and again after a transient error.
+// use calls f with a new connection to the database. After a transient error it tries again, for up to quietTimeout.
 func (d database) use(f func(*node.Client) error) error {
 	for deadline := time.Now().Add(quietTimeout); ; time.Sleep(50 * time.Millisecond) {
 		conn, err := connect(d.dial, d.addr)

@@ -28,7 +28,8 @@ type consumer struct {
 	cursor string
 }
 
-// loadCursor reads the cursor from the server. It first closes the previous consumer's connection, which may hold an unread EXEC.
+// loadCursor reads the cursor from the server. It first closes the previous consumer's connection, because an EXEC that the server has not
+// yet read from that connection could otherwise still move the cursor.
 func (c *consumer) loadCursor() error {
 	answers, err := pipeline(c.target, []string{"CLIENT", "KILL", "TYPE", "normal"}, selectDB(ownDB), []string{"HGETALL", stateKey})
 	if err != nil {
@@ -139,7 +140,7 @@ func (c *consumer) apply(p page) error {
 	return nil
 }
 
-// dieApplying sends some of the transaction for a page, or all of it, and reads no reply.
+// dieApplying simulates a consumer that is killed while it applies a page. It sends part or all of the transaction, and reads no reply.
 func (c *consumer) dieApplying(p page) error {
 	commands := inTransaction(c.m.commandsFor(p))
 	if c.m.Rand.IntN(3) > 0 {
@@ -151,7 +152,7 @@ func (c *consumer) dieApplying(p page) error {
 	return errKilled
 }
 
-// targetError wraps an error from the redis-server. It returns errKilled instead if the kill has broken the connection.
+// targetError wraps an error from the redis-server. It returns errKilled instead if the connection broke because the consumer was killed.
 func (c *consumer) targetError(err error) error {
 	if c.life.Err() != nil && !errors.As(err, new(node.ErrorReply)) {
 		return errKilled

@@ -1,8 +1,8 @@
 // Package mirror keeps a redis-server equal to a cluster through the change feed, and compares the two.
 //
 // A consumer applies each reply of RAFT CHANGES in one transaction, which also stores the cursor. It keeps no other state, and is killed
-// repeatedly. So the server ends up with the cluster's data only if the feed delivers each change exactly once, on whichever node it is
-// read.
+// repeatedly. So the server ends up with the cluster's data only if the feed delivers each change exactly once, no matter which node the
+// feed is read from.
 //
 // The consumer alters the commands in two ways:
 //
@@ -29,7 +29,7 @@ const (
 )
 
 const (
-	// ownDB is a database that no client of the cluster may use. On the server it has stateKey and the journals.
+	// ownDB is a database that no client of the cluster may use. On the server it holds stateKey and the journals.
 	ownDB = 15
 	// stateKey is a hash with the cursor and the number of applied changes.
 	stateKey = "consumer"
@@ -56,8 +56,8 @@ type Mirror struct {
 	admitted, consumed atomic.Int64 // bytes
 }
 
-// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer lags by more than MaxLag
-// admitted bytes, so the feed has no reason to discard changes that the consumer still needs.
+// Admit reports whether a client may write the given number of bytes now, and counts them if so. It refuses while the consumer lags by more
+// than MaxLag admitted bytes, so that the feed has no reason to discard changes that the consumer still needs.
 func (m *Mirror) Admit(bytes int) bool {
 	if !m.following.Load() {
 		return true
@@ -80,12 +80,12 @@ func (m *Mirror) Follow(ctx context.Context) error {
 		if !errors.Is(err, errKilled) {
 			return err
 		}
-		time.Sleep(10*time.Millisecond + m.upTo(100*time.Millisecond)) // a target with a log may still be applying the last transaction
+		time.Sleep(10*time.Millisecond + m.upTo(100*time.Millisecond)) // a redraft Target may still be applying the last transaction
 	}
 	return nil
 }
 
-// CatchUp applies changes until a random node says that no more are waiting. The cluster must be free of faults.
+// CatchUp applies changes until the node that it reads from says that no more are waiting. The cluster must be free of faults.
 func (m *Mirror) CatchUp() error { return m.consume(context.Background(), (*consumer).catchUp) }
 
 // consume calls work with a new consumer. When life is done, the consumer's connections are closed, whatever it is doing.
@@ -104,7 +104,7 @@ func (m *Mirror) consume(life context.Context, work func(*consumer) error) error
 	return work(c)
 }
 
-// rest pauses for a random time up to a limit, multiplied by the pace.
+// rest pauses for a random time of up to limit times Pace.
 func (m *Mirror) rest(limit time.Duration) { time.Sleep(m.upTo(limit * time.Duration(max(m.Pace, 1)))) }
 
 func (m *Mirror) upTo(limit time.Duration) time.Duration {

@@ -71,7 +71,7 @@ func postpone(words []string) bool {
 	return err == nil
 }
 
-// commandsFor returns what the server must run for a page.
+// commandsFor returns the commands that apply a page to the redis-server and store its cursor.
 func (m *Mirror) commandsFor(p page) (all [][]string) {
 	selected := -1
 	add := func(db int, words ...string) {

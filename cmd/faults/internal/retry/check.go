@@ -22,8 +22,9 @@ func (c *Counts) Add(other Counts) {
 	c.Doubled += other.Doubled
 }
 
-// Check lets a set of clients that share their keys finish their writes, and compares the keys with the replies. read performs a
-// linearizable read. No write may be lost, and no write with a token may be applied twice.
+// Check lets the clients finish their writes, and compares the final values of the keys with the replies. The clients must all use tokens,
+// or all use none. The function read must perform a linearizable read. No write may be lost, and no write with a token may be applied
+// twice.
 func Check(clients []*Client, read func(words ...string) (any, error)) (counts Counts, err error) {
 	byKey := map[string][]write{}
 	for _, c := range clients {

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// finishTimeout is how long a cluster without faults may take for the commands of finish.
+// finishTimeout limits how long Client.finish may take, once the faults are over.
 const finishTimeout = time.Minute
 
 // lastRepetitions is the number of answered writes that finish sends again.
@@ -54,7 +54,7 @@ func (c *Client) Run(ctx context.Context) {
 		c.writes = append(c.writes, c.draw())
 		err := c.repeat(ctx, &c.writes[len(c.writes)-1])
 		if err == nil && c.Tokens && c.Rand.IntN(10) == 0 {
-			_ = c.repeat(ctx, c.earlier()) // any error also ends the loop
+			_ = c.repeat(ctx, c.earlier()) // ignore the error: it means that ctx is done or c.violation is set, so the loop ends
 		}
 		time.Sleep(c.upTo(20*time.Millisecond) * time.Duration(c.Pace))
 	}
@@ -92,10 +92,11 @@ func (c *Client) draw() write {
 	return w
 }
 
-// earlier returns a random one of the client's writes so far.
+// earlier returns one of the client's earlier writes, chosen at random.
 func (c *Client) earlier() *write { return &c.writes[c.Rand.IntN(len(c.writes))] }
 
-// repeat sends a write to random nodes until it gets a reply, or ctx is done. It also stores a wrong reply in c.violation.
+// repeat sends a write to random nodes until it gets a reply, or ctx is done. If the reply is wrong, it returns an error and also stores
+// that error in c.violation.
 func (c *Client) repeat(ctx context.Context, w *write) error {
 	for {
 		answer, err := c.attempt(w)

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Save writes the evidence of a run to a directory. heading is the start of the timeline, and logs maps each node's name to the path of its
-// log. The clients must have stopped.
+// Save writes the evidence of a run to a directory. heading is the text at the top of timeline.txt, and logs maps each node's name to the
+// path of its log. The clients must have stopped.
 //
 //	violations.txt  what went wrong
 //	faults.txt      what the run has done to the cluster
@@ -37,7 +37,7 @@ func (r *Run) Save(dir, heading string, logs map[string]string) (failed error) {
 	}
 	began := earliest(lines)
 	if h := r.Load.History; h != nil {
-		began = h.Began // so the times in violations are those of the timeline
+		began = h.Began // so that the times in the violations match those in the timeline
 		lines = slices.Concat(lines, commandLines(h), r.Load.Traffic())
 		failed = errors.Join(failed, h.Save(filepath.Join(dir, "history.jsonl")), h.Draw(dir, r.Load.ClocksSet))
 	}

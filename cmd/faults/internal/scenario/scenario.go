@@ -38,7 +38,7 @@ func New(c *testbed.Cluster, load workload.Options, faults inject.Options) *Run 
 	return &Run{Cluster: c, Load: workload.New(c, load), Injector: inject.New(c, faults)}
 }
 
-// Play performs steps 1 to 4. An error means that the run could not be played, for instance for lack of permission.
+// Play performs steps 1 to 4 of the package comment. An error means that the run could not be played, for instance for lack of permission.
 func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
 	defer r.checkNodes()
 	if err := r.Load.Prepare(); err != nil {
@@ -85,7 +85,7 @@ func (r *Run) checkNodes() {
 	}
 }
 
-// CheckHistory performs step 5, if Play got as far as the final values. It has to run in real time.
+// CheckHistory performs step 5, if Play got as far as reading the final values. It must be called in real time, not in simulated time.
 func (r *Run) CheckHistory() {
 	if r.hasFinalValues {
 		r.Violations = append(r.Violations, r.Load.CheckHistory()...)

@@ -8,16 +8,16 @@ import (
 	"slices"
 )
 
-const ( // the unit that a disk writes atomically
-	sectorSize = 512  // the unit that the kernel caches
-	pageSize   = 4096 // what the system caches as a whole
+const (
+	sectorSize = 512  // the unit that a disk writes atomically
+	pageSize   = 4096 // the unit that the kernel caches
 )
 
 // content records how a real file differs from its durable state on the simulated disk.
 type content struct {
 	size, syncedSize int64
-	// dirty holds the durable bytes of each page that has changed since the last sync, by page number. They end where the synced file
-	// ended.
+	// dirty holds the durable bytes of each page that has changed since the last sync, by page number. The bytes of a page stop at
+	// syncedSize, so they may be shorter than pageSize.
 	dirty map[int64][]byte
 	// lost is like dirty, for the pages whose changes a failed sync has dropped.
 	lost map[int64][]byte
@@ -67,8 +67,8 @@ func (c *content) isSynced() bool {
 	return len(c.dirty) == 0 && len(c.lost) == 0 && c.size == c.syncedSize
 }
 
-// crash rewrites the real file, and truncates it to size. It restores the old bytes of each dirty sector for which survives returns false.
-// It returns the numbers of sectors whose changes were dropped and kept.
+// crash rewrites the real file, and truncates it to size. It restores the old bytes of each dirty sector for which survives returns false,
+// and of all lost pages. It returns the numbers of sectors whose changes were dropped and kept.
 func (c *content) crash(real *os.File, size int64, survives func() bool) (dropped, kept int, err error) {
 	for _, page := range slices.Sorted(maps.Keys(c.dirty)) {
 		for sector := range int64(pageSize / sectorSize) {
@@ -87,10 +87,10 @@ func (c *content) crash(real *os.File, size int64, survives func() bool) (droppe
 	return dropped, kept, errors.Join(err, real.Truncate(size))
 }
 
-// restore writes a range of the sectors of a page. Bytes that old lacks are zeros.
-func restore(real *os.File, page int64, old []byte, from, to int64) error {
+// restore overwrites the sectors [from, to) of a page with their bytes in oldPage. If oldPage is too short, it is padded with zeros.
+func restore(real *os.File, page int64, oldPage []byte, from, to int64) error {
 	var whole [pageSize]byte
-	copy(whole[:], old)
+	copy(whole[:], oldPage)
 	_, err := real.WriteAt(whole[from*sectorSize:to*sectorSize], page*pageSize+from*sectorSize)
 	return err
 }

@@ -12,9 +12,9 @@ import (
 // Losses says what a crash has undone. Paths are relative to the root.
 type Losses struct {
 	Names   int      // changes to names
-	Renames int      // how many of them were renames
+	Renames int      // how many of those changes were renames
 	Dropped []string // files that have lost all of their unsynced sectors
-	Torn    []string // files that have lost some of them
+	Torn    []string // files that have lost some of their unsynced sectors
 }
 
 // Crash rewrites the files as a power failure might have left them. No Mount may be open, and nobody may use the files.
@@ -73,7 +73,7 @@ func (c *crash) drawFate(count int) (survives func() bool) {
 	}
 }
 
-// decideNames commits some of the pending changes.
+// decideNames picks the pending name changes that survive the crash, and commits them.
 func (c *crash) decideNames(pending []change) {
 	survives := c.drawFate(len(pending))
 	stuck := map[place]bool{} // the places where an earlier change was lost
@@ -90,7 +90,7 @@ func (c *crash) decideNames(pending []change) {
 	}
 }
 
-// rebuild creates a directory below root with the durable names of dir.
+// rebuild creates the directory at path below root, and fills it with the durable names of dir, recursively.
 func (c *crash) rebuild(dir *inode, root, path string) error {
 	if err := os.Mkdir(filepath.Join(root, path), 0o700); err != nil {
 		return err

@@ -11,7 +11,7 @@
 //     rename is atomic, and changes of the same name stay in order.
 //   - After a failed sync, the unsynced sectors can still be read, but no later sync writes them. That is what Linux does.
 //
-// A transaction of bbolt is atomic and durable: the disk does not see the library's writes. Files that were not created through a Mount do
+// A bbolt transaction counts as atomic and durable, because bbolt's writes bypass the Mount. Files that were not created through a Mount do
 // not survive a crash.
 package simdisk
 
@@ -29,7 +29,7 @@ type Disk struct {
 	root     string
 	capacity int64
 
-	mu      sync.Mutex // held during each change, so that a crash comes between two of them
+	mu      sync.Mutex // held during each change, so that a crash can only come between two changes
 	top     *inode
 	pending []change // changes to names that are not yet durable, oldest first
 	attic   attic
@@ -39,7 +39,7 @@ type Disk struct {
 
 // An inode is a file or a directory.
 type inode struct {
-	names, durable map[string]*inode // a directory's names now, and on the disk; nil for a file
+	names, durable map[string]*inode // a directory's current names, and its durable names; nil for a file
 	links          int               // the number of names that it has now
 	content
 }
@@ -58,7 +58,8 @@ func Open(root string, capacity int64) (*Disk, error) {
 	return d, d.Rescan()
 }
 
-// Rescan treats all files as synced. It is for an operator who has changed them directly. No Mount may be open.
+// Rescan reads the real directory again, and treats all files as synced. Call it after changing the files directly, as an operator might.
+// No Mount may be open.
 func (d *Disk) Rescan() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -75,7 +76,8 @@ func (d *Disk) rescan() error {
 	return d.scan(d.top, d.root, map[uint64]*inode{})
 }
 
-// scan adds what is in a real directory. files holds the files that were found so far, by the numbers of their real inodes.
+// scan adds the contents of the real directory at path to dir. files holds the files that were found so far, by the numbers of their real
+// inodes.
 func (d *Disk) scan(dir *inode, path string, files map[uint64]*inode) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {

@@ -18,7 +18,7 @@ type file struct {
 // open opens a file for writing. The caller holds the disk's mutex.
 func (f *file) open(p place, name string, flag int, perm fs.FileMode) (err error) {
 	const handled = os.O_WRONLY | os.O_APPEND | os.O_TRUNC
-	f.real, err = os.OpenFile(name, flag&^handled|os.O_RDWR, perm) // we must be able to read what gets overwritten
+	f.real, err = os.OpenFile(name, flag&^handled|os.O_RDWR, perm) // O_RDWR, because remember reads the bytes that get overwritten
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (f *file) open(p place, name string, flag int, perm fs.FileMode) (err error
 		return nil
 	}
 	if err := f.truncate(0); err != nil {
-		_ = f.real.Close() // the first error is the cause
+		_ = f.real.Close() // report the error from truncate instead
 		return err
 	}
 	return nil

@@ -29,7 +29,8 @@ const (
 )
 
 // A Hook is called before each operation, with a path relative to the root. It may sleep, and may close the Mount. An error makes the
-// operation fail: a write after half of its bytes, and any other before it has begun.
+// operation fail: a write stores half of its bytes, a sync marks the file's unsynced pages as lost (see content.failSync), and any other
+// operation has no effect.
 type Hook func(op Op, path string) error
 
 // Mount is one process's access to a Disk. It implements fileutil.FS.
@@ -68,14 +69,15 @@ func (m *Mount) callHook(op Op, path string) error {
 	return m.hook(op, rest)
 }
 
-// change calls the hook, and then calls do with the disk locked, unless the Mount has been closed by then. do receives the hook's error.
-func (m *Mount) change(op Op, path string, do func(injected error) error) error {
+// change calls the hook, and then calls apply with the disk locked, unless the Mount has been closed by then. apply receives the hook's
+// error.
+func (m *Mount) change(op Op, path string, apply func(injected error) error) error {
 	injected := m.callHook(op, path)
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	err := errClosed
 	if !m.closed {
-		err = do(injected)
+		err = apply(injected)
 	}
 	if errno, bare := err.(syscall.Errno); bare {
 		return &fs.PathError{Op: string(op), Path: path, Err: errno}
@@ -84,13 +86,13 @@ func (m *Mount) change(op Op, path string, do func(injected error) error) error 
 }
 
 // changeAt is like change, for an operation on a name. It does nothing if the hook returns an error.
-func (m *Mount) changeAt(op Op, path string, do func(place) error) error {
+func (m *Mount) changeAt(op Op, path string, apply func(place) error) error {
 	return m.change(op, path, func(injected error) error {
 		p, err := m.disk.locate(path)
 		if err := cmp.Or(injected, err); err != nil {
 			return err
 		}
-		return do(p)
+		return apply(p)
 	})
 }
 
@@ -188,7 +190,7 @@ func (m *Mount) Sync(name string) error {
 	})
 }
 
-// sync syncs a file or a directory, or makes the sync fail with an error. The caller holds mu.
+// sync syncs a file or a directory. If failure is not nil, it simulates a failed sync instead, and returns failure. The caller holds mu.
 func (d *Disk) sync(n *inode, failure error) error {
 	switch {
 	case failure != nil:

@@ -47,22 +47,23 @@ func (d *Disk) record(c ...edit) {
 	d.pending = append(d.pending, c)
 }
 
-// setName changes what a name stands for now. The caller holds mu.
-func (d *Disk) setName(dir *inode, name string, to *inode) {
+// setName makes a current name in dir refer to target, or removes the name if target is nil. It leaves the durable names alone. The caller
+// holds mu.
+func (d *Disk) setName(dir *inode, name string, target *inode) {
 	if old := dir.names[name]; old != nil {
 		old.links--
 		if old.links == 0 {
 			d.used -= old.size
 		}
 	}
-	if to == nil {
+	if target == nil {
 		delete(dir.names, name)
 		return
 	}
-	dir.names[name] = to
-	to.links++
-	if to.links == 1 {
-		d.used += to.size
+	dir.names[name] = target
+	target.links++
+	if target.links == 1 {
+		d.used += target.size
 	}
 }
 
@@ -77,15 +78,15 @@ func (d *Disk) syncDir(dir *inode) error {
 			c.addPlacesTo(needed)
 		}
 	}
-	var left []change
+	var stillPending []change
 	for i, c := range d.pending {
 		if chosen[i] {
 			c.commit()
 		} else {
-			left = append(left, c)
+			stillPending = append(stillPending, c)
 		}
 	}
-	d.pending = left
+	d.pending = stillPending
 	return d.collect()
 }
 
@@ -130,7 +131,7 @@ func (a *attic) empty() error {
 	return errors.Join(os.RemoveAll(a.dir), os.Mkdir(a.dir, 0o700))
 }
 
-// save links the file at path into the attic, if path is its last name. n may be nil, or a directory.
+// save links the file at path into the attic, if path is the file's only remaining name. n may be nil, or a directory.
 func (a *attic) save(n *inode, path string) error {
 	if n == nil || n.isDir() || n.links > 1 || a.paths[n] != "" {
 		return nil

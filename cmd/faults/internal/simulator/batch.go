@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Batch plays runs side by side, each in a process of its own.
+// Batch plays runs in parallel, each in a process of its own.
 type Batch struct {
 	// Command returns the command for a process that plays a seed with its files in dir. That process must call WriteResult.
 	Command func(ctx context.Context, seed uint64, dir string) *exec.Cmd
@@ -57,7 +57,7 @@ func WriteResult(dir string, r Result) error {
 	return os.WriteFile(filepath.Join(dir, resultFile), text, 0o644)
 }
 
-// Play plays seeds, and yields their outcomes in the order in which they end. If the caller stops early, the other runs are killed.
+// Play plays seeds, and yields their outcomes in the order in which the runs finish. If the caller stops early, the other runs are killed.
 func (b *Batch) Play(seeds []uint64) iter.Seq[Outcome] {
 	return func(yield func(Outcome) bool) {
 		ctx, cancel := context.WithCancel(context.Background())

@@ -14,7 +14,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// cloner injects the faults in which copies of data directories run beside their originals. No client knows their addresses.
+// cloner injects the faults in which clones, that is, nodes with a copy of a member's data directory, run alongside their originals. No
+// client knows the clones' addresses.
 type cloner struct {
 	*inject.Injector
 	world  *world
@@ -22,7 +23,7 @@ type cloner struct {
 }
 
 // cloneOne starts an old copy of one running member. In half of the cases the original is paused, so that the copy can take its place.
-// A failover follows, which loses writes if both processes count.
+// A failover follows, which loses writes if the cluster counts both processes as the same member.
 func (w *world) cloneOne(i *inject.Injector) {
 	original := i.Others(nil)[0]
 	c := w.newCloner(i, []*testbed.Node{original})
@@ -36,7 +37,7 @@ func (w *world) cloneOne(i *inject.Injector) {
 }
 
 // cloneAll starts old copies of all members, which know each other's addresses. Sometimes one original is paused during that time, and
-// sometimes the copies are forked first.
+// sometimes the copies are forked into a separate cluster first; see runFork.
 func (w *world) cloneAll(i *inject.Injector) {
 	c := w.newCloner(i, i.Nodes)
 	for _, clone := range c.clones {
@@ -72,7 +73,7 @@ func (w *world) newCloner(i *inject.Injector, originals []*testbed.Node) *cloner
 	return c
 }
 
-// clone returns a machine with a copy of another's data directory, and the same node ID.
+// clone returns a machine with a copy of the original's data directory, and the same node ID.
 func (w *world) clone(original *machine) (*machine, error) {
 	m, err := w.newMember(fmt.Sprint(original.name, "-", len(w.machines)))
 	if err != nil {
@@ -90,7 +91,7 @@ func (w *world) clone(original *machine) (*machine, error) {
 // this time.
 func (c *cloner) startClones(paused *testbed.Node) {
 	if paused != nil {
-		paused.AllowExit(true) // it stops when it learns that it was fenced
+		paused.AllowExit(true) // the original exits when it learns that it was fenced: its clone has taken its place
 		pause := c.Pause(paused)
 		defer pause.End()
 	}
@@ -106,7 +107,7 @@ func (c *cloner) startClones(paused *testbed.Node) {
 	}
 }
 
-// failOver lets the leader commit writes that a third node lacks. Then it takes the leader and the original away, so that the third node
+// failOver lets the leader commit writes that a third node lacks. Then it kills the leader and pauses the original, so that the third node
 // can win an election if an outdated clone votes.
 func (c *cloner) failOver(original *testbed.Node) {
 	leader := c.Leader()
@@ -168,7 +169,7 @@ func awaitFenced(original *machine) error {
 	})
 }
 
-// runFork makes a separate cluster of the clones, and deletes its data. The clients of the original cluster must not notice.
+// runFork turns the clones into a separate cluster, and deletes that cluster's data. The clients of the original cluster must not notice.
 func (c *cloner) runFork() {
 	c.Note("fork the clones")
 	for _, clone := range c.clones {

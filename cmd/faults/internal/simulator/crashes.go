@@ -14,7 +14,7 @@ import (
 
 // This file crashes nodes at exact points of their work.
 
-// drawCrashPoint returns a trap for a random point: one of the next changes of the disk, often of a rare kind, or one of the next log
+// drawCrashPoint returns a trap for a random crash point: one of the next changes to the disk, often of a rare kind, or one of the next log
 // lines.
 func drawCrashPoint(i *inject.Injector) *trap {
 	opIn := func(ops ...simdisk.Op) func(event) bool {
@@ -33,7 +33,8 @@ func drawCrashPoint(i *inject.Injector) *trap {
 	return t
 }
 
-// isRareChange reports whether an event changes the disk. It excludes the constant changes: log appends and writes of applied.json.
+// isRareChange reports whether an event changes the disk, other than by one of the changes that happen all the time: log appends and writes
+// of applied.json.
 func isRareChange(e event) bool {
 	name := filepath.Base(e.path)
 	appendsToWAL := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData)
@@ -41,8 +42,8 @@ func isRareChange(e event) bool {
 	return e.op != "" && e.op != simdisk.Read && !isAppend && !strings.HasPrefix(name, "applied.json")
 }
 
-// crash sets a trap and calls each of provoke. It kills the node when the trap springs, or after the timeout. Usually the machine loses
-// power too.
+// crash sets the trap t and calls each function in provoke. It kills the node when the trap springs, or after the timeout. Usually the
+// machine loses power too.
 func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, timeout time.Duration, provoke ...func()) {
 	losesPower := i.Chance(70)
 	t.act = func(p *process, e event) error {
@@ -103,7 +104,7 @@ func (w *world) crashAt(i *inject.Injector) {
 	i.Wait(i.Between(0, 2*time.Second))
 }
 
-// crashInstalling keeps a node away until it needs snapshots, and usually crashes it at some point of their installation.
+// crashInstalling keeps a node down until it needs snapshots, and usually crashes it at some point while it installs them.
 func (w *world) crashInstalling(i *inject.Injector) {
 	n := i.Others(nil)[0]
 	outage := i.Stop(n)

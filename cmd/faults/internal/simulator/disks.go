@@ -87,7 +87,8 @@ func (w *world) fillSome(i *inject.Injector) {
 	inject.FillSome(i)
 }
 
-// leaveLittleSpace leaves a minority of the disks with less free space than their nodes reserve, long enough for a leader to hand over.
+// leaveLittleSpace leaves a minority of the disks with less free space than their nodes reserve, long enough for a leader to hand over the
+// leadership.
 func (w *world) leaveLittleSpace(i *inject.Injector) {
 	short := i.Minority()
 	i.Note("leave little space on %v", testbed.IDs(short))
@@ -102,11 +103,11 @@ func (w *world) leaveLittleSpace(i *inject.Injector) {
 	}
 }
 
-// fillAll leaves each disk a few segments of the log for each of its groups, while a client writes much more.
+// fillAll leaves each disk only enough space for a few log segments per group, while a client writes much more.
 func (w *world) fillAll(i *inject.Injector) {
 	groups := 1
 	if w.Spread {
-		groups += min(len(w.Nodes), 4) // a node has more than three while groups change their members
+		groups += min(len(w.Nodes), 4) // a node can be in more than three data groups while groups change their members
 	}
 	stopWriting := w.writeHeavily()
 	defer stopWriting()

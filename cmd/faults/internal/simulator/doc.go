@@ -1,11 +1,12 @@
-// Package simulator runs whole clusters in one process, in simulated time, under faults that follow from a seed.
+// Package simulator runs whole clusters in one process, in simulated time, under faults that are derived from a seed.
 //
-// The nodes come from package node, so they run the production code, from the RESP parser to the log. Only what lies beneath them is
-// replaced: time comes from testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and
-// the checks are shared with the runs that use real processes.
+// The nodes come from package server/node, so they run the production code, from the RESP parser to the log. Only what lies beneath
+// them is replaced: time comes from testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most
+// faults and the checks are shared with the runs that use real processes.
 //
 //	plan.go       what a seed chooses: the cluster, its settings, the workloads and the faults
-//	faults.go     the table of faults. disks.go, links.go, members.go and clones.go have those that only the simulator can inject
+//	faults.go     the table of faults. Those that only the simulator can inject are in crashes.go, disks.go, links.go, members.go
+//	              and clones.go
 //	run.go        plays a plan
 //	world.go      the machines and the network of a run; machine.go and process.go run one node
 //	noise.go      small faults that run alongside the others

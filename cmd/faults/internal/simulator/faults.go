@@ -18,9 +18,10 @@ type fault struct {
 	minNodes int
 	needs    func(*Plan) bool  // reports whether a plan can have the fault; nil if any plan can
 	settings map[string]string // the settings that it needs
-	quiet    bool              // noise would spoil its schedule
+	quiet    bool              // noise (see startNoise) would spoil its schedule
 	long     bool              // it takes so long that a plan rarely has it twice
-	// takesNodes means that a node loses its data or its membership. The cluster must be complete beforehand, and must not be reshaping.
+	// takesNodes means that a node loses its data or its membership. The cluster must have all its members beforehand (see awaitWhole), and
+	// must not be reshaping.
 	takesNodes bool
 }
 
@@ -33,7 +34,7 @@ func faults() []fault {
 	sharded := func(p *Plan) bool { return p.Sharded && p.Nodes > 1 }
 	withClocks := func(c clocks) func(*Plan) bool { return func(p *Plan) bool { return p.Clocks == c } }
 	shortLog := map[string]string{"repl-backlog-size": smallBacklog}
-	// The next snapshot would repair what an installation has broken.
+	// Snapshots are taken only on request, because the next snapshot would repair, and so hide, what a faulty installation has broken.
 	rareSnapshots := map[string]string{"repl-backlog-size": smallBacklog, "snapshot-entries": onRequest}
 	onlyLog := map[string]string{"log-store": "wal", "snapshot-entries": onRequest} // so that damage seldom hits a snapshot
 	return []fault{
@@ -93,7 +94,7 @@ func faults() []fault {
 	}
 }
 
-// shared adapts a fault of package inject, which real processes can have too, to fault.inject.
+// shared converts a fault from package inject to the type of fault.inject. Those faults are shared with the runs that use real processes.
 func shared(f inject.Fault) func(*world, *inject.Injector) {
 	return func(_ *world, i *inject.Injector) { f(i) }
 }
@@ -167,8 +168,8 @@ func (w *world) awaitWhole() error {
 
 func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
 
-// suitsLateSnapshot reports whether a late snapshot can do harm: its receiver has to have the only reachable copy of some entries, and no
-// newer snapshot. So nothing may make the nodes take snapshots.
+// suitsLateSnapshot reports whether a late snapshot can do harm: its receiver must hold the only reachable copy of some entries, and must
+// have no newer snapshot. So nothing may make the nodes take snapshots.
 func suitsLateSnapshot(p *Plan) bool {
 	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.hasWorkload)
 	return isTrio(p) && !p.WAN && !takesSnapshots

@@ -21,7 +21,7 @@ func (w *world) checkFiles() (violations error) {
 	for _, n := range w.Nodes {
 		m := machineOf(n)
 		backups := slices.Concat(m.glob("backups/*.rdb"), m.glob("archive/*/*.rdb"), m.glob("archive/*/group-*/*.rdb"))
-		if !m.harmed.Load() { // dump.rdb is a link to the snapshot, which may have been damaged
+		if !m.harmed.Load() { // skip dump.rdb on a harmed machine: it is a link to the snapshot, which may have been damaged
 			backups = append(backups, m.glob("data/dump.rdb")...)
 		}
 		for _, path := range backups {
@@ -65,20 +65,20 @@ type archivedEntries struct {
 }
 
 type archivedPlace struct {
-	cluster string // each group has an id of its own
+	cluster string // the cluster ID, which is different for each group
 	index   uint64
 }
 
-// add reads one node's archive of a group, which may have gaps. For each entry that another archive has too, it counts the rare path
-// rarePath.
+// add reads one node's archive of a group, which may have gaps. It returns an error if a file is damaged, or if an entry differs from the
+// same entry in another archive. For each entry that matches another archive's, it counts rarePath in a.paths.
 func (a archivedEntries) add(dir, cluster, rarePath string) (violations error) {
 	files, err := archive.List(dir)
 	if err != nil {
 		return err
 	}
-	last := uint64(0)
+	lastIndex := uint64(0)
 	for _, file := range files {
-		if file.First <= last {
+		if file.First <= lastIndex {
 			continue
 		}
 		r, err := archive.NewReader(cluster, []string{dir}, file.First, func(err error) { violations = errors.Join(violations, err) })
@@ -86,7 +86,7 @@ func (a archivedEntries) add(dir, cluster, rarePath string) (violations error) {
 			return err
 		}
 		for e, err := r.Next(); err == nil; e, err = r.Next() {
-			last = e.Index
+			lastIndex = e.Index
 			place := archivedPlace{cluster, e.Index}
 			sum := [2]uint64{e.Term, uint64(crc32.ChecksumIEEE(e.Data))}
 			other, seen := a.sums[place]
