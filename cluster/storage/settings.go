@@ -16,16 +16,16 @@ import (
 const (
 	// settingsBucket is the bucket in which raft-boltdb keeps settings.
 	settingsBucket = "conf"
-	// settingsSum is the name of the checksum: 8 bytes with the number of the transaction that wrote it, and 4 of
-	// CRC-32C over that number and all other names and values; all little-endian.
+	// settingsSum is the name under which the checksum is stored. Its value is the number of the transaction that wrote it (8 bytes), then
+	// a CRC-32C of that number and all other names and values (4 bytes). Both are little-endian.
 	settingsSum = "redraft-sum"
 )
 
-// settings is a small bolt database of names and values, in the format of raft-boltdb. Bolt has no checksums for its content, so
-// each write adds one over everything.
+// settings is a small bolt database of names and values, in the format of raft-boltdb. Bolt has no checksums for its content, so each write
+// also stores a checksum of all settings.
 //
-// A version of redraft without checksums leaves an old checksum behind. That can be detected, because its transaction number differs from
-// the file's last transaction.
+// If a version of redraft without checksums writes to the file, it leaves a stale checksum behind. A stale checksum is ignored. It is
+// recognized by its transaction number, which differs from the file's last transaction.
 type settings struct {
 	db   *bbolt.DB
 	disk fileutil.Disk
@@ -77,10 +77,10 @@ func writeSum(tx *bbolt.Tx) error {
 	return b.Put([]byte(settingsSum), binary.LittleEndian.AppendUint32(appendTx(nil, uint64(tx.ID())), entry.Checksum(summed)))
 }
 
-// appendTx appends the number of a transaction as the checksum covers it.
+// appendTx appends the number of a transaction to the input of the checksum.
 func appendTx(b []byte, tx uint64) []byte { return binary.LittleEndian.AppendUint64(b, tx) }
 
-// appendSetting appends a name and its value as the checksum covers them.
+// appendSetting appends a name and its value to the input of the checksum. It skips the checksum's own setting.
 func appendSetting(b, name, value []byte) []byte {
 	if string(name) == settingsSum {
 		return b
@@ -88,7 +88,7 @@ func appendSetting(b, name, value []byte) []byte {
 	return fmt.Appendf(b, "%q=%q\n", name, value)
 }
 
-// Get reads a value. If there is none, the error is the one that raft looks for.
+// Get reads a value. If there is none, it returns raftboltdb.ErrKeyNotFound, which raft recognizes.
 func (s *settings) Get(name []byte) (value []byte, err error) {
 	err = s.db.View(func(tx *bbolt.Tx) error {
 		stored := tx.Bucket([]byte(settingsBucket)).Get(name)

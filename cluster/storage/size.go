@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
 
-// The log is shortened by whole segments, and a new segment takes its whole size from the disk at once. So segments are small
-// where the log, or the disk, is small.
+// The log is shortened by whole segments, and a new segment is preallocated at its full size. So segments must be small if the log or the
+// disk is small.
 const (
 	minSegment = 1 << 20
 	// segmentsPerLog and segmentsPerDisk are the minimum numbers of segments in a bounded log and on a disk.
@@ -55,7 +55,7 @@ func firstSegmentToKeep(segments []wal.Segment, bytes int64, snapshot uint64) ui
 // entryOverhead is about how many bytes an entry takes on disk in addition to its data.
 const entryOverhead = 64
 
-// FirstEntryToKeep is like FirstToKeep, but uses the sizes of the entries, even with the kind WAL. It reads the log backwards from the end.
+// FirstEntryToKeep is like FirstToKeep, but uses the sizes of the entries, even for a WAL log. It reads the log backwards from the end.
 func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	first, err := l.FirstIndex()
 	if err != nil {

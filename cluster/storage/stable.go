@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// The names under which the library keeps its term and a vote, and the one under which a Stable keeps the vote.
+// raft uses the first three keys for its current term and its last vote. A Stable stores both parts of that vote under keyVote.
 const (
 	keyTerm          = "CurrentTerm"
 	keyVoteTerm      = "LastVoteTerm"
@@ -22,9 +22,9 @@ const (
 
 // Stable keeps a group's term and vote in a bolt file. It implements raft.StableStore.
 //
-// The library writes a vote as two settings, the term and then the candidate. A crash in between would leave the old candidate under the
-// new term, which is a vote that was never cast. So the term is held back until the candidate arrives, and both are written as one value.
-// Until then, reads return the old values. A write that fails stops the node; see failStop.
+// raft writes a vote as two settings, the term and then the candidate. A crash in between would leave the old candidate under the new term,
+// which is a vote that was never cast. So the term is held back until the candidate arrives, and both are written as one value. Until then,
+// reads return the old values. A write that fails stops the node; see failStop.
 type Stable struct {
 	settings *settings
 	guard    *failStop
@@ -35,7 +35,7 @@ type Stable struct {
 
 var _ raft.StableStore = (*Stable)(nil)
 
-// OpenStableOn opens or creates the term and vote of the group in dir. fatal is called with a failure to write.
+// OpenStableOn opens or creates the term and vote of the group in dir. fatal is called with the error if a write fails.
 func OpenStableOn(disk fileutil.Disk, dir string, fatal func(error)) (*Stable, error) {
 	path := filepath.Join(dir, stableFile)
 	settings, err := openSettings(disk, path)
@@ -79,7 +79,7 @@ func (s *Stable) write(key, value []byte) error {
 	return nil
 }
 
-// Get reads a setting. If there is none, the error is the one that the library expects.
+// Get reads a setting. If there is none, it returns the "not found" error that raft expects.
 func (s *Stable) Get(key []byte) ([]byte, error) {
 	if string(key) != keyVoteCandidate {
 		return s.settings.Get(key)
@@ -109,7 +109,7 @@ func (s *Stable) vote() (term uint64, candidate []byte, err error) {
 	return binary.BigEndian.Uint64(b), b[8:], nil
 }
 
-// setVote writes a term, and a vote in it for the candidate at an address, into a store that raft has not used.
+// setVote writes the current term, and a vote in that term for candidate, which is an address. raft must not have used the store yet.
 func (s *Stable) setVote(term uint64, candidate string) error {
 	if err := s.write([]byte(keyVote), append(binary.BigEndian.AppendUint64(nil, term), candidate...)); err != nil {
 		return err

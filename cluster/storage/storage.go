@@ -9,17 +9,17 @@
 //	stable.db    term and vote, in a bolt database with a checksum
 //	snapshots/   the snapshots; see package snapshots
 //
-// docs/internals/formats/log.md has the bytes.
+// docs/internals/formats/log.md describes the file formats.
 //
 // # What is durable when
 //
-// Term and vote are on disk when [Stable] returns, and entries when [Log].StoreLogs returns. There is one exception: a leader's commands
-// are written asynchronously, while the followers write them too; see asyncWrites.
+// Term and vote are on disk when a write to [Stable] returns, and entries are on disk when [Log].StoreLogs returns. There is one exception:
+// a leader's commands are written asynchronously, while the followers write them too; see asyncWrites.
 //
 // # What is fatal
 //
 // A write that fails stops the node, and so does one that hangs; see failStop. After a failed write nobody knows what the disk holds. A
-// later one might succeed and prove nothing.
+// later write might succeed, but that would not prove that the earlier data is on disk.
 //
 // # Damage
 //
@@ -57,21 +57,23 @@ const (
 type Options struct {
 	// Kind is WAL or BoltDB.
 	Kind string
-	// Disk changes the files. The zero value is the system's.
+	// Disk performs all changes to files. The zero value uses the real file system.
 	Disk fileutil.Disk
 	Log  *slog.Logger
 	// Fatal is called with each failure after which the node has to stop.
 	Fatal func(error)
 
-	// Leads reports whether this node leads others. Only Raft's main loop changes that, so the answer is reliable there.
+	// Leads reports whether this node leads a group of several members. Only Raft's main loop changes that, so the result is reliable when
+	// Leads is called from that loop.
 	Leads func() bool
-	// NewestSnapshot describes the newest snapshot. Without it an empty log takes any entry.
+	// NewestSnapshot describes the newest snapshot. If it is nil, an empty log accepts an entry with any index.
 	NewestSnapshot func() snapshots.Info
 	// Stored is told how long each write of entries took, sync included.
 	Stored func(time.Duration)
 	// SegmentBytes returns the size of a new segment of the log.
 	SegmentBytes func() int64
-	// Grown is called when the log has taken more of the disk: for each new segment, or as growthReporter says. It must not wait.
+	// Grown is called when the log has taken more of the disk: for each new segment or, in a log without segments, when growthReporter
+	// decides. It must not block.
 	Grown func()
 
 	// For tests: WrapFiles wraps the file system of a WAL log, and WrapLog wraps the backend of a Log.

@@ -11,8 +11,8 @@ import (
 
 // hashicorp/raft counts entries, not bytes. It reads a whole entry just to learn its term, and it reads 128 entries for a message that has
 // room for only four entries of 1 MiB. Its main loop reads all committed entries at once, while votes wait. So instead of a large entry
-// that is not in memory, the library gets a stub, which has only the index and the term. Code that sends or applies a stub calls Fill
-// first. A stub counts as entry.IsUnreadable, so it cannot be mistaken for the entry.
+// that is not in memory, raft gets a stub, which has only the index and the term. Code that sends or applies a stub calls Fill first. A
+// stub counts as entry.IsUnreadable, so it cannot be mistaken for the entry.
 
 // stubBytes is the minimum size of an entry that is replaced by a stub.
 const stubBytes = 32 << 10
@@ -49,7 +49,7 @@ func (l *Log) Fill(e *raft.Log) (*raft.Log, error) {
 	if err := l.GetLog(e.Index, whole); err != nil {
 		return nil, fmt.Errorf("reading entry %d: %w", e.Index, err)
 	}
-	if (whole.Term != e.Term && len(whole.Data) > 0) || whole.Type != raft.LogCommand { // an unreadable entry has no term
+	if (whole.Term != e.Term && len(whole.Data) > 0) || whole.Type != raft.LogCommand { // unreadable: no term to compare
 		return nil, fmt.Errorf("entry %d of term %d was replaced", e.Index, e.Term)
 	}
 	return whole, nil
@@ -62,7 +62,8 @@ type largeEntries struct {
 	removals uint64            // calls of remove
 }
 
-// termOf returns the term of an entry, or 0 if it is not known. The caller passes removals on to add.
+// termOf returns the term of an entry, or 0 if it is not known. It also returns the number of removals so far, which the caller passes to
+// add.
 func (l *largeEntries) termOf(index uint64) (term, removals uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,10 +85,10 @@ func (l *largeEntries) add(e *raft.Log, removals uint64) {
 	}
 }
 
-// remove forgets the entries first to last. It is called when the log can no longer return them.
-func (l *largeEntries) remove(first, last uint64) {
+// remove forgets the entries from firstIndex through lastIndex. It is called when the log can no longer return them.
+func (l *largeEntries) remove(firstIndex, lastIndex uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.removals++
-	maps.DeleteFunc(l.terms, func(index, _ uint64) bool { return index >= first && index <= last })
+	maps.DeleteFunc(l.terms, func(index, _ uint64) bool { return index >= firstIndex && index <= lastIndex })
 }

@@ -12,7 +12,7 @@ import (
 // It then cannot answer vote requests. So further entries wait here instead, before that queue is full.
 const (
 	maxBacklog   = 64 // batches
-	backlogEvery = 16 // messages between two checks of the queue, which are expensive. A message usually adds at most two batches
+	backlogEvery = 16 // messages between two checks of the queue; a check is expensive. A message usually adds at most two batches
 	backlogPoll  = time.Millisecond
 )
 

@@ -11,8 +11,8 @@ import (
 
 // Commit is what a leader says about its log: the entry at Index is committed, and on the leader's disk.
 //
-// A follower learns of commits with the leader's next message, which may take some milliseconds. A node that has asked the leader
-// for something gets a Commit with the answer, so that it can apply its own write at once, or read.
+// A follower learns of commits with the leader's next message, which may take some milliseconds. A node that has sent the leader a request
+// gets a Commit with the response, so that it can apply its own write, or serve a read, at once.
 type Commit struct {
 	Term      uint64 // the term in which the leader leads; 0 if nothing is known
 	Index     uint64
@@ -45,9 +45,9 @@ func DecodeCommit(b []byte) (c Commit, ok bool) {
 
 // commits passes the newest Commit to raft, as if the leader had sent it in a message without entries.
 //
-// The entry may not be in this node's log yet. Then the message that brings it gets the commit index (announce). In both cases the
-// term of the entry is compared, by raft or here. Two logs that agree on one entry agree on all before it, so this is safe however
-// late a Commit arrives, and whatever else the log holds.
+// The entry may not be in this node's log yet. In that case, announce adds the commit index to the message that carries the entry. In both
+// cases the term of the entry is compared, by raft or here. Two logs that agree on one entry agree on all before it, so this is safe
+// however late a Commit arrives, and whatever else the log holds.
 type commits struct {
 	news chan struct{} // signals a newer Commit; capacity 1
 
@@ -77,7 +77,7 @@ func (rc *receiver) learn(id, addr string, c Commit) {
 	}
 	select {
 	case cm.news <- struct{}{}:
-	default: // run will look at the newest one anyway
+	default: // a signal is pending, so run will see the newest Commit anyway
 	}
 }
 
@@ -88,7 +88,7 @@ func (cm *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntr
 	defer cm.mu.Unlock()
 	c := cm.newest
 	if cm.givenTerm == c.Term {
-		lastIndex = max(lastIndex, cm.givenLast) // raft may still be storing it, and gets this message afterwards
+		lastIndex = max(lastIndex, cm.givenLast) // raft may still be storing those entries, but finishes before it gets this message
 	}
 	if c.Term != term || c.Index <= commitIndex || c.Index > lastIndex {
 		return nil
@@ -102,8 +102,8 @@ func (cm *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntr
 	}
 }
 
-// announce adds the newest Commit to a message that brings its entry. It must be called for each message before raft gets it, on
-// the goroutine that calls message.
+// announce raises the commit index of a message to the newest Commit, if the message carries that Commit's entry. It must be called for
+// each message before raft gets it, on the goroutine that calls commits.message.
 func (cm *commits) announce(a *raft.AppendEntriesRequest) {
 	cm.mu.Lock()
 	defer cm.mu.Unlock()

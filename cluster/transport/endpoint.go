@@ -38,7 +38,7 @@ func (e *endpoint) deliver(rpc raft.RPC) bool {
 	}
 }
 
-// header returns the header of messages of this node.
+// header returns the header for messages that this node sends.
 func (e *endpoint) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(e.options.ID), Addr: []byte(e.options.Addr)}
 }

@@ -10,7 +10,7 @@ import (
 
 // This file reduces the CPU time of an idle cluster, most of which is spent on waking up.
 //
-// The library has two goroutines for each follower. One sends entries, or a message without entries if there are none. The other one
+// hashicorp/raft has two goroutines for each follower. One sends entries, or a message without entries if there are none. The other one
 // sends heartbeats. Each has a timer that fires at random times, and each message wakes up both nodes. While the leader is idle, the
 // transport blocks both goroutines. It sends messages itself, when the nodes wake up for their periodic tasks (package periodic).
 
@@ -25,19 +25,19 @@ const (
 	maxHeartbeatChecks = 10
 )
 
-// sleepWhileIdle blocks the library's goroutine that sends entries, and sends a message without entries every idleInterval in its place.
-// lastSent is the index of the last entry that was sent to the follower. It returns when the library may have something to do:
+// sleepWhileIdle blocks raft's goroutine that sends entries, and sends a message without entries every idleInterval in its place. lastSent
+// is the index of the last entry that was sent to the follower. It returns when raft may have something to do:
 //
 //   - At once, if entries are appended to the log, or the transport is closed. A change of the membership is an entry, too.
-//   - At once, if one of these messages fails or is refused. The library stops reading answers then, and has to open another pipeline.
-//   - When the next message is due, if the follower has not accepted the last two. If the first of them has failed, a third one would
-//     wait forever. Likewise if this node no longer leads, is no longer idle, or cannot send.
+//   - At once, if one of these messages fails or is refused. raft stops reading answers then, and has to open another pipeline.
+//   - When the next message is due, if the follower has accepted neither of the last two: had the first of them failed, a third would wait
+//     forever. It also returns at that point if this node no longer leads, is no longer idle, or cannot send.
 //
 // A transfer of the leadership need not wake the goroutine, because the follower has acknowledged all entries (see noteBusy). Nor does a
 // commit: tellCommit sends the new commit index.
 func (p *pipeline) sleepWhileIdle(lastSent uint64) {
 	s := p.sender
-	// Check LastIndex as well: the library updates it after EntriesAppended, so the last sleep may have ended too soon.
+	// Check LastIndex as well: raft updates it after EntriesAppended, so the last sleep may have ended too soon.
 	for s.isIdle() && s.raft().LastIndex() <= lastSent {
 		select {
 		case <-time.After(periodic.UntilNextMultiple(idleInterval)):
@@ -60,7 +60,7 @@ func (p *pipeline) sendEmpty() bool {
 	if a == nil {
 		return false
 	}
-	_, err := p.send(a, new(raft.AppendEntriesResponse)) // after an error, the library's next message fails as well
+	_, err := p.send(a, new(raft.AppendEntriesResponse)) // after an error, raft's next message fails as well
 	return err == nil
 }
 
@@ -76,8 +76,8 @@ func (s *sender) entriesAppended() {
 // wake interrupts sleepWhileIdle, or makes its next call return at once. It does not block.
 func (p *pipeline) wake() { signal(p.wakeUp) }
 
-// delayHeartbeat waits until a follower needs a heartbeat. A follower answers heartbeats even while a write to its disk blocks its other
-// answers. An idle leader rarely needs that, because a follower answers messages without entries at once.
+// delayHeartbeat waits until a follower needs a heartbeat. Heartbeats exist because a follower answers them even while a write to its disk
+// blocks its other answers. An idle leader rarely needs them, because a follower answers messages without entries at once.
 //
 // If this leader is not idle, delayHeartbeat returns at once. Otherwise it checks every H/3, where H is the heartbeat timeout. It returns
 // at the first check at which the leader is no longer idle or the follower has been silent for 2H/5, and after maxHeartbeatChecks at the
@@ -108,7 +108,7 @@ func (s *sender) isIdle() bool {
 	return s.sending.Load() == 0 && time.Since(s.began)-time.Duration(s.busyAt.Load()) >= idleAfter
 }
 
-// noteEntries calls noteBusy if a has entries.
+// noteEntries calls noteBusy if the message has entries.
 func (s *sender) noteEntries(a *raft.AppendEntriesRequest) {
 	if len(a.Entries) > 0 {
 		s.noteBusy()
@@ -116,8 +116,8 @@ func (s *sender) noteEntries(a *raft.AppendEntriesRequest) {
 }
 
 // noteBusy records that this leader is not idle. It is called when entries are sent, when a follower has answered them in a pipeline, and
-// when a pipeline is opened. The library opens one after a follower has answered entries or a snapshot that were sent without a pipeline.
+// when a pipeline is opened. raft opens a pipeline after a follower has answered entries or a snapshot that were sent without a pipeline.
 //
-// So the library's goroutine does not sleep right after a late answer. The library may need it then: to end a transfer of the leadership
+// So raft's goroutine does not sleep right after a late answer. raft may need that goroutine then: to finish a transfer of the leadership
 // that has waited for the answer, or to close the pipeline after a refusal.
 func (s *sender) noteBusy() { s.busyAt.Store(int64(time.Since(s.began))) }

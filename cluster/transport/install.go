@@ -14,7 +14,8 @@ import (
 var errDiverged = errors.New("a snapshot has replaced a log that differed from the leader's")
 
 // A SnapshotObserver watches the snapshots that are sent and received. The Transport calls a method before it reads any data, and then
-// reads from the reader that the method returns. When the snapshot is installed or has failed, it calls ended with the result.
+// reads from the reader that the method returns. When the snapshot is installed or has failed, the Transport calls the returned function,
+// ended, with the result.
 type SnapshotObserver interface {
 	Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
 	Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
@@ -32,8 +33,8 @@ type installer struct {
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
 //  2. A snapshot of an older term is refused. A snapshot whose state the node already has is answered with success, because after an error
 //     the leader would resend it forever. Neither kind reaches raft, whose main loop would wait for all of the data.
-//  3. No other snapshot is made here in the meantime: Restore would corrupt it, and the library would mistake the older snapshot for the
-//     newest.
+//  3. This node takes no snapshot of its own during the installation: Restore would corrupt that snapshot, and raft would mistake it for
+//     the newest although it is older.
 //  4. raft installs the snapshot. Entries may have arrived since step 2, so the snapshot store checks once more, on raft's main
 //     loop, before it changes anything. If the leader falls silent, raft is told that the data has ended; see snapshotReader.
 //  5. If the snapshot has replaced entries after its own index, raft still believes that the log ends where it did. Only a restart of the
@@ -57,7 +58,7 @@ func (in *installer) install(rpc raft.RPC) {
 	ended(result.Error)
 	<-data.ended // the stream carries other messages once this one is answered, so stop reading it first
 	rpc.Respond(result.Response, result.Error)
-	if result.Error == nil && diverged { // without an answer, raft may still be installing
+	if result.Error == nil && diverged { // restart only after a success: without an answer, raft may still be installing
 		in.options.Restart(fmt.Errorf("%w from index %d on", errDiverged, request.LastLogIndex))
 	}
 }

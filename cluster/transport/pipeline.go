@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// pipelineTimeout is how long a message may wait for its place in a pipeline. Answers have messageTimeout, so after a longer wait
-// no answer can come.
+// pipelineTimeout is how long a message may wait for its place in a pipeline. Answers time out after messageTimeout, so after a longer wait
+// no answer will come to make room.
 const pipelineTimeout = messageTimeout + time.Second
 
 // How many messages in a pipeline may be unanswered. A follower syncs its disk for each message. With a small window, a slow follower gets
@@ -23,9 +23,9 @@ const (
 	distantWindow = 16
 )
 
-// pipelines is the set of open pipelines. In the library, the goroutine that receives a pipeline's answers exits at the first bad answer.
-// The sending goroutine may then wait forever for room in the pipeline: the follower would get nothing more, and raft could not shut down.
-// Closing the pipeline ends the wait.
+// pipelines is the set of open pipelines. In hashicorp/raft, the goroutine that receives a pipeline's answers exits at the first bad
+// answer. The sending goroutine may then wait forever for room in the pipeline: the follower would get nothing more, and raft could not
+// shut down. Closing the pipeline ends the wait.
 type pipelines struct {
 	mu    sync.Mutex
 	open  map[*pipeline]struct{}
@@ -83,8 +83,8 @@ type pipeline struct {
 	sender *sender
 	id     raft.ServerID // of the follower
 
-	answers    chan raft.AppendFuture // for the library
-	unanswered atomic.Int32           // messages whose answers the library has not taken yet
+	answers    chan raft.AppendFuture // for raft
+	unanswered atomic.Int32           // messages whose answers raft has not taken yet
 	room       chan struct{}          // signals that unanswered has decreased; capacity 1
 	closed     chan struct{}
 	closeOnce  sync.Once
@@ -102,7 +102,7 @@ type pipeline struct {
 	waiting time.Time // when the message being sent began to wait; zero if there is none
 }
 
-// newPipeline wraps a pipeline of the library. The caller must call Close.
+// newPipeline wraps one of raft's pipelines. The caller must call Close.
 func newPipeline(s *sender, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
 	p := &pipeline{AppendPipeline: inner, sender: s, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
 		closed: make(chan struct{}), wakeUp: make(chan struct{}, 1)}
@@ -150,8 +150,8 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return future, err
 }
 
-// emptyMessage returns a message without entries that follows the last one and has the current commit index. It returns nil if nothing
-// was sent yet, or this node no longer leads in the term of the last message. The caller holds sending.
+// emptyMessage returns a message without entries that follows the last message sent, and has the current commit index. It returns nil if
+// nothing was sent yet, or this node no longer leads in the term of the last message. The caller holds sending.
 func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
 	s := p.sender
 	a := p.next
@@ -186,8 +186,8 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	return future, p.awaitRoom()
 }
 
-// awaitRoom waits until the window has room for another message. It is called after a send, not before, so that the library puts all
-// entries that arrive during the wait into the next message.
+// awaitRoom waits until the window has room for another message. It is called after a send, not before, so that raft puts all entries that
+// arrive during the wait into the next message.
 func (p *pipeline) awaitRoom() error {
 	for p.unanswered.Load() >= p.sender.pipelines.window() {
 		select {
@@ -199,10 +199,10 @@ func (p *pipeline) awaitRoom() error {
 	return nil
 }
 
-// Consumer returns the channel from which the library takes the answers.
+// Consumer returns the channel from which raft takes the answers.
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 
-// passAnswers counts the answers and passes them to the library, until the pipeline is closed.
+// passAnswers counts the answers and passes them to raft, until the pipeline is closed.
 func (p *pipeline) passAnswers() {
 	for {
 		var future raft.AppendFuture
@@ -222,7 +222,7 @@ func (p *pipeline) passAnswers() {
 	}
 }
 
-// noteAnswer updates LastAnswer, LastAccepted and unaccepted, and ends sleepWhileIdle if the library may have something to do.
+// noteAnswer updates LastAnswer, LastAccepted and unaccepted, and ends sleepWhileIdle if raft may have something to do.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
 	if future.Error() == nil && future.Response().Success {
 		p.sender.accepted.Store(p.id, time.Now())
@@ -260,7 +260,7 @@ func (p *pipeline) Close() error {
 	return p.shut()
 }
 
-// shut closes the connection, and ends every wait for it.
+// shut closes the connection, and unblocks the goroutines that wait for the pipeline.
 func (p *pipeline) shut() error {
 	p.closeOnce.Do(func() { close(p.closed) })
 	return p.AppendPipeline.Close()

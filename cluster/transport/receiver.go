@@ -104,8 +104,8 @@ func (rc *receiver) receiveHeartbeat(rpc raft.RPC) {
 	}, nil)
 }
 
-// isCurrent reports whether a heartbeat is from the current term or a later one. Then raft would accept it. The answer tells the leader
-// only that this node knows no later term, so the new term need not be on disk first.
+// isCurrent reports whether a heartbeat is from the current term or a later one. Then raft would accept it. A successful answer tells the
+// leader only that this node knows of no later term, so the new term need not be on disk first.
 func (rc *receiver) isCurrent(heartbeat *raft.AppendEntriesRequest) bool {
 	r := rc.raft()
 	return r != nil && r.CurrentTerm() <= heartbeat.Term && r.State() != raft.Shutdown

@@ -30,20 +30,20 @@ func (s *sender) appendEntries(id raft.ServerID, target raft.ServerAddress, args
 	resp *raft.AppendEntriesResponse) (err error) {
 	defer panics.Catch(s.options.Fatal, &err)
 	if isHeartbeat(args) && !s.delayHeartbeat(id, args.Term) {
-		return nil // the library ignores the answer
+		return nil // this node has stopped leading or is closing, so raft ignores the empty response
 	}
 	if err := s.prepare(args); err != nil {
 		return err
 	}
 	if guard, ok := s.storage.(branchGuard); ok && !isHeartbeat(args) {
-		guard.AddMark(args) // a pipeline needs no marks, because it follows a message that was accepted here
+		guard.AddMark(args) // a pipeline needs no marks: it opens only after the follower has accepted a message sent this way
 	}
 	send := func() error {
 		*resp = raft.AppendEntriesResponse{}
 		return s.network.AppendEntries(id, s.options.Locate(id, target), args, resp)
 	}
 	err = send()
-	switch { // the library would log a failure as an error, and wait before it tries again
+	switch { // retry here, because raft would log a failure as an error, and back off
 	case err == nil:
 	case !isHeartbeat(args):
 		if s.waitForPeer(id, target, args.Term) {
@@ -70,7 +70,7 @@ func (s *sender) appendEntries(id raft.ServerID, target raft.ServerAddress, args
 	return err
 }
 
-// isHeartbeat reports whether a message is a heartbeat that raft sends beside its replication.
+// isHeartbeat reports whether a message is a heartbeat that raft sends separately from replication.
 func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
@@ -82,7 +82,7 @@ func (s *sender) waitForPeer(id raft.ServerID, target raft.ServerAddress, term u
 	return s.pollPeer(id, target, term, func() bool { return s.options.Reach(s.options.Locate(id, target)) == nil })
 }
 
-// pollPeer calls done until it returns true. It gives up, and returns false, when this node no longer leads, or the other is no
+// pollPeer calls done repeatedly until done returns true. It gives up, and returns false, when this node no longer leads, or the peer is no
 // longer a member at that address.
 func (s *sender) pollPeer(id raft.ServerID, target raft.ServerAddress, term uint64, done func() bool) bool {
 	r := s.raft()

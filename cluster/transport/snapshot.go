@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// maxSilence is the number of heartbeat timeouts without a message from the leader after which a node gives up a snapshot that
-// the leader is sending. A shorter silence should not end a long transfer.
+// maxSilence is the number of heartbeat timeouts without a message from the leader after which a node abandons a snapshot that the leader
+// is sending. A shorter silence should not end a long transfer.
 const maxSilence = 10
 
 var errLeaderSilent = errors.New("the leader has fallen silent while it was sending a snapshot")
@@ -24,7 +24,7 @@ type snapshotReader struct {
 
 // readSnapshot starts to read a snapshot from a stream. While it waits for data, it periodically calls abandon with the length of the wait,
 // and gives up if abandon returns true.
-func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
+func (in *installer) readSnapshot(stream io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
 	r, w := io.Pipe()
 	s := &snapshotReader{PipeReader: r, ended: make(chan struct{})}
 	var waiting atomic.Int64 // when the current Read began, in ns since began; 0 while waiting for raft to take the data
@@ -33,7 +33,7 @@ func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Dura
 		buffer := make([]byte, 64<<10)
 		for {
 			waiting.Store(int64(time.Since(in.began)))
-			n, err := from.Read(buffer)
+			n, err := stream.Read(buffer)
 			waiting.Store(0)
 			if n > 0 {
 				if _, writeErr := w.Write(buffer[:n]); writeErr != nil {

@@ -10,8 +10,8 @@ import (
 // A message costs a follower a sync of its disk and several wake-ups, however many entries it has. But a commit needs only a majority. So
 // the other followers get fewer messages, with more entries in each:
 //
-//  1. A follower is spare if the entries of its last answer were committed before that answer came.
-//  2. After a message with entries, the sender to a spare follower pauses.
+//  1. A follower is spare if the entries that it last acknowledged were already committed when its answer arrived.
+//  2. After a message with entries, the goroutine that sends to a spare follower pauses.
 //  3. The pause ends early when the follower is no longer spare, or its clients wait for entries (Expedite).
 //
 // The followers whose answers committed the newest entry are not spare, so a majority always gets new entries at once. If one of them
@@ -22,8 +22,8 @@ import (
 const (
 	// maxSparePause is the length of the pause, which is also capped at half of Options.CommitDelay.
 	maxSparePause = 2 * time.Millisecond
-	// maxSpareEntries is the number of entries at which a message is no longer followed by a pause. It is below the library's limit for a
-	// message.
+	// maxSpareEntries limits pauses to small messages: a message with this many entries or more is not followed by a pause. It is below
+	// raft's limit on the entries in a message.
 	maxSpareEntries = 64
 	// expediteFor is how long a call of Expedite lasts.
 	expediteFor = time.Second
@@ -49,16 +49,17 @@ func (s *sender) expedite(follower raft.ServerID) {
 	}
 }
 
-// noteSpare records whether the follower is spare. It has answered the entries up to last, and raft does not know that yet.
-func (p *pipeline) noteSpare(last uint64) {
+// noteSpare records whether the follower is spare. The follower has answered the entries up to lastIndex, but raft has not seen that answer
+// yet.
+func (p *pipeline) noteSpare(lastIndex uint64) {
 	r := p.sender.raft()
-	spare := r != nil && r.CommitIndex() >= last
+	spare := r != nil && r.CommitIndex() >= lastIndex
 	if was := p.pause.spare.Swap(spare); was && !spare {
 		signal(p.pause.changed)
 	}
 }
 
-// pauseIfSpare blocks the library's goroutine that sends entries, for one pause at most.
+// pauseIfSpare blocks raft's goroutine that sends entries, for one pause at most.
 func (p *pipeline) pauseIfSpare() {
 	if !p.mayPause() {
 		return
@@ -74,7 +75,8 @@ func (p *pipeline) pauseIfSpare() {
 	}
 }
 
-// mayPause reports whether nobody waits for the follower. Distant followers have no pauses: Expedite would come too late for them.
+// mayPause reports whether sending may pause: the follower is spare, and has not been expedited. There are no pauses for distant followers:
+// Expedite would come too late for them.
 func (p *pipeline) mayPause() bool {
 	s := p.sender
 	return p.pause.spare.Load() && !s.pipelines.distant.Load() && int64(time.Since(s.began)) >= p.pause.notUntil.Load()

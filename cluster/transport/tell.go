@@ -10,13 +10,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// The library sends followers the commit index with the next entries, or in an empty message after CommitTimeout. With a short timeout, a
-// leader would send hundreds of useless messages per second between writes. So the timeout is long here, and a commitTeller sends a message
-// soon after a commit, unless later entries have carried the commit index by then.
+// raft sends followers the commit index with the next entries, or in an empty message after CommitTimeout. With a short timeout, a leader
+// would send hundreds of useless messages per second between writes. So the timeout is long here, and a commitTeller sends a message soon
+// after a commit, unless later entries have carried the commit index by then.
 
 // commitTeller tells followers of commits.
 type commitTeller struct {
-	delay time.Duration // after a commit
+	delay time.Duration // how long after a commit the followers are told
 
 	armed atomic.Bool // the timer will fire
 	mu    sync.Mutex
@@ -46,14 +46,14 @@ func (s *sender) tellCommitsNow() {
 	s.teller.mu.Lock()
 	due := s.teller.due
 	s.teller.mu.Unlock()
-	s.teller.armed.Store(false) // first, so that a later commit sets the timer again
+	s.teller.armed.Store(false) // before sending, so that a later commit sets the timer again
 	if s.tellLagging(due) {
 		s.tellCommits()
 	}
 }
 
-// tellLagging sends the commit index to each follower whose commit index is below due. It reports whether another follower still lacks
-// the newest commit index, and has to be told later.
+// tellLagging sends the commit index to each follower that was last told an index below due. It reports whether another follower still
+// lacks the newest commit index, and has to be told later.
 func (s *sender) tellLagging(due uint64) (later bool) {
 	s.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
 	defer s.pipelines.mu.Unlock()
@@ -80,16 +80,16 @@ func (p *pipeline) tellCommit() {
 	p.sending.Lock()
 	defer p.sending.Unlock()
 	if a := p.emptyMessage(); a != nil && a.LeaderCommitIndex > p.told.Load() {
-		_, _ = p.send(a, new(raft.AppendEntriesResponse)) // after an error, the library's next message fails as well
+		_, _ = p.send(a, new(raft.AppendEntriesResponse)) // after an error, raft's next message fails as well
 	}
 }
 
-// following returns a message without entries that could be sent after a.
-func following(a *raft.AppendEntriesRequest) raft.AppendEntriesRequest {
-	next := *a
+// following returns a message without entries that could be sent after prev.
+func following(prev *raft.AppendEntriesRequest) raft.AppendEntriesRequest {
+	next := *prev
 	next.Entries = nil
-	if n := len(a.Entries); n > 0 {
-		next.PrevLogEntry, next.PrevLogTerm = a.Entries[n-1].Index, a.Entries[n-1].Term
+	if n := len(prev.Entries); n > 0 {
+		next.PrevLogEntry, next.PrevLogTerm = prev.Entries[n-1].Index, prev.Entries[n-1].Term
 	}
 	return next
 }

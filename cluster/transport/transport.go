@@ -1,22 +1,22 @@
 // Package transport wraps the network transport of hashicorp/raft.
 //
-// A Transport stands between raft and the library's raft.NetworkTransport, in both directions. The library alone could lose
-// acknowledged writes when messages come late or twice, and a cluster would be without a leader for longer than need be when a
-// node pauses or has a slow disk. docs/internals/consensus.md has the rules that this package follows.
+// A Transport stands between raft and raft.NetworkTransport, in both directions. Without it, hashicorp/raft could lose acknowledged writes
+// when messages come late or twice, and a cluster would be without a leader for longer than necessary when a node pauses or has a slow
+// disk. docs/internals/consensus.md has the rules that this package follows.
 //
 // Outgoing messages:
 //
 //   - AppendEntries has a limit in bytes, since every message has the same timeout.
-//   - AppendEntries does not announce a commit beyond its own entries. The receiver in the library takes min(commit index, last
-//     entry of its log), and would commit whatever else its log ends with. Nor does it announce the commit of entries that are
-//     not on this node's disk.
+//   - AppendEntries does not announce a commit beyond its own entries. On the follower, raft takes min(commit index, last entry of its
+//     log), and would commit whatever else its log ends with. Nor does AppendEntries announce the commit of entries that are not on this
+//     node's disk.
 //   - Followers are told soon that an entry is committed (TellCommits).
 //   - A follower that the majority does not need gets several entries in one message (pauseIfSpare).
 //   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).
 //   - A node that could not be reached gets entries again as soon as it can be reached (waitForPeer).
 //   - When a follower's log differs, the leader finds the point of divergence in a few messages (backtrack).
-//   - TimeoutNow has no term in the library, so a late one could depose a leader of a later term. It is sent as a
-//     call with its term (HandleTimeoutNow).
+//   - raft's TimeoutNow request has no term, so a late request could depose a leader of a later term. It is sent through
+//     Options.SendTimeoutNow instead, with its term (HandleTimeoutNow).
 //   - A vote is requested only when this node's lease grant to another leader has ended. A pre-vote that was refused is requested
 //     again.
 //   - After Silence, nothing more is sent. A node calls Silence when it cannot continue, for example because its disk has failed, so that
@@ -25,17 +25,16 @@
 // Incoming messages:
 //
 //   - A heartbeat, even the first of a term, is answered at once, without raft's main loop. So a follower that is busy with its disk or a
-//     snapshot does not make its leader step down. The library's own fast path is not used: it changes raft's state outside of the main
-//     loop.
+//     snapshot does not make its leader step down. raft's own fast path is not used: it changes raft's state outside of the main loop.
 //   - Entries wait while the state machine is far behind, so that raft's main loop stays free for votes (receiveLater).
 //   - Entries with a wrong checksum are refused, and the leader sends them again.
-//   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for long, raft does not
-//     refuse the vote because of it (ignoreSilentLeader). Nor does it refuse the vote because this node does not know yet that the
-//     candidate is a voter (ignoreMembership).
-//   - A commit index that came with the answer to a call is passed on to raft (Learn).
+//   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for a long time, raft
+//     does not refuse the vote on the grounds that it has a leader (ignoreSilentLeader). Nor does it refuse just because this node does not
+//     know yet that the candidate is a voter (ignoreMembership).
+//   - A commit index that came with the leader's response to a request is passed on to raft (Learn).
 //   - Entries of a leader whose log has branched off from this node's are refused (branchGuard).
 //   - Entries that this node has, and knows to be committed, are neither compared nor replaced (Storage.SkipCommitted).
-//   - A snapshot is installed only if the node does not have its state (install).
+//   - A snapshot is installed only if the node does not already have the state in it (install).
 package transport
 
 import (
@@ -81,34 +80,36 @@ type Options struct {
 	ID               raft.ServerID      // of this node
 	Addr             raft.ServerAddress // of this node
 	HeartbeatTimeout time.Duration
-	CommitDelay      time.Duration // after which followers are told of a commit
+	CommitDelay      time.Duration // how long after a commit the followers are told of it
 	// Raft returns nil until raft runs.
 	Raft    func() *raft.Raft
 	Storage Storage
 	Voter   *lease.Voter
-	// ConfirmedTerm and ConfirmedIndex identify a committed entry that this node may lack, or 0. A candidate without it gets no vote.
+	// ConfirmedTerm and ConfirmedIndex identify a committed entry that this node may lack. They are 0 if there is none. A candidate without
+	// that entry gets no vote.
 	ConfirmedTerm, ConfirmedIndex uint64
 	// Confirmed, if not nil, overrides ConfirmedTerm and ConfirmedIndex. It is for a node that may learn of a later entry while it runs.
 	Confirmed func() (term, index uint64)
 
 	// Fill returns an entry with its data, which raft's log may have left out. It is nil if the log never leaves data out.
 	Fill func(*raft.Log) (*raft.Log, error)
-	// Locate returns where to find a member whose address in the membership is target. It may have moved.
+	// Locate returns the current address of a member. target is its address in the membership, but the member may have moved.
 	Locate func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress
-	// SendTimeoutNow asks the node at an address that Locate has returned to stand for election in a term: it calls HandleTimeoutNow there.
-	SendTimeoutNow func(at raft.ServerAddress, term uint64) error
-	// Reach returns nil if the node at an address that Locate has returned answers.
-	Reach func(at raft.ServerAddress) error
-	// IsStarting reports whether a message or Reach has failed because the other node runs, and has not started its Raft yet.
+	// SendTimeoutNow asks the node at addr to stand for election, by calling HandleTimeoutNow there with term. addr comes from Locate.
+	SendTimeoutNow func(addr raft.ServerAddress, term uint64) error
+	// Reach returns nil if the node at addr answers. addr comes from Locate.
+	Reach func(addr raft.ServerAddress) error
+	// IsStarting reports whether a message or Reach has failed because the other node is running, but has not started its Raft yet.
 	IsStarting func(error) bool
 	// ExchangePositions reports whether this node and another may request or grant each other's votes. They must first have exchanged the
-	// members' positions; see package rollback. It makes that exchange if necessary, and may wait for the other node.
+	// members' positions; see package rollback. ExchangePositions makes that exchange if necessary, and may wait for the other node.
 	ExchangePositions func(raft.ServerID, raft.ServerAddress) bool
 	// PositionsExchanged reports whether the exchange with a node has happened, in which case ExchangePositions does not wait.
 	PositionsExchanged func(id string) bool
 	// Restart is called when this node has to restart, with the reason.
 	Restart func(error)
-	// Fatal gets a panic of a goroutine of the Transport, or of a method that raft calls. If it is nil, the panic is not recovered.
+	// Fatal is called if one of the Transport's goroutines panics, or a method that raft calls does. If it is nil, the panic is not
+	// recovered.
 	Fatal func(error)
 
 	// Observer is told about each snapshot that is sent or received. It must not be nil.
@@ -127,15 +128,15 @@ type Storage interface {
 	DurableIndex() uint64
 	// CheckEntries returns an error if an entry has a wrong checksum.
 	CheckEntries([]*raft.Log) error
-	// SkipCommitted changes a message so that it begins after the entries that this node knows to be committed, if raft could not compare
-	// its beginning with the log.
+	// SkipCommitted changes a message so that it begins after the entries that this node knows to be committed, if the entry that precedes
+	// the message is among them, but raft would not find it in the log.
 	SkipCommitted(*raft.AppendEntriesRequest)
-	// HasSnapshot reports whether the node has the state after the entry at index, which has that term. An error means that this
-	// is unknown.
+	// HasSnapshot reports whether the node has the state after the entry with the given index and term. An error means that the node cannot
+	// tell.
 	HasSnapshot(index, term uint64) (bool, error)
-	// Install calls install, which lets raft install a snapshot and reports whether raft has answered. No other snapshot is made
-	// in the meantime. If raft has answered, Install reports whether raft has refused the snapshot because the node has its state
-	// already, and whether the snapshot has replaced a log that reached beyond it.
+	// Install calls install, which lets raft install a snapshot and reports whether raft has answered. No other snapshot is made in the
+	// meantime. If raft has answered, Install reports whether raft has refused the snapshot because the node has its state already, and
+	// whether the snapshot has replaced a log that reached the snapshot's index, but differed from the leader's log.
 	Install(install func() (answered bool)) (had, diverged bool)
 }
 
@@ -263,16 +264,16 @@ func (t *Transport) Receive(rpc raft.RPC) { t.receiver.receive(rpc) }
 // old, or of another term, is ignored.
 func (t *Transport) Learn(id, addr string, c Commit) { t.receiver.learn(id, addr, c) }
 
-// RequestVote requests a vote, after this node's lease grant to another leader has ended. raft has changed its term before,
-// so this node grants no further lease in the old term meanwhile.
+// RequestVote requests a vote, after this node's lease grant to another leader has ended. raft has already increased its term, so this node
+// grants no further lease in the old term during the wait.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) error {
 	return t.elector.requestVote(id, target, args, resp)
 }
 
 // RequestPreVote asks whether a vote would be granted. A refusal is not final: the other node may be bound by a lease grant for a little
-// longer, or may have heard the leader a little later than this one. So the request is retried while it is still useful, but not for longer
-// than the shortest time that raft waits for the answer.
+// longer, or may have heard from the leader a little more recently than this node. So the request is retried while it is still useful, but
+// not for longer than the shortest time that raft waits for the answer.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
 	return t.elector.requestPreVote(id, target, args, resp)
@@ -295,9 +296,9 @@ func (t *Transport) GrantLease(request lease.Request) bool {
 	return t.elector.grantLease(request)
 }
 
-// CampaignDelay returns how long this node should still wait for its leader before it stands for election; 0 or less if it may
-// stand now. patience is how long the leader must have been silent. While this node is bound by a lease grant it waits as well,
-// and for a quarter of the heartbeat timeout after it has seen another candidate.
+// CampaignDelay returns how long this node should still wait for its leader before it stands for election; 0 or less if it may stand now.
+// patience is how long the leader must have been silent. This node also waits while it is bound by a lease grant, and for a quarter of the
+// heartbeat timeout after it has seen another candidate.
 func (t *Transport) CampaignDelay(patience time.Duration) time.Duration {
 	return t.elector.campaignDelay(patience)
 }
@@ -308,12 +309,12 @@ func (t *Transport) SetDistant(distant bool) { t.sender.pipelines.distant.Store(
 // CloseStuckPipelines closes the pipelines in which a message has waited too long to be sent. It must be called regularly.
 func (t *Transport) CloseStuckPipelines() { t.sender.pipelines.closeStuck(pipelineTimeout) }
 
-// LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there
-// was none.
+// LastAnswer returns the time at which a follower last answered this leader, or zero if it never has. Answers to entries in a pipeline do
+// not count.
 func (t *Transport) LastAnswer(id raft.ServerID) time.Time { return loadTime(&t.sender.answered, id) }
 
-// LastAccepted returns when a node last accepted an AppendEntries message other than a heartbeat, or zero if it never has. The time does
-// not advance while replication to that node is stuck.
+// LastAccepted returns the time at which a node last accepted an AppendEntries message other than a heartbeat, or zero if it never has. The
+// time does not advance while replication to that node is stuck.
 func (t *Transport) LastAccepted(id raft.ServerID) time.Time { return loadTime(&t.sender.accepted, id) }
 
 // Deliver passes a message to raft's main loop without checking it. It returns false if the Transport is closed.

@@ -25,30 +25,30 @@ type elector struct {
 	voter   *lease.Voter
 
 	// Both times are in ns since began.
-	leaderHeard   atomic.Int64 // when the leader was last heard outside of raft's main loop
+	leaderHeard   atomic.Int64 // when this node last heard from the leader, outside of raft's main loop
 	candidateSeen atomic.Int64 // when another node that has, or will get, this node's vote last stood for election
 }
 
-// receiveVote handles a vote or pre-vote request from the node with the ID from. While this node is bound by a lease grant to another
-// leader, it refuses, regardless of the request's flags. Otherwise it passes the request on to raft. refusal builds the negative response.
-func (e *elector) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPCHeader, uint64) any) {
-	if !e.options.PositionsExchanged(string(from)) {
-		e.spawn(func() { e.exchangeFirst(rpc, from, refusal) })
+// receiveVote handles a vote or pre-vote request from the node candidateID. While this node is bound by a lease grant to another leader, it
+// refuses, regardless of the request's flags. Otherwise it passes the request on to raft. refusal builds the negative response.
+func (e *elector) receiveVote(rpc raft.RPC, candidateID []byte, refusal func(raft.RPCHeader, uint64) any) {
+	if !e.options.PositionsExchanged(string(candidateID)) {
+		e.spawn(func() { e.exchangeFirst(rpc, candidateID, refusal) })
 		return
 	}
 	if e.lacksConfirmed(rpc.Command) {
 		rpc.Respond(refusal(e.header(), e.currentTerm()), nil)
 		return
 	}
-	if !e.silenced.Load() && e.voter.AdmitVote(string(from)) {
+	if !e.silenced.Load() && e.voter.AdmitVote(string(candidateID)) {
 		e.ignoreSilentLeader(rpc.Command)
 		e.ignoreMembership(rpc.Command)
-		e.nameCandidate(rpc.Command, from)
+		e.nameCandidate(rpc.Command, candidateID)
 		e.spawn(func() { e.passVote(rpc) })
 		return
 	}
 	if _, pre := rpc.Command.(*raft.RequestPreVoteRequest); pre {
-		e.noteCandidate() // the candidate will retry, and the grant may end just before this node would stand for election itself
+		e.noteCandidate() // the candidate will retry, so don't compete with it right after the grant ends
 	}
 	rpc.Respond(refusal(e.header(), e.currentTerm()), nil)
 }
@@ -71,10 +71,10 @@ func (e *elector) lacksConfirmed(request any) bool {
 }
 
 // exchangeFirst exchanges positions with the node that wants a vote, and then handles its request.
-func (e *elector) exchangeFirst(rpc raft.RPC, from []byte, refusal func(raft.RPCHeader, uint64) any) {
+func (e *elector) exchangeFirst(rpc raft.RPC, candidateID []byte, refusal func(raft.RPCHeader, uint64) any) {
 	addr := rpc.Command.(raft.WithRPCHeader).GetRPCHeader().Addr
-	if e.exchangePositions(raft.ServerID(from), raft.ServerAddress(addr)) {
-		e.receiveVote(rpc, from, refusal)
+	if e.exchangePositions(raft.ServerID(candidateID), raft.ServerAddress(addr)) {
+		e.receiveVote(rpc, candidateID, refusal)
 		return
 	}
 	rpc.Respond(refusal(e.header(), e.currentTerm()), nil)
@@ -89,8 +89,9 @@ func (e *elector) exchangePositions(id raft.ServerID, addr raft.ServerAddress) b
 // of the heartbeat timeout. raft would refuse all candidates until its own timer has noticed the silence, which takes up to three heartbeat
 // timeouts.
 //
-// A vote request gets the flag of a leadership transfer. A pre-vote request has no such flag, and gets the leader's address as
-// its sender. raft uses both only to find out whether it has another leader. It checks terms, logs and members as always.
+// A vote request gets the flag of a leadership transfer. A pre-vote request has no such flag, and gets the leader's address as its sender.
+// raft uses the flag and the address only to decide whether to refuse because it has another leader. It checks terms, logs and members as
+// always.
 func (e *elector) ignoreSilentLeader(request any) {
 	r := e.raft()
 	if r == nil || r.State() != raft.Follower || e.leaderSilence() < e.heartbeat/4*3 {
@@ -132,22 +133,22 @@ func (e *elector) ignoreMembership(request any) {
 	}
 }
 
-// nameCandidate changes a vote request so that raft stores the candidate's id, not only its address, with the vote. raft grants a
-// vote again to the same candidate in the same term, and compares nothing but the address. If nodes exchange addresses, two nodes
+// nameCandidate changes a vote request so that raft stores the candidate's id, not only its address, with the vote. raft grants a vote
+// again to the same candidate in the same term, and identifies the candidate only by its address. If two nodes swapped addresses, both
 // would get this node's vote in one term, the second without a comparison of the logs.
 //
 // raft also compares the address with its known leader's, and refuses any other node. So if that leader stands for election again, its
 // request gets the LeadershipTransfer flag, which skips this check.
-func (e *elector) nameCandidate(request any, from []byte) {
+func (e *elector) nameCandidate(request any, candidateID []byte) {
 	vote, ok := request.(*raft.RequestVoteRequest)
 	r := e.raft()
 	if !ok || r == nil {
 		return
 	}
-	if _, leader := r.LeaderWithID(); string(leader) == string(from) {
+	if _, leader := r.LeaderWithID(); string(leader) == string(candidateID) {
 		vote.LeadershipTransfer = true
 	}
-	vote.RPCHeader.Addr = fmt.Appendf(nil, "%s@%s", from, vote.RPCHeader.Addr)
+	vote.RPCHeader.Addr = fmt.Appendf(nil, "%s@%s", candidateID, vote.RPCHeader.Addr)
 }
 
 // passVote passes an admitted vote request on to raft. If the Transport is closed before raft has answered, it does not call

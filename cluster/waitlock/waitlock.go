@@ -1,7 +1,7 @@
 // Package waitlock provides a mutex whose holder may sleep or wait for the network.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timeout,
-// both wait forever. A wait for a sync.Cond does not stop the clock.
+// both wait forever. A wait for a sync.Cond does not stop the clock, so Mutex uses a sync.Cond to wait.
 package waitlock
 
 import (

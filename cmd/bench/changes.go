@@ -62,7 +62,7 @@ func measureConsumed(o *options, w workload, c *cluster) (feedSample, error) {
 	return feedSample{s, got.changes, max(0, got.last.Sub(s.ended))}, err
 }
 
-// printConsumed says whether the consumer has kept up, over all rounds.
+// printConsumed prints how well the consumer kept up with the writes, over all rounds.
 func printConsumed(rounds []feedSample) {
 	received := 0
 	writes := 0
@@ -149,7 +149,7 @@ func measureDelays(o *options, writeAt, consumeAt *node.Node, background *load.O
 }
 
 // probePause separates the writes of probeKey. Without it, each write would tell the followers immediately that the previous write is
-// committed.
+// committed, which would hide the delay.
 const probePause = 10 * time.Millisecond
 
 // writeProbes writes probeKey again and again, and returns the time of each reply.

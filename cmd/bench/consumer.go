@@ -66,10 +66,10 @@ func (c *consumer) catchUp() {
 	}
 }
 
-// fetch asks for the next changes and counts them. A change's arrival time is the end of its reply. It reports whether the feed has no
-// more.
+// fetch asks for the next changes and counts them. It reports whether the consumer has caught up with the feed. A change counts as arrived
+// when the whole reply that contains it has been read.
 func (c *consumer) fetch(options ...string) (current bool) {
-	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout)) // fails only if Write does
+	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout)) // ignore the error: if this fails, so does Write
 	_, c.err = c.conn.Write(load.AppendRequest(nil, "RAFT", append([]string{"CHANGES", c.cursor}, options...)...))
 	c.length('*')
 	c.cursor = string(c.bulk())

@@ -18,8 +18,7 @@ type fileSample struct {
 	write  float64 // how long SAVE takes
 }
 
-// files measures on each system, in turn, how long it takes to load an RDB file that redis-server has written, and to write the
-// same keys again.
+// files measures how long each system takes to load an RDB file that redis-server has written, and to write the same keys again.
 func files(o *options, names []string) error {
 	writer, err := start(o, "redis-none")
 	if err != nil {

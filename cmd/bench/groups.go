@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// spreadSlots shards the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that a load
-// sends each key to its leader, as a Redis Cluster client does.
+// spreadSlots shards the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that the
+// load generator sends each key to its leader, as a Redis Cluster client does.
 func (c *cluster) spreadSlots(keys int) error {
 	var leaders [slots.Count]string
 	err := await(2*time.Minute, func() error {
@@ -34,7 +34,7 @@ func (c *cluster) spreadSlots(keys int) error {
 	return err
 }
 
-// readLeaders sets the address of the leader of each slot. It returns an error unless the groups have settled.
+// readLeaders fills leaders with the address of each slot's leader. It returns an error unless the groups have settled.
 func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
 	answer, err := c.nodes[0].Ask(time.Second, "RAFT", "GROUPS")
 	groups, _ := answer.([]any)

@@ -18,7 +18,7 @@ var driverSource string
 
 var errNoHnswlib = errors.New("hnswlib is left out: it needs Debian's packages g++ and libhnswlib-dev")
 
-// hnswlib is a process that holds a vector index. Its source code describes the protocol.
+// hnswlib is a process that holds a vector index. hnswlib/driver.cpp describes the protocol.
 type hnswlib struct {
 	process *exec.Cmd
 	in      io.WriteCloser

@@ -85,7 +85,8 @@ func measurePaths(o *options, name string, size documentSize) error {
 	return nil
 }
 
-// pathRequests returns requests for the names in random records, by command. The new names have several lengths.
+// pathRequests returns, for each command, requests that read or write the name field of random records. The values that are written vary in
+// length.
 func pathRequests(documents, records int) map[string][][]byte {
 	requests := map[string][][]byte{}
 	add := func(command string, args ...string) {
@@ -103,7 +104,7 @@ func pathRequests(documents, records int) map[string][][]byte {
 	return requests
 }
 
-// jsonMemory prints the memory of documents, with their keys, and its ratio to their text.
+// jsonMemory prints how much memory documents and their keys use, and the ratio of that to the size of their JSON text.
 func jsonMemory(o *options, name string) error {
 	fmt.Printf("%-40s%10s%10s%8s%14s%8s\n", "", "text MB", "used MB", "ratio", "resident MB", "ratio")
 	for _, shape := range []struct {

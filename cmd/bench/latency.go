@@ -22,8 +22,8 @@ type disturbance struct {
 // took.
 type latencySample struct{ without, with, took float64 }
 
-// latency measures on each system, in turn, the p99 of SET while a snapshot is written and while a redis-server syncs as a
-// replica. It prints the ratio to the p99 just before.
+// latency measures the p99 of SET on each system while a snapshot is written and while a redis-server syncs as a replica. It prints the
+// ratio to the p99 that was measured just before, without the disturbance.
 func latency(o *options, names []string) error {
 	clusters, err := startAll(o, names)
 	defer stopAll(clusters)
@@ -74,7 +74,7 @@ func writeSnapshot(_ *options, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	err = await(time.Minute, func() error { // the server rejects this while it is doing similar work by itself
+	err = await(time.Minute, func() error { // retry, because the server rejects BGSAVE while it is doing similar work by itself
 		_, err := n.Ask(time.Minute, "BGSAVE")
 		return err
 	})

@@ -34,7 +34,7 @@ flags:
 // options are the flags.
 type options struct {
 	binary       string // the redraft binary, unless a system names another
-	peers        string // other servers beside redis-server, separated by commas; see withPeers
+	peers        string // servers to measure in addition to redis-server, separated by commas; see withPeers
 	redisVersion string // redis-version of redraft; empty for the default
 	dir          string // for the servers' data
 	rounds       int

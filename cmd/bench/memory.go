@@ -41,7 +41,7 @@ func datasets() []dataset {
 	}
 }
 
-// collections returns 100000 small sets and as many lists. Each has n elements, which format makes from a number.
+// collections returns 100000 small sets and as many lists. Each has n elements, which are numbers formatted with format.
 func collections(about string, n int, format string) dataset {
 	return dataset{"100000 sets and 100000 lists of " + about, 200_000, func(i int) []string {
 		args := []string{[]string{"SADD", "RPUSH"}[i%2], fmt.Sprintf("key:%012d", i)}
@@ -76,7 +76,7 @@ func memory(o *options, names []string) error {
 // A footprint holds used_memory and the resident memory, in bytes.
 type footprint struct{ used, resident float64 }
 
-// measureMemory returns what a dataset adds to the first node of a new cluster.
+// measureMemory returns how much memory a dataset adds to the first node of a new cluster.
 func measureMemory(o *options, name string, d dataset) (footprint, error) {
 	c, err := start(o, name)
 	if err != nil {

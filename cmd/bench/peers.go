@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// withPeers repeats the first system for each server in options.peers, if it is a Redis system and names no binary. The first n systems of
-// the result are the variants of that first system.
+// withPeers adds a variant of the first system for each server in options.peers, provided that the first system is a Redis system and does
+// not name a binary. The result begins with that system and its variants, which are n systems in all.
 func withPeers(o *options, names []string) (all []string, n int) {
 	isRedis := slices.ContainsFunc(systems(), func(s system) bool { return s.name == names[0] && s.redis != nil })
 	if !isRedis || o.peers == "" {

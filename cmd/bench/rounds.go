@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// startAll starts the systems with the given names. It returns those that have started, even with an error.
+// startAll starts the systems with the given names. Even if it fails, it returns the clusters that have started, so that the caller can
+// stop them.
 func startAll(o *options, names []string) (clusters []*cluster, err error) {
 	for _, name := range names {
 		c, err := start(o, name)
@@ -39,7 +40,7 @@ func inRounds[S any](o *options, names []string, measure func(system int) (S, er
 	return samples, nil
 }
 
-// median returns the median of n values, at least one.
+// median returns the median of n values. n must be at least 1.
 func median(n int, value func(i int) float64) float64 {
 	list := make([]float64, n)
 	for i := range list {

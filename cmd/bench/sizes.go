@@ -54,7 +54,7 @@ func largeCases(keys int) [][]largeStep {
 	}
 }
 
-// fill returns a step that writes n elements. Each command has the same head, followed by 500 elements.
+// fill returns a step that writes n elements. Each command consists of the arguments in head, followed by up to 500 elements.
 func fill(n int, element func(i int) []string, head ...string) func(addr string) error {
 	const perCommand = 500
 	return dataset{commands: (n + perCommand - 1) / perCommand, command: func(c int) []string {
@@ -80,7 +80,7 @@ func exchange(requests []byte, replies int) func(addr string) error {
 	}
 }
 
-// skipReplies reads replies in RESP2, and keeps nothing of them. An error reply is an error.
+// skipReplies reads replies in RESP2, and discards them. It returns an error if it reads an error reply.
 func skipReplies(r *bufio.Reader, replies int) error {
 	for ; replies > 0; replies-- {
 		line, err := r.ReadSlice('\n')
@@ -164,7 +164,7 @@ func (c *cluster) measureLarge(step largeStep) (string, error) {
 		errors.Join(err, errGet, errSet)
 }
 
-// probe repeats a command until stop is called, which returns the longest time that it took.
+// probe repeats a command until stop is called. stop returns the highest latency of the command.
 func probe(addr, name string, args ...string) (stop func() (time.Duration, error)) {
 	conn, err := dialTCP(context.Background(), addr)
 	if err != nil {

@@ -53,14 +53,14 @@ type cluster struct {
 	binary string
 	flags  []string // more flags for redraft
 	dir    string
-	nodes  []*node.Node       // the first one leads when it starts
+	nodes  []*node.Node       // the first node is the initial leader
 	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
 
 	rtt     time.Duration  // added to each round trip between two nodes
 	proxies []net.Listener // the proxies that add rtt
 }
 
-// newCluster returns a system, named as on the command line, with a directory and no nodes.
+// newCluster returns a cluster with a directory and no nodes. label names its system, as on the command line.
 func newCluster(o *options, label string) (*cluster, error) {
 	name, binary, namesBinary := strings.Cut(label, "=")
 	c := &cluster{label: label, binary: binary, rtt: o.rtt}

@@ -1,8 +1,8 @@
 // Package boltfile opens and checks bolt databases, which bbolt and raft-boltdb write.
 //
 // Bolt has no checksums for its content, and it maps the file into memory, so a damaged file may crash the process with a signal or a
-// panic. [Read] therefore checks a file with ordinary reads before a library opens it, and reports damage as an error. [OpenOn] creates a
-// new file under a temporary name, so that a file with the final name is always complete.
+// panic. [Read] therefore checks a file with ordinary reads before bbolt opens it, and reports damage as an error. [OpenOn] creates a new
+// file under a temporary name, so that a file with the final name is always complete.
 package boltfile
 
 import (
@@ -54,7 +54,7 @@ func OpenOn[S io.Closer](disk fileutil.Disk, path string, open func(path string)
 	return openWithin(disk, path, open)
 }
 
-// openWithin calls open inside disk.Transact, because the library writes to the file that it opens.
+// openWithin calls open inside disk.Transact, because bbolt writes to the file that it opens.
 func openWithin[S io.Closer](disk fileutil.Disk, path string, open func(path string) (S, error)) (store S, err error) {
 	opened := false
 	err = disk.Transact(path, func() (err error) {

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// Open is like OpenOn, but for the system's files.
+// Open is like OpenOn, but uses the real file system.
 //
 // Deprecated: Use [OpenOn].
 func Open[S io.Closer](path string, open func(path string) (S, error)) (S, error) {

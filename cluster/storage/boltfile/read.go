@@ -74,8 +74,8 @@ func Read(path string, visit func(bucket string, key, value []byte) error, requi
 
 // readMeta returns the page numbers of the tree's root and of the freelist.
 //
-// Both meta pages must be intact, although the library needs only one: without the newer page, the last transaction would be lost. Each
-// lies within one sector, so a crash leaves either the old or the new content.
+// Both meta pages must be intact, although bbolt needs only one: without the newer page, the last transaction would be lost. A crash cannot
+// tear the metadata: it lies within one sector, which has either the old or the new content.
 func (r *reader) readMeta() (root, free uint64, err error) {
 	for i := range 2 {
 		page := make([]byte, pageHeader+metaSize)
@@ -154,7 +154,7 @@ func (r *reader) elements(bucket string, page []byte, depth int) error {
 	if !inTree || pageHeader+count*elementSize > len(page) || depth > maxDepth {
 		return damage.Errorf("no page of a tree: kind %d, %d elements", kind, count)
 	}
-	last := ""
+	prevKey := ""
 	for i := range count {
 		element := page[pageHeader+i*elementSize:]
 		var position, keySize, valueSize uint64
@@ -170,10 +170,10 @@ func (r *reader) elements(bucket string, page []byte, depth int) error {
 			return damage.Errorf("element %d of %d lies outside", i, count)
 		}
 		key := element[position : position+keySize]
-		if i > 0 && string(key) <= last {
+		if i > 0 && string(key) <= prevKey {
 			return damage.Errorf("the keys are not in order")
 		}
-		last = string(key)
+		prevKey = string(key)
 		if kind == branchPage {
 			if err := r.walk(bucket, binary.LittleEndian.Uint64(element[8:]), depth+1); err != nil {
 				return err

@@ -25,7 +25,7 @@ import (
 
 const metaFile = "meta.json"
 
-// listed is a snapshot as its name describes it, even when its files are damaged.
+// listed is what the name of a snapshot's directory says about it. That much is known even if its files are damaged.
 type listed struct {
 	term, index uint64
 	name        string
@@ -51,12 +51,12 @@ func list(dir string) ([]listed, error) {
 	return all, nil
 }
 
-// FindUsable returns the index and term of the newest undamaged snapshot of the group in dir, or zeros if there is none. first and last are
-// the log's first and last indexes, both 0 if it is empty. The error is a *damage.Error if the node has lost data: entries are missing
-// between the snapshot and the log, or the log ends before the index of a newer, damaged snapshot.
+// FindUsable returns the index and term of the newest undamaged snapshot of the group in dir, or zeros if there is none. logFirst and
+// logLast are the log's first and last indexes, both 0 if it is empty. The error is a *damage.Error if the node has lost data: entries are
+// missing between the snapshot and the log, or the log ends before the index of a newer, damaged snapshot.
 //
 // Progress is logged to log, which may be nil.
-func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term uint64, err error) {
+func FindUsable(dir string, logFirst, logLast uint64, log *slog.Logger) (index, term uint64, err error) {
 	all, err := list(dir)
 	if err != nil {
 		return 0, 0, err
@@ -77,31 +77,31 @@ func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term u
 			damaged, needed = err, s.index
 		}
 	}
-	connected := last <= index || first <= index+1
+	connected := logLast <= index || logFirst <= index+1
 	switch {
-	case connected && last >= needed:
+	case connected && logLast >= needed:
 		return index, term, nil
 	case damaged != nil:
 		return index, term, damaged
 	default:
 		return index, term, damage.New(filepath.Join(dir, Dir),
-			"the newest snapshot reaches up to entry %d, and the log begins with entry %d", index, first)
+			"the newest snapshot reaches up to entry %d, and the log begins with entry %d", index, logFirst)
 	}
 }
 
-// LinkNewestOn hard-links the newest undamaged snapshot in the source directory into the target directory, where it is the only snapshot.
-// It returns the snapshot's index and term, or zeros if there is none. Snapshot files never change, so the directories can share them.
-func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err error) {
-	all, err := list(from)
+// LinkNewestOn hard-links the newest undamaged snapshot of the group in fromDir into toDir, where it is the only snapshot. It returns the
+// snapshot's index and term, or zeros if there is none. Snapshot files never change, so the directories can share them.
+func LinkNewestOn(disk fileutil.Disk, fromDir, toDir string) (index, term uint64, err error) {
+	all, err := list(fromDir)
 	if err != nil {
 		return 0, 0, err
 	}
 	for _, s := range all {
-		if verify(from, s, nil) != nil {
+		if verify(fromDir, s, nil) != nil {
 			continue
 		}
-		source := filepath.Join(from, Dir, s.name)
-		target := filepath.Join(to, Dir, s.name)
+		source := filepath.Join(fromDir, Dir, s.name)
+		target := filepath.Join(toDir, Dir, s.name)
 		if err := disk.MkdirAll(target, 0o700); err != nil {
 			return 0, 0, err
 		}

@@ -2,7 +2,7 @@ package snapshots
 
 import "github.com/redraftdb/redraft/cluster/fileutil"
 
-// LinkNewest is like LinkNewestOn, but for the system's files.
+// LinkNewest is like LinkNewestOn, but uses the real file system.
 //
 // Deprecated: Use [LinkNewestOn].
 func LinkNewest(from, to string) (index, term uint64, err error) {

@@ -22,7 +22,7 @@ type reader struct {
 	about   *raft.SnapshotMeta
 	buffer  *bufio.Reader // not embedded: its WriteTo would pass the last bytes on unchecked
 	file    *os.File
-	left    int64 // bytes
+	left    int64 // bytes not read yet
 	sum     hash.Hash64
 	want    []byte
 	damaged func(error) // called for a wrong checksum, and for a file that cannot be read
@@ -84,7 +84,7 @@ func (s *Store) wasReplaced(id string) bool {
 	newest := s.Newest().Index
 	usable, err := s.List()
 	if err != nil || slices.ContainsFunc(usable, func(m *raft.SnapshotMeta) bool { return m.ID == id }) {
-		return false // a damaged meta.json may have an ID that no directory has
+		return false // if id is still listed, it comes from a damaged meta.json, and was not replaced
 	}
 	return len(usable) > 0 && usable[0].Index >= newest
 }
@@ -108,7 +108,7 @@ func (s *Store) OpenNewest(index uint64) (io.ReadCloser, int64, error) {
 		if len(usable) == 0 || usable[0].Index < index {
 			return nil, 0, fmt.Errorf("no undamaged snapshot reaches up to entry %d: try again", index)
 		}
-		// After an error the snapshot is no longer listed. It may just have been replaced by a newer one.
+		// If Open fails, try again with a new list, which will not have this snapshot: it is damaged, or a newer one has replaced it.
 		about, r, err := s.Open(usable[0].ID)
 		if err == nil {
 			return r, about.Size, nil

@@ -23,10 +23,10 @@ const CheckBytes = 256 << 10
 // ErrNoSpace aborts a snapshot when Options.HasSpace reports false.
 var ErrNoSpace = errors.New("the disk has no room for a snapshot beside the log: free some space")
 
-// Sink is a snapshot that is being written. Its files lie in a directory with the suffix .tmp, which gets its final name when
-// everything in it is on disk.
+// Sink is a snapshot that is being written. Its files are in a directory with the suffix .tmp, which gets its final name when everything in
+// it is on disk.
 //
-// After a failure, such as a full disk, the library's own sink leaves its files open and in place. This one removes them.
+// After a failure, such as a full disk, raft's own sink leaves its files open and in place. A Sink closes and removes them.
 type Sink struct {
 	store     *Store
 	disk      fileutil.Disk
@@ -76,7 +76,7 @@ func (s *Sink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Close completes the snapshot. It removes the snapshot and returns an error if a newer one has come in the meantime, or if
+// Close completes the snapshot. It removes the snapshot and returns an error if a newer snapshot was completed in the meantime, or if
 // anything fails.
 func (s *Sink) Close() error {
 	if s.done {
@@ -133,7 +133,7 @@ func (s *Sink) complete() error {
 			return err
 		}
 	}
-	_ = s.state.Close() // it is on disk
+	_ = s.state.Close() // the file is synced, so an error does not matter
 	return nil
 }
 

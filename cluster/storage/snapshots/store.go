@@ -1,15 +1,15 @@
 // Package snapshots keeps a group's snapshots on disk, for hashicorp/raft.
 //
-// A snapshot is a directory below snapshots/, named TERM-INDEX-MILLISECONDS, with two files: state.bin has the state of the
-// machine, and meta.json its size and CRC-64, and the membership. The format is that of the library's own FileSnapshotStore,
-// which is still used to list the snapshots. While a snapshot is written, its directory has the suffix .tmp. The suffix is removed when
-// everything is on disk, so a snapshot without it is complete.
+// A snapshot is a directory below snapshots/, named TERM-INDEX-MILLISECONDS, with two files: state.bin has the state of the machine, and
+// meta.json its size and CRC-64, and the membership. The format is that of raft's own FileSnapshotStore, which is still used to list the
+// snapshots. While a snapshot is written, its directory has the suffix .tmp. The suffix is removed when everything is on disk, so a
+// snapshot without it is complete.
 //
-// This package adds the following to the library's store:
+// This package adds the following to raft's store:
 //
 //   - A snapshot that fails leaves no files behind ([Store.Create]).
-//   - A snapshot older than the newest is not completed. Otherwise one that was begun before a snapshot came from the leader
-//     would make the library forget the newer one.
+//   - A snapshot older than the newest is not completed. Otherwise, if the leader sent a snapshot while this node was writing its own, raft
+//     would forget the leader's newer snapshot when the local one completed.
 //   - The checksum is verified while a snapshot is read, not in a pass of its own. A damaged snapshot is replaced.
 //   - A snapshot that a leader has sent is verified before it is complete, because completing it discards the older log.
 package snapshots
@@ -39,7 +39,7 @@ const (
 	retained = 2
 	// stateFile is the file of a snapshot that holds the state.
 	stateFile = "state.bin"
-	// tmpSuffix ends the name of a snapshot that is being written.
+	// tmpSuffix is the suffix of a snapshot that is being written.
 	tmpSuffix = ".tmp"
 	// nameFormat formats a snapshot's name from its term, its index and the time in ms.
 	nameFormat = "%d-%d-%d"
@@ -104,7 +104,7 @@ type Info struct {
 	Term        uint64    // of the entry at Index
 	ConfigIndex uint64    // index of the newest change of the membership in it
 	Size        int64     // in bytes
-	Completed   time.Time // when it was complete
+	Completed   time.Time // when the snapshot was completed
 }
 
 // Open opens the snapshots of the group in dir, and removes what a crash left unfinished.
@@ -136,7 +136,7 @@ func Open(dir string, o Options) (*Store, error) {
 	return s, s.findNewest()
 }
 
-// Create begins a snapshot: one of this node's own, or one that a leader sends; see [Store.SetInstallCheck].
+// Create begins a snapshot, which this node either takes itself or receives from a leader; see [Store.SetInstallCheck].
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration,
 	membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	installCheck := s.installCheck.Load()
@@ -157,8 +157,8 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, members
 }
 
 // SetInstallCheck tells the store that new snapshots come from a leader, until it is called with nil. This node must not take a snapshot of
-// its own meanwhile. Create calls check first, and fails if check does. The library calls Create on its main loop before it changes
-// anything, so no entry is appended between check and the installation.
+// its own meanwhile. Create calls check first, and fails if check does. raft calls Create on its main loop before it changes anything, so
+// no entry is appended between check and the installation.
 func (s *Store) SetInstallCheck(check func(index, term uint64) error) {
 	if check == nil {
 		s.installCheck.Store(nil)
@@ -215,8 +215,8 @@ func (s *Store) removeSurplus() error {
 	return err
 }
 
-// RemoveOld removes the complete snapshots up to index, except for the newest undamaged one at index itself. It does nothing
-// while a snapshot is being completed, which removes old ones itself.
+// RemoveOld removes the complete snapshots up to index, except for the newest undamaged one at index itself. It does nothing if there is no
+// such snapshot at index, or while a snapshot is being completed, because completion removes old snapshots too.
 func (s *Store) RemoveOld(index uint64) error {
 	if !s.completing.TryLock() {
 		return nil
@@ -230,7 +230,7 @@ func (s *Store) removeBefore(index uint64) error {
 	all, err := list(filepath.Dir(s.dir)) // the newest first
 	kept := slices.IndexFunc(all, func(one listed) bool { return one.index == index && !s.damaged[one.name] })
 	if kept < 0 {
-		return err // there is no snapshot to replace them
+		return err // without an undamaged snapshot at index, the older ones are still needed
 	}
 	for i, old := range all {
 		if i == kept || old.index > index {

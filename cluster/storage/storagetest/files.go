@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// Files is a file system that fails to create, write or sync files as often as its fields say.
+// Files is a file system with injected failures. Each counter is the number of upcoming creates, writes or syncs that will fail.
 type Files struct {
 	types.VFS
 	FailCreates, FailWrites, FailSyncs atomic.Int32
@@ -18,7 +18,7 @@ type file struct {
 	files *Files
 }
 
-// consumeFailure uses up one of the failures.
+// consumeFailure decrements the counter and returns EIO, or returns nil if no failures are left.
 func consumeFailure(failures *atomic.Int32) error {
 	if failures.Add(-1) >= 0 {
 		return syscall.EIO

@@ -35,35 +35,35 @@ func Change(t testing.TB, path string, edit func([]byte) []byte) {
 	}
 }
 
-// Remove is a change that removes the file.
+// Remove is an edit for [Change] that removes the file.
 func Remove([]byte) []byte { return nil }
 
-// Zero returns a change that overwrites a range with zeros.
+// Zero returns an edit for [Change] that overwrites a range with zeros.
 func Zero(from, to int) func([]byte) []byte {
 	return func(b []byte) []byte { clear(b[from:to]); return b }
 }
 
-// Flip returns a change that flips one bit of the byte at an offset.
+// Flip returns an edit for [Change] that flips one bit of the byte at an offset.
 func Flip(at int) func([]byte) []byte {
 	return func(b []byte) []byte { b[at] ^= 4; return b }
 }
 
-// Truncate returns a change that cuts the file off at a size.
+// Truncate returns an edit for [Change] that cuts the file off at a size.
 func Truncate(size int) func([]byte) []byte {
 	return func(b []byte) []byte { return b[:size] }
 }
 
-// Damage corrupts b at an offset. how selects the kind of damage: a zeroed sector, a truncation, or a flipped bit.
-func Damage(b []byte, at int, how uint8) []byte {
+// Damage corrupts b at an offset. mode selects the kind of damage: a zeroed sector, a truncation, or a flipped bit.
+func Damage(b []byte, at int, mode uint8) []byte {
 	const sector = 512
-	switch how % 10 {
+	switch mode % 10 {
 	case 0:
 		at -= at % sector
 		clear(b[at:min(at+sector, len(b))])
 	case 1:
 		return b[:at]
 	default:
-		b[at] ^= 1 << (how % 8)
+		b[at] ^= 1 << (mode % 8)
 	}
 	return b
 }
@@ -85,7 +85,7 @@ func Entries(from, to uint64, size int) []*raft.Log {
 	return logs
 }
 
-// Pattern returns size bytes by which the entry at index can be found in a file.
+// Pattern returns size copies of a nonzero byte that is derived from index, so that a test can recognize the data of that entry.
 func Pattern(index uint64, size int) []byte {
 	return bytes.Repeat([]byte{byte(index) | 1}, size)
 }

@@ -66,7 +66,7 @@ func Check(dir string, options Options) (log Extent, err error) {
 	return log, nil
 }
 
-// findNewerSegment returns the name of a segment that is newer than the list, or an empty string.
+// findNewerSegment returns the name of a segment that was created after the list was written, or "" if there is none.
 func findNewerSegment(dir string, list segmentList) (newer string, err error) {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -143,7 +143,7 @@ func checkLastSegment(dir string, f io.ReaderAt, list *segmentList, info types.S
 	return nil
 }
 
-// checkHeader checks that a file is the segment that the list has under its name.
+// checkHeader checks that the header in f matches info, which is what the list of segments says about the file.
 func checkHeader(f io.ReaderAt, info types.SegmentInfo) error {
 	var header [segmentHeader]byte
 	if _, err := f.ReadAt(header[:], 0); err != nil {
@@ -157,8 +157,8 @@ func checkHeader(f io.ReaderAt, info types.SegmentInfo) error {
 }
 
 // checkEntry checks the content of an entry's frame: index, term, type and length as uvarints, then the entry's data, and further fields
-// that are ignored here. Entries before first are no longer part of the log, so their checksums are not verified.
-func (o *Options) checkEntry(content []byte, index, first uint64) (term uint64, err error) {
+// that are ignored here. Entries before minIndex are no longer part of the log, so their checksums are not verified.
+func (o *Options) checkEntry(content []byte, index, minIndex uint64) (term uint64, err error) {
 	var numbers [4]uint64
 	for i := range numbers {
 		n, size := binary.Uvarint(content)
@@ -172,7 +172,7 @@ func (o *Options) checkEntry(content []byte, index, first uint64) (term uint64, 
 		return 0, damage.Errorf("entry %d: %v", index, entry.ErrIndex)
 	}
 	l := raft.Log{Type: raft.LogType(logType), Data: content[:dataLen]}
-	if err := entry.Check(&l); err != nil && index >= first && !o.IgnoreDamage {
+	if err := entry.Check(&l); err != nil && index >= minIndex && !o.IgnoreDamage {
 		return 0, damage.Errorf("entry %d: %v", index, err)
 	}
 	return storedTerm, nil

@@ -27,8 +27,8 @@ const (
 type frame struct {
 	kind   byte // 0: eight zeros, where nothing was written
 	length int64
-	padded int64  // set only in a commit frame
-	sum    uint32 // of a commit
+	padded int64  // length, rounded up to a multiple of eight; 0 in a commit frame
+	sum    uint32 // the CRC-32C; set only in a commit frame
 	mark   [3]byte
 }
 
@@ -56,7 +56,7 @@ func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) } // c
 type commitMarks uint64
 
 // newCommitMarks returns the marks of a segment. key is a secret random number that is generated when the log is first opened, and stored
-// in the list of segments. It is 0 if the log has no key yet.
+// in the list of segments. If the log has no key yet, key is 0, and so is the result.
 func newCommitMarks(key uint64, segment string) commitMarks {
 	if key == 0 {
 		return 0

@@ -9,16 +9,17 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// LinkOn creates hard links in the target directory to the segments that hold the committed entries first to last. Existing links are kept.
-// A Reader can read the entries there whatever happens to the log, because a segment only grows until it is removed as a whole.
-func LinkOn(disk fileutil.Disk, from, to string, first, last uint64) error {
-	files, err := os.ReadDir(from)
+// LinkOn creates hard links in toDir to the segments in fromDir that hold the committed entries from firstIndex through lastIndex. Existing
+// links are kept. A Reader can read the entries there whatever happens to the log, because a segment only grows until it is removed as a
+// whole.
+func LinkOn(disk fileutil.Disk, fromDir, toDir string, firstIndex, lastIndex uint64) error {
+	files, err := os.ReadDir(fromDir)
 	if err != nil {
 		return err
 	}
-	var begin, newest uint64 // the first index and the id of the segment that has the entry first; see Reader
+	var begin, newest uint64 // the base index and the id of the segment that has the entry at firstIndex; see Reader
 	for _, f := range files {
-		if base, id, ok := parseName(f.Name()); ok && base <= first && id >= newest {
+		if base, id, ok := parseName(f.Name()); ok && base <= firstIndex && id >= newest {
 			begin, newest = base, id
 		}
 	}
@@ -26,10 +27,10 @@ func LinkOn(disk fileutil.Disk, from, to string, first, last uint64) error {
 		return errors.New("the log no longer has the entries")
 	}
 	for _, f := range files {
-		if base, id, ok := parseName(f.Name()); !ok || id < newest || base > last {
+		if base, id, ok := parseName(f.Name()); !ok || id < newest || base > lastIndex {
 			continue
 		}
-		if err := disk.Link(filepath.Join(from, f.Name()), filepath.Join(to, f.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := disk.Link(filepath.Join(fromDir, f.Name()), filepath.Join(toDir, f.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 	}

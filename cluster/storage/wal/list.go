@@ -103,7 +103,7 @@ func (s *listStore) open(dir string) (list types.PersistentState, err error) {
 	return list, s.options.Disk.Sync(dir)
 }
 
-// SetStable writes a value beside the list.
+// SetStable stores a key and its value in ListFile, next to the list of segments.
 func (s *listStore) SetStable(key, value []byte) error {
 	return s.options.Disk.Transact(s.path, func() error { return s.MetaStore.SetStable(key, value) })
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// openedFiles is a file system that records the files that raft-wal opens while it starts, which it does on one goroutine.
+// openedFiles is a file system that records the files that raft-wal opens while it starts, so that Open can close them after a failure. It
+// needs no lock, because raft-wal starts on one goroutine.
 type openedFiles struct {
 	types.VFS
 	files []io.Closer

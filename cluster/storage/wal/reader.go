@@ -24,7 +24,7 @@ import (
 // A segment's name holds the index of its first entry, and an increasing id. Entries that were truncated from the end of the log may remain
 // in an older segment. The next segment then starts at the first truncated index, so where segments overlap, the newer one wins.
 //
-// Batches after a damaged one are recognised by their marks, whose key is in the list of segments. If that is lost too, or a segment
+// Batches after a damaged one are recognised by their marks, whose key is in the list of segments. If the list is lost too, or a segment
 // has no marks, the segment is read only up to its first damaged batch.
 type Reader struct {
 	Last     uint64           // index of the last entry that was found; 0: none
@@ -34,7 +34,7 @@ type Reader struct {
 // readerSegment is a segment and the offsets of its entries.
 type readerSegment struct {
 	name    string
-	file    *os.File // nil: it is missing
+	file    *os.File // nil if the file is missing
 	base    uint64   // index of the first entry
 	id      uint64
 	offsets []int64 // frame offset of each entry, starting at base; 0 if the entry is not in an intact batch
@@ -46,7 +46,7 @@ func OpenReader(dir string) (*Reader, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	list, _ := readList(dir) // whatever part of it can be read
+	list, _ := readList(dir) // ignore the error, and use whatever part of the list could be read
 	r := &Reader{}
 	for _, f := range files {
 		base, id, ok := parseName(f.Name())
@@ -98,7 +98,7 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// GetLog reads an entry, from the newest segment that begins before it.
+// GetLog reads an entry, from the newest segment that begins at or before index.
 func (r *Reader) GetLog(index uint64, e *raft.Log) error {
 	for _, s := range r.segments {
 		if index < s.base {
@@ -169,7 +169,7 @@ func visitEntries(f io.ReaderAt, from, to int64, visit func(index uint64, offset
 	return nil
 }
 
-// addEntry records the offset of an entry, unless no entry of that index can be at that offset.
+// addEntry records the offset of an entry, unless its index is impossible at that offset.
 func (s *readerSegment) addEntry(index uint64, offset int64) {
 	lowest := s.base + uint64(len(s.offsets))
 	highest := s.base + uint64(offset/frameHeader) // no more entries fit in front of offset

@@ -18,11 +18,12 @@ import (
 // must be written. If the segment is damaged, repair changes nothing and returns an error.
 //
 // raft-wal closes a segment by writing a table of its entries in the same batch as the last entries. Then it records the end of the
-// segment, and the next segment, in the list. Two kinds of crash leave it with a last segment that never accepts another entry:
+// segment, and the next segment, in the list. Two kinds of crash leave raft-wal with a last segment that never accepts another entry:
 //
-//   - The table of the closing batch is in the file, but not all of the batch. raft-wal gives up the batch but still considers the segment
-//     closed. A full disk does this readily, since the closing batch is the one that may need more space than was reserved.
-//   - The batch is there, and the list does not say so. raft-wal goes on to another segment only when an append closes one.
+//   - The table of the closing batch is in the file, but not all of the batch. raft-wal discards the batch but still considers the segment
+//     closed. A full disk can easily cause this, since the closing batch is the one that may need more space than was reserved.
+//   - The closing batch is complete, but the list does not say that the segment is closed. raft-wal never starts the next segment then,
+//     because it does so only when an append closes the current one.
 //
 // So repair overwrites what follows the last whole batch with zeros, and records in the list that the segment is closed, if it is.
 //
@@ -102,7 +103,7 @@ func (o *Options) findEnd(f io.ReaderAt, marks commitMarks) (segmentEnd, error) 
 	return end, nil
 }
 
-// rewrite writes what is in f between two offsets once more, as it is. A sync alone would skip pages that the system has already tried and
+// rewrite writes the bytes between two offsets back to f, unchanged. A sync alone would skip pages that the system has already tried and
 // failed to write.
 func rewrite(f types.WritableFile, from, to int64) error {
 	piece := make([]byte, readSize)
@@ -119,11 +120,11 @@ func rewrite(f types.WritableFile, from, to int64) error {
 	return nil
 }
 
-// clearFrom overwrites what is in f from an offset on with zeros. It writes nothing where there are only zeros.
-func clearFrom(f types.WritableFile, from int64) error {
+// clearFrom overwrites f with zeros from offset to the end. It skips pieces that are all zeros already.
+func clearFrom(f types.WritableFile, offset int64) error {
 	piece := make([]byte, 64<<10)
 	zeros := make([]byte, len(piece))
-	for at := from; ; {
+	for at := offset; ; {
 		n, err := f.ReadAt(piece, at)
 		if n > 0 && string(piece[:n]) != string(zeros[:n]) {
 			if _, err := f.WriteAt(zeros[:n], at); err != nil {

@@ -24,7 +24,7 @@ func readEnd(f io.ReaderAt) (segmentEnd, error) { return scan(f, func([]byte) er
 // scan is like readEnd, but also calls visit with the content of each entry. If visit returns an error, scan stops and returns it.
 func scan(f io.ReaderAt, visit func(content []byte) error) (end segmentEnd, err error) {
 	w := window{file: f, bytes: make([]byte, 0, readSize)}
-	next := end                  // the end if a commit came now
+	next := end                  // what end becomes if the next frame is a valid commit
 	for at := segmentHeader; ; { // at is an offset in the window, which starts at the current batch
 		filled, err := w.fill(at + frameHeader)
 		if !filled {
@@ -55,8 +55,8 @@ func scan(f io.ReaderAt, visit func(content []byte) error) (end segmentEnd, err 
 }
 
 // visitBatch calls visit with each entry of a whole batch. The first batch of a segment begins with the segment's header.
-func visitBatch(batch []byte, first bool, visit func([]byte) error) error {
-	if first {
+func visitBatch(batch []byte, isFirstBatch bool, visit func([]byte) error) error {
+	if isFirstBatch {
 		batch = batch[segmentHeader:]
 	}
 	for len(batch) > 0 {
@@ -74,7 +74,7 @@ func visitBatch(batch []byte, first bool, visit func([]byte) error) error {
 // window is the part of a file that is in memory.
 type window struct {
 	file   io.ReaderAt
-	offset int64 // of the first byte in the file
+	offset int64 // file offset of bytes[0]
 	bytes  []byte
 	start  []byte // the memory that bytes was cut from, if its front was dropped
 }

@@ -34,8 +34,8 @@ func (s *fileSystem) Create(dir, name string, size uint64) (types.WritableFile, 
 	return newSegmentFile(f, int64(size), newCommitMarks(s.list.marksKey, name), s.fail), nil
 }
 
-// OpenWriter opens the last segment. It syncs the directory, since the last process may have crashed before the file's name was durable.
-// raft-wal does that only for files that it has just created.
+// OpenWriter opens the last segment. It syncs the directory, since the previous process may have crashed before the file's name was
+// durable. raft-wal syncs the directory only for files that it has just created.
 func (s *fileSystem) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := s.VFS.OpenWriter(dir, name)
 	if err != nil {

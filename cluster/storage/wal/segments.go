@@ -45,11 +45,11 @@ func parseName(name string) (first, id uint64, ok bool) {
 	return first, id, n == 2 && strings.HasSuffix(name, ".wal")
 }
 
-// segmentSizes gives each new segment the size that Options.SegmentBytes returns at that moment, although raft-wal has one
-// size for all.
+// segmentSizes gives each new segment the size that Options.SegmentBytes returns at that moment, although raft-wal uses one size for all
+// segments.
 //
-// The size is chosen when the list of segments is first written with the segment in it, and stays in that list: at the next
-// start raft-wal compares the file with it. raft-wal makes all these calls one after the other.
+// The size is chosen when the segment is first written to the list of segments. It stays in that list, because the file is compared with it
+// at the next start. No lock is needed, since raft-wal never makes these calls concurrently.
 type segmentSizes struct {
 	next func() int64      // the size of a new segment
 	byID map[uint64]uint32 // the size of each segment in the list
@@ -63,7 +63,7 @@ func (s *segmentSizes) load(list types.PersistentState) {
 	}
 }
 
-// apply returns a list that is about to be written, with the sizes of its segments.
+// apply returns a copy of list, which is about to be written, with the size of each segment filled in.
 func (s *segmentSizes) apply(list types.PersistentState) types.PersistentState {
 	list.Segments = slices.Clone(list.Segments)
 	byID := make(map[uint64]uint32, len(list.Segments))

@@ -16,7 +16,7 @@ const sectorSize = 512 // the unit that a disk writes atomically
 // some of its sectors were written, and the others are still zeros. Everything else is damage.
 type tail struct {
 	marks  commitMarks
-	offset int64 // of the first byte in the segment
+	offset int64 // offset of bytes[0] in the segment
 	bytes  []byte
 }
 
@@ -53,11 +53,12 @@ func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
 //
 //  1. A frame's header that is neither valid nor zeros.
 //  2. A batch with a wrong checksum and more data after it.
-//  3. A batch with a wrong checksum of which no sector is missing.
+//  3. A batch with a wrong checksum, even though none of its sectors is missing.
 //  4. A whole batch after the point where the frames end.
 //
-// The first three are found by following the headers of frames, which no client can forge. For the fourth, the rest of the
-// tail is searched, contents of entries included. That is what the marks in commits are for.
+// The first three are found by following the headers of frames, which no client can forge. For the fourth, the rest of the tail is
+// searched, contents of entries included. The marks in commit frames keep that search from mistaking client data for a batch; see
+// commitMarks.
 func (t *tail) damage() string {
 	at := int64(0)
 	prevFrame := int64(0)
@@ -82,18 +83,18 @@ func (t *tail) damage() string {
 			return ""
 		}
 	}
-	return t.search(prevFrame) // the last length may be wrong
+	return t.search(prevFrame) // the last frame's length may be damaged, so search the bytes that it skipped
 }
 
 // size returns the length of the tail without the extra header of zeros that readTail adds.
 func (t *tail) size() int64 { return int64(len(t.bytes)) - frameHeader }
 
-// mayLackSector reports whether a sector before the offset until may never have been written. It treats an aligned run of 64 zeros as a
-// missing sector, since some devices write less than 512 bytes atomically.
-func (t *tail) mayLackSector(until int64) bool {
+// mayLackSector reports whether a sector before endOffset may never have been written. It treats an aligned run of 64 zeros as a missing
+// sector, since some devices write less than 512 bytes atomically.
+func (t *tail) mayLackSector(endOffset int64) bool {
 	const minSector = 64
 	zeros := string(make([]byte, minSector))
-	for at := (t.offset+minSector-1)/minSector*minSector - t.offset; at+minSector <= until; at += minSector {
+	for at := (t.offset+minSector-1)/minSector*minSector - t.offset; at+minSector <= endOffset; at += minSector {
 		if string(t.bytes[at:at+minSector]) == zeros {
 			return true
 		}
@@ -128,11 +129,11 @@ func (t *tail) hasCommit(at int64) bool {
 	return t.bytes[at] == commitFrame && [3]byte(t.bytes[at+1:at+4]) == t.marks.at(t.offset+at)
 }
 
-// batches yields where each whole batch in the tail begins and ends, as offsets in the segment. It tries every place at which a frame
-// can begin, so the segment must have marks. A mark proves only where a batch ends. To pass off the end of a damaged batch as a whole
-// one, a client would have to know all bytes in front of its value in that batch.
+// batches yields where each whole batch in the tail begins and ends, as offsets in the segment. It tries every place at which a frame can
+// begin, so the segment must have marks. A mark proves only where a batch ends. To pass off the last part of a damaged batch as a whole
+// batch, a client would have to match the checksum, and so know all bytes that precede its value in that batch.
 //
-// In a damaged batch, many places may look like the beginning of another. After 16 MiB of such tries, the search goes on at the next
+// In a damaged batch, many places may look like the beginning of another. Once such attempts have read 16 MiB, the search skips to the next
 // commit.
 func (t *tail) batches(yield func(from, to int64) bool) {
 	const budgetPerBatch = 16 << 20 // bytes
