@@ -28,7 +28,8 @@ import (
 // maxDevNodes is the largest number of nodes that dev starts.
 const maxDevNodes = 9
 
-// devPause is how long dev waits after it has stopped a node, so that another one can become the leader.
+// devPause is the longest time that dev waits for a node to exit before it stops the next node. The wait lets another node become the
+// leader. devAwait also polls at this interval.
 const devPause = 100 * time.Millisecond
 
 // child is a node that dev runs.
@@ -48,7 +49,7 @@ func devCommand() cli.Command {
 	}
 }
 
-// devCluster is the command line of redraft dev. The ports are those of the first node.
+// devCluster holds the flags of redraft dev. The ports are the first node's ports.
 type devCluster struct {
 	nodes                                 int
 	port, tlsPort, sentinelPort, httpPort int
@@ -75,7 +76,7 @@ func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
 			return fmt.Errorf("--nodes is %d; it must be from 1 to %d", d.nodes, maxDevNodes)
 		}
 		if flags.Changed("port") && !flags.Changed("http-port") {
-			d.httpPort = 0 // 8001 belongs to the cluster at 7001
+			d.httpPort = 0 // leave the default HTTP port to a cluster on the default client port
 		}
 		return d.run(args)
 	}
@@ -91,7 +92,7 @@ func (d *devCluster) run(nodeArgs []string) error {
 	if err := d.checkPorts(nodeArgs); err != nil {
 		return err
 	}
-	// The system stops a child (Pdeathsig) when the thread that started it exits, so this goroutine keeps its thread.
+	// The system stops a child (Pdeathsig) when the thread that started it exits, so this goroutine must stay on its thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -132,19 +133,19 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 	return nil
 }
 
-// startNodes returns the nodes that it has started, ordered by their numbers, even after an error.
+// startNodes starts the nodes. Even after an error, it returns the nodes that it has started, ordered by their numbers.
 //
-// If only the first node was emptied, it starts last. It has no --join, so it would otherwise create a new cluster while the others are
-// still loading.
+// If only the first node's data directory was emptied, that node starts last. It has no --join, so it would otherwise create a new cluster
+// while the others are still loading.
 func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
 	host := d.host(nodeArgs)
-	first := 0
+	startAt := 0
 	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
-		first = 1
+		startAt = 1
 	}
 	for step := range d.nodes {
-		i := (first + step) % d.nodes
-		if i < first && !awaitChild(ctx, children[0], out) {
+		i := (startAt + step) % d.nodes
+		if i < startAt && !awaitChild(ctx, children[0], out) {
 			break
 		}
 		words := devFlags(host, i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(host, i, d.httpPort, out), nodeArgs...))
@@ -165,7 +166,7 @@ func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []
 func devDir(dir string, i int) string { return filepath.Join(dir, "node"+strconv.Itoa(i+1)) }
 
 func isEmptyDir(dir string) bool {
-	files, _ := os.ReadDir(dir) // it may not exist yet
+	files, _ := os.ReadDir(dir) // a directory that does not exist yet counts as empty
 	return len(files) == 0
 }
 
@@ -181,19 +182,19 @@ func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, extra
 	}
 	if i > 0 {
 		words = append(words, "--join", net.JoinHostPort(host, strconv.Itoa(port)))
-	} else if isEmptyDir(nodeDir) { // an existing cluster keeps its version, and the node would warn
+	} else if isEmptyDir(nodeDir) { // an existing cluster keeps its version, so the flag would only cause a warning
 		words = append(words, "--redis-version", "8.6")
 	}
 	return append(words, extraFlags...)
 }
 
-// devHTTP returns the flags for the HTTP port of node number i, and prints its URL. first is the port of node 0. If the port is taken,
-// the node runs without one.
-func devHTTP(host string, i, first int, out *prefixed) []string {
-	if first == 0 {
+// devHTTP returns the flags for the HTTP port of node number i, and prints its URL. basePort is the HTTP port of node 0. If the port is
+// taken, the node runs without an HTTP port.
+func devHTTP(host string, i, basePort int, out *prefixed) []string {
+	if basePort == 0 {
 		return nil
 	}
-	port := strconv.Itoa(first + i)
+	port := strconv.Itoa(basePort + i)
 	l, err := net.Listen("tcp", ":"+port)
 	if err != nil {
 		out.line("dev", fmt.Sprintf("node%d runs without an HTTP port: %v; choose other ports with --http-port", i+1, err))
@@ -218,9 +219,9 @@ func startChild(name, program string, words []string, out *prefixed) (*child, er
 	copied := make(chan struct{})
 	go func() {
 		defer close(copied)
-		in := bufio.NewScanner(r)
-		for in.Scan() {
-			out.line(name, in.Text())
+		scanner := bufio.NewScanner(r)
+		for scanner.Scan() {
+			out.line(name, scanner.Text())
 		}
 		_, _ = io.Copy(io.Discard, r)
 	}()
@@ -234,7 +235,7 @@ func startChild(name, program string, words []string, out *prefixed) (*child, er
 }
 
 // superviseChildren waits until ctx ends or all nodes have exited. If somebody kills a node, the others keep running, as a cluster should.
-// If a node exits with an error, all are stopped.
+// If a node exits with an error, all nodes are stopped.
 func superviseChildren(ctx context.Context, children []*child, out *prefixed) error {
 	failed := make(chan *child, len(children))
 	var running sync.WaitGroup
@@ -266,7 +267,7 @@ func superviseChildren(ctx context.Context, children []*child, out *prefixed) er
 	}
 }
 
-// stopChildren stops the nodes, the last one first, because the first is probably the leader.
+// stopChildren stops the nodes in reverse order, because the first node is probably the leader.
 func stopChildren(children []*child) {
 	for i := len(children) - 1; i >= 0; i-- {
 		_ = children[i].cmd.Process.Signal(syscall.SIGTERM)

@@ -55,34 +55,34 @@ func (d *devCluster) announce(ctx context.Context, children []*child, out *prefi
 }
 
 // awaitChild waits up to a minute for a node to become ready or to exit. It returns false if ctx ends.
-func awaitChild(ctx context.Context, other *child, out *prefixed) bool {
-	line, err := cmdline.Parse(other.cmd.Args[1:], os.Getenv)
+func awaitChild(ctx context.Context, node *child, out *prefixed) bool {
+	line, err := cmdline.Parse(node.cmd.Args[1:], os.Getenv)
 	if err != nil {
 		return true // the node prints this error, which makes dev exit
 	}
-	out.line("dev", "node1 is empty, so it starts when "+other.name+" is ready")
+	out.line("dev", "node1 is empty, so it starts when "+node.name+" is ready")
 	waitCtx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	c := newDevClient(line.Node.Config)
 	devAwait(waitCtx, func() bool {
 		select {
-		case <-other.gone:
+		case <-node.gone:
 			return true
 		default:
-			return c.isReady(waitCtx, int(c.config.Int("port")), other.cmd.Process.Pid)
+			return c.isReady(waitCtx, int(c.config.Int("port")), node.cmd.Process.Pid)
 		}
 	})
 	return ctx.Err() == nil
 }
 
-// devAwait returns when done is true, or when ctx ends.
+// devAwait polls done until it returns true, or until ctx ends.
 func devAwait(ctx context.Context, done func() bool) {
 	for ctx.Err() == nil && !done() {
 		time.Sleep(devPause)
 	}
 }
 
-// devHost returns a host on which a node with this value of bind listens.
+// devHost returns a host on which a node listens, given the value of its parameter bind.
 func devHost(bind string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(bind, "-"), " ")
 	if slices.Contains([]string{"", "*", "0.0.0.0"}, first) {
@@ -94,8 +94,8 @@ func devHost(bind string) string {
 	return first
 }
 
-// isReady reports whether the node at a port can serve clients, and is the process pid. Another cluster may have taken the port after
-// checkPorts.
+// isReady reports whether the node at a port can serve clients, and is the process with the given pid. Another cluster may have taken the
+// port after checkPorts.
 func (c devClient) isReady(ctx context.Context, port, pid int) bool {
 	if _, err := c.do(ctx, port, "RAFT", "READY"); err != nil {
 		return false

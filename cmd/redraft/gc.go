@@ -34,9 +34,9 @@ func tuneCollector(ctx context.Context) {
 	}
 }
 
-// watchCollection makes the next collection send to collected.
+// watchCollection arranges for a send on the channel collected after the next garbage collection.
 func watchCollection(collected chan struct{}) {
-	canary := new([16]byte) // large enough not to share a block with a longer-lived object
+	canary := new([16]byte) // large enough that the allocator does not combine it with a longer-lived object
 	runtime.AddCleanup(canary, func(to chan struct{}) {
 		select {
 		case to <- struct{}{}:
@@ -45,8 +45,8 @@ func watchCollection(collected chan struct{}) {
 	}, collected)
 }
 
-// collectorPercent returns the GC percentage for a live heap of the given size in bytes. It moves in coarse steps, because each change
-// briefly stops the world.
+// collectorPercent returns the GC percentage for a live heap of the given size in bytes. The percentage changes in coarse steps, because
+// each change briefly stops the world.
 func collectorPercent(live uint64) int {
 	garbage := max(minGarbageLimit, live/100*garbagePercent)
 	p := int(garbage * 100 / max(live, 1<<20))

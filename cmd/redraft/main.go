@@ -22,7 +22,7 @@ import (
 )
 
 // version is shown by `redraft version`, INFO and the metrics. It comes from the source, so it does not depend on how the program is built.
-// Only tests let the linker replace it.
+// Only tests override it with a linker flag.
 var version = node.Version
 
 func main() { os.Exit(newProgram().Main(os.Args[1:])) }
@@ -69,7 +69,7 @@ func run(o node.Options) error {
 		pid.write()
 	}
 	o.Process.Exec = func(cause error, join string) error {
-		pid.remove() // the next start may fail before it takes the file over
+		pid.remove() // the restarted program may fail before it takes over the pidfile
 		return restartWith(syscall.Exec)(cause, join)
 	}
 	n, err := node.Start(ctx, o)

@@ -52,7 +52,8 @@ func servePprof(addr string, log *slog.Logger) (announce func(), err error) {
 	return func() { log.Info("profiles are served", "url", "http://"+l.Addr().String()+"/debug/pprof/") }, nil
 }
 
-// networkOf returns the network for net.Listen that keeps an IP address to its own family, as bind does.
+// networkOf returns the network to pass to net.Listen for addr. An IP address listens only on its own family, IPv4 or IPv6, as it does in
+// the parameter bind.
 func networkOf(addr string) string {
 	parsed, err := netip.ParseAddrPort(addr)
 	switch {

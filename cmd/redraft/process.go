@@ -36,10 +36,10 @@ func mustDetach(c *config.Config) bool {
 // detach starts the node in the background. If the node exits during startup, detach returns the node's error.
 func detach() error {
 	output, err := daemon.Detach()
-	text, fromNode := strings.CutPrefix(output, "redraft: ")
+	message, fromNode := strings.CutPrefix(output, "redraft: ")
 	switch {
 	case err != nil && fromNode:
-		return errors.New(text)
+		return errors.New(message)
 	case err != nil:
 		fmt.Fprint(os.Stderr, output)
 		return fmt.Errorf("daemonize: %w", err)
@@ -49,7 +49,7 @@ func detach() error {
 }
 
 // startTimeout is how long systemd, or the command that detached the node, waits for the node to be ready. It counts from the moment the
-// directory and all ports are open. After that, the start counts as a success, because a node may wait for other nodes indefinitely.
+// data directory and all ports are open. After that, the start counts as a success, because a node may wait for other nodes indefinitely.
 const startTimeout = 3 * time.Second
 
 // notify is the cli.Env.Notify function for the signals of this process.
@@ -60,12 +60,12 @@ func notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 
 // untilSignal returns a context that ends with the first SIGTERM or SIGINT. A second signal makes the process exit.
 func untilSignal() context.Context {
-	ctx, end := context.WithCancelCause(context.Background())
+	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	go func() {
-		first := (<-signals).(syscall.Signal)
-		end(errors.New("received " + unix.SignalName(first)))
+		received := (<-signals).(syscall.Signal)
+		cancel(errors.New("received " + unix.SignalName(received)))
 		<-signals
 		fmt.Fprintln(os.Stderr, "redraft: a second signal: ended at once")
 		os.Exit(1)
@@ -73,7 +73,7 @@ func untilSignal() context.Context {
 	return ctx
 }
 
-// restartWith returns the function for node.Process.Exec. exec is syscall.Exec.
+// restartWith returns the function for node.Process.Exec. Outside tests, exec is syscall.Exec.
 func restartWith(exec func(program string, args, environment []string) error) func(cause error, join string) error {
 	return func(cause error, join string) error {
 		program, err := os.Executable()

@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 )
 
-// load builds another cluster's initial state from this node's snapshot or export, followed by AOF commands, and records a snapshot of it.
+// load builds another cluster's initial state from this node's snapshot or export, followed by AOF commands, and records a snapshot of that
+// state.
 func (n *node) load() {
 	file := n.fileToLoad()
 	m := n.machine.NewSibling(0)

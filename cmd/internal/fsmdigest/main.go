@@ -39,7 +39,7 @@ type options struct {
 	shown   span
 }
 
-// A span is a range of entries, including both ends. Entries are numbered from 1, so the zero value contains none.
+// A span is a range of entries, including both ends. Entries are numbered from 1, so the zero span contains no entry.
 type span struct{ first, last int }
 
 func (s span) contains(entry int) bool { return s.first <= entry && entry <= s.last }
@@ -57,7 +57,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	debug.SetGCPercent(200) // the heap is small, so the default would collect all the time
+	debug.SetGCPercent(200) // the heap is small, so with the default the collector would run all the time
 
 	err := run(o, os.Stdout)
 	if err != nil {

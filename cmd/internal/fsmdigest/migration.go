@@ -18,7 +18,7 @@ type migration struct {
 	stream fsm.ForeignStream
 }
 
-// begin starts to follow the source. The first attempt fails if the cluster has keys.
+// begin starts following the source. The first attempt fails if the cluster has keys.
 func (m *migration) begin() {
 	m.propose(fsm.FollowSource(sourceAddr))
 	m.propose(m.expand("FLUSHALL").item())
@@ -45,7 +45,7 @@ func (m *migration) advance() {
 	case m.oneIn(150):
 		m.propose(source.Stop("the source has gone"))
 	case m.oneIn(50):
-		source.Offset++ // as in a step of an earlier leader
+		source.Offset++ // the wrong position imitates a stale step from an earlier leader
 		m.propose(source.Apply(source.Offset+1, 0, nil))
 	case source.Stage == fsm.SourceLoading && !m.oneIn(10):
 		m.propose(source.Apply(source.Offset+100, 0, [][]byte{m.snapshotItem()}))
@@ -59,10 +59,11 @@ func (m *migration) advance() {
 	}
 }
 
-// newGeneration returns a number that no step has used. It is far above the indexes of entries, which the machine uses itself.
+// newGeneration returns a generation number that no step has used. It is far above the indexes of entries, because the machine itself uses
+// those as generations.
 func (m *migration) newGeneration() uint64 { return 1<<32 + m.unique() }
 
-// snapshotItem returns the item for something in the source's snapshot.
+// snapshotItem returns the item that loads a library, a script or a key from the source's snapshot.
 func (m *migration) snapshotItem() []byte {
 	switch m.IntN(10) {
 	case 0:
@@ -76,17 +77,17 @@ func (m *migration) snapshotItem() []byte {
 }
 
 // applyStream applies the next commands of the source's replication stream.
-func (m *migration) applyStream(at fsm.SourcePosition) {
+func (m *migration) applyStream(position fsm.SourcePosition) {
 	var items [][]byte
 	for range 1 + m.IntN(3) {
 		translated, err := m.machine.Translate(&m.stream, m.foreignCommand())
 		m.record(topicCalls, "translated", translated, err, m.stream.DB, m.stream.InMulti())
 		items = append(items, translated...)
 	}
-	m.propose(at.Apply(at.Offset+100, m.stream.DB, items))
+	m.propose(position.Apply(position.Offset+100, m.stream.DB, items))
 }
 
-// end stops following the source, by a cutover if that is possible.
+// end stops following the source. It first proposes cutovers that must fail, and in half of the calls a cutover that may succeed.
 func (m *migration) end() {
 	offset := m.machine.Source().Offset
 	m.propose(fsm.CutOver("another ID", offset))

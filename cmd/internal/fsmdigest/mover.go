@@ -71,7 +71,8 @@ func (m *mover) begin() {
 	}
 }
 
-// copyKeys sends the next page. When there is none, it gives the slots away if they are frozen, and otherwise sometimes freezes them.
+// copyKeys sends the next page of keys. When no page is left, it gives the slots away if they are frozen, and otherwise sometimes freezes
+// them.
 func (m *mover) copyKeys() {
 	keys, size, largest := m.sender.Pending()
 	page, err := m.sender.Next(m.pageBytes)
@@ -130,7 +131,7 @@ func (m *mover) end() {
 	m.sender = nil
 }
 
-// salvage copies the slots of the last group to group 0, as if the last group had lost its majority. No attempt may follow.
+// salvage copies the slots of the last group to group 0, as if the last group had lost its majority. The mover must not be used afterwards.
 func (m *mover) salvage() {
 	for m.sender != nil {
 		m.advance()
@@ -144,7 +145,7 @@ func (m *mover) salvage() {
 	remains := lost.newMachine()
 	must(remains.Restore(bytes.NewReader(lost.snapshot())))
 	a := fsm.Attempt{From: lost.group, To: 0, Number: ownership.Fenced + 1, Slots: remains.Ownership().Owned}
-	sender, end, err := remains.SendSalvaged(a)
+	sender, totals, err := remains.SendSalvaged(a)
 	must(err)
 	defer sender.Close()
 	m.step(root, fsm.Arrive(a))
@@ -157,8 +158,8 @@ func (m *mover) salvage() {
 		m.step(root, page)
 	}
 	receipt := sender.Receipt()
-	receipt.Keys = end.Keys
-	receipt.Clock = end.Clock
+	receipt.Keys = totals.Keys
+	receipt.Clock = totals.Clock
 	m.step(root, fsm.Take(a, receipt))
 
 	moved := clustermap.Moved{Slots: root.machine.ClusterMap().Group(a.From).Slots, From: a.From, Attempt: a.Number}

@@ -26,7 +26,7 @@ type process struct {
 	machine  *fsm.Machine
 	clients  clients
 	eviction fsm.Eviction
-	held     func() // writes and releases the snapshot or export that is in progress; nil if there is none
+	held     func() // writes and releases the snapshot or export in progress; nil if neither is in progress
 }
 
 func newNode(w *world, group int) *node {
@@ -71,7 +71,8 @@ func (n *node) accepts(item []byte) bool {
 	return err == nil
 }
 
-// propose applies an item if the leader accepts it, and returns the reply without its type and newline.
+// propose applies an item if the leader accepts it, and returns the reply without its type prefix and its newline. It returns "" if the
+// leader rejects the item.
 func (n *node) propose(item []byte) string {
 	if !n.accepts(item) {
 		return ""
@@ -112,14 +113,14 @@ func (n *node) proposeAll(items ...[]byte) {
 	}
 }
 
-// admit returns what the leader proposes for an item of a client. Now and then it pretends to be short of memory or disk space.
+// admit returns what the leader proposes for a client's item. Now and then the leader pretends to be short of memory or disk space.
 func (n *node) admit(item []byte) []byte {
 	m := n.machine
 	if !n.oneIn(25) {
 		return n.limit(item)
 	}
-	disks := n.oneIn(2)
-	admitted := m.AdmitShort(item, disks)
+	disksFull := n.oneIn(2)
+	admitted := m.AdmitShort(item, disksFull)
 	n.record(topicCalls, "shortage", admitted, m.NeedsSpace(item), m.HasFlag(item, command.Write), m.ConcernsAllGroups(item))
 	switch {
 	case admitted != nil && m.NeedsLimit(item):
@@ -131,10 +132,10 @@ func (n *node) admit(item []byte) []byte {
 	case n.oneIn(3):
 		return fsm.RefusalWith("OOM the leader has its reasons")
 	}
-	return fsm.Refusal(disks)
+	return fsm.Refusal(disksFull)
 }
 
-// limit wraps an item in a limit on the growth of the data, if it needs one. Some of the limits are too low.
+// limit wraps an item in a limit on the growth of the data, if the item needs a limit. Some of the limits are too low on purpose.
 func (n *node) limit(item []byte) []byte {
 	m := n.machine
 	if !m.NeedsLimit(item) {
@@ -154,8 +155,8 @@ func (n *node) limit(item []byte) []byte {
 // dataSize returns a little less than the size that the machine compares with a limit. Machine.Used is far too high for so few keys,
 // because it includes the fixed size of the tables.
 func (n *node) dataSize() int64 {
-	use := n.machine.Stats().Memory
-	return use.Data + use.Expires
+	memory := n.machine.Stats().Memory
+	return memory.Data + memory.Expires
 }
 
 // applyEntry applies the next entry, and returns how many of its items have run.
@@ -184,7 +185,8 @@ func (n *node) copySharedState(root *node) {
 	}
 }
 
-// A sink records a reply. Unlike a plain reply.Recorder, it also notices refusals, flushes and durations.
+// A sink records a reply. Unlike a plain reply.Recorder, it also implements the optional methods through which a machine reports a refused
+// slot, a flush, and the duration of a command.
 type sink struct {
 	reply.Recorder
 	node *node
@@ -192,7 +194,8 @@ type sink struct {
 
 func (n *node) newSink() *sink { return &sink{reply.Recorder{Protocol3: n.oneIn(2)}, n} }
 
-// randomSink returns one of the kinds of values that Apply takes for the reply to an item.
+// randomSink returns a random destination for the reply to an item: nil, a plain reply.Recorder, or usually a sink. Apply accepts all
+// three.
 func (n *node) randomSink() any {
 	switch n.IntN(16) {
 	case 0:

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// read runs a few commands without an entry, and then proposes those that turn out to need one.
+// read runs a few commands without a log entry, and then proposes the commands that turn out to need an entry.
 func (n *node) read() {
 	calls := n.randomCalls()
 	answered := n.machine.Read(n.Int64N(50), n.Uint64(), calls)
@@ -58,7 +58,7 @@ func (n *node) newCall(c invocation) fsm.Call {
 	call.ScriptRead = func(spec *command.Spec, args [][]byte, onView bool) {
 		n.record(topicCalls, "script-read", spec.FullName(), args, onView)
 	}
-	// A script that reads has no limit on its steps, so only its client can stop it.
+	// A script that reads has no limit on its steps, so only its client can stop it. Do that after 20 checks, in case the script is endless.
 	checks := 0
 	call.Interrupted = func() bool {
 		checks++
@@ -89,7 +89,7 @@ func (n *node) readString(call fsm.Call) (value []byte, ok bool) {
 	return out.bulk()
 }
 
-// keepPayload dumps a key, so that RESTORE has something to restore.
+// keepPayload runs DUMP on a key, and keeps the payload for later RESTORE commands.
 func (n *node) keepPayload() {
 	c := n.expand("DUMP <generic>")
 	payload, ok := n.readString(fsm.Call{Spec: c.spec, Args: c.args})

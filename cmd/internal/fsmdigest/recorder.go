@@ -17,7 +17,7 @@ type topic int
 const (
 	topicItems     topic = iota // the entries that are applied, whose bytes come from functions of fsm
 	topicReplies                // replies to items, reads and waiting commands
-	topicSnapshots              // snapshots, exports, and what a Loader makes of them
+	topicSnapshots              // snapshots, exports, and the results of loading them with a Loader
 	topicReplicas               // the stream for Redis replicas
 	topicFeed                   // the change feed, and its pages
 	topicMoves                  // the items and the progress of slot moves
@@ -30,10 +30,10 @@ func (t topic) String() string {
 	return [topicCount]string{"items", "replies", "snapshots", "replicas", "feed", "moves", "calls", "order"}[t]
 }
 
-// digests has a digest for each topic, which is 0 if nothing was observed.
+// digests holds a digest for each topic. The digest of a topic without observations is 0.
 type digests [topicCount]uint64
 
-// add extends d by the digests of the next episode.
+// add folds the digests of the next episode into d.
 func (d *digests) add(next digests) {
 	for t, sum := range next {
 		if sum != 0 {
@@ -65,7 +65,7 @@ func newRecorder(entries, shown span, out *bufio.Writer) *recorder {
 	return &recorder{entries: entries, entry: entries.first - 1, shown: shown, out: out}
 }
 
-// nextEntry counts an entry. The few entries that finish an episode after its end share the number of its last entry.
+// nextEntry counts an entry. An episode may apply a few entries more than its span contains. They all get the last number of the span.
 func (r *recorder) nextEntry() { r.entry = min(r.entry+1, r.entries.last) }
 
 // record adds an observation of a group's machine. Values of types that appendValue does not list must be encodable as JSON.

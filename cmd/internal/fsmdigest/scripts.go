@@ -6,7 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// scriptSource returns a random script. Most scripts run the command in their arguments. A few fail, or run into a limit, which is slow.
+// scriptSource returns a random script. Most scripts run the command that is passed as their arguments. Scripts that fail or run into a
+// limit are rare, because reaching a limit is slow.
 func (w *world) scriptSource() string {
 	if w.oneIn(150) {
 		return w.oneOf(
@@ -33,7 +34,8 @@ func (w *world) scriptSource() string {
 	)
 }
 
-// library returns the source of a library with the functions NAME_write and NAME_read. Both run the command in their arguments.
+// library returns the source of a library with the functions NAME_write and NAME_read. Both run the command that is passed as their
+// arguments.
 func library(name string) string {
 	const source = `#!lua name=%[1]s
 local calls = 0
@@ -43,7 +45,8 @@ redis.register_function{function_name = '%[1]s_read', flags = {'no-writes'}, des
 	return fmt.Sprintf(source, name)
 }
 
-// script returns a call of a script or a function that runs the given command, or sometimes one that only scripts treat specially.
+// script returns a call of a script or a function that runs the command inner. Sometimes it replaces inner with a command from
+// specialInScript.
 func (w *world) script(inner invocation, readOnly bool) invocation {
 	suffix := ""
 	if readOnly {
@@ -71,7 +74,8 @@ func (w *world) script(inner invocation, readOnly bool) invocation {
 	return c
 }
 
-// specialInScript returns a command of the server, or a command that a script may be unable to call.
+// specialInScript returns a command that is a special case in a script: the server normally handles it, or a script may be unable to call
+// it.
 func (w *world) specialInScript() [][]byte {
 	if w.oneIn(150) {
 		return w.words(w.oneOf("FLUSHDB|FLUSHALL", "SWAPDB 0 1", "FT.DROPINDEX <index>"))

@@ -64,7 +64,7 @@ func parameterTemplates() []string {
 	}
 }
 
-// configure raises the feature level, and chooses values for the parameters. The machine rejects those that the level does not have.
+// configure raises the feature level, and chooses values for the parameters. The machine rejects parameters that the level does not have.
 func configure(n *node, level uint64) {
 	if level > 0 {
 		n.propose(fsm.SetLevel(level))
@@ -84,7 +84,8 @@ func configure(n *node, level uint64) {
 	n.propose(fsm.StartReplication())
 }
 
-// changeParameter sets a random parameter. The first few of the list have the most effect on the machine, so they change most often.
+// changeParameter sets a random parameter. The first few parameters in the list have the most effect on the machine, so they change most
+// often.
 func changeParameter(n *node) {
 	templates := parameterTemplates()
 	if n.oneIn(2) {

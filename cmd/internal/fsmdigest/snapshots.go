@@ -74,7 +74,7 @@ func (n *node) snapshotOf(m *fsm.Machine) []byte {
 	return n.writeFile("snapshot", write)
 }
 
-// restore replaces the state from a snapshot, in one of the ways in which that can happen to a node.
+// restore replaces the state with a snapshot. It chooses at random among the situations in which a node does that, such as a restart.
 func (n *node) restore() {
 	file := n.snapshot()
 	switch n.IntN(8) {
@@ -101,7 +101,7 @@ func (n *node) restore() {
 // missEntries applies some entries to a copy of the machine, and returns a snapshot of that copy. The node's own machine then has to catch
 // up like a follower that has fallen behind.
 func (n *node) missEntries(file []byte) []byte {
-	own := n.machine
+	original := n.machine
 	n.machine = n.newMachine()
 	must(n.machine.Restore(bytes.NewReader(file)))
 	for range 1 + n.IntN(20) {
@@ -109,7 +109,7 @@ func (n *node) missEntries(file []byte) []byte {
 		n.write()
 	}
 	file = n.snapshotOf(n.machine)
-	n.machine = own
+	n.machine = original
 	return file
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// writeTemplates returns writes that random arguments would rarely produce. Most of them create something for other commands to find.
+// writeTemplates returns writes that random arguments would rarely produce. Most of them create data for other commands to find.
 func writeTemplates() []string {
 	return []string{
 		"SET <string> <text>",
@@ -122,7 +122,7 @@ func (w *world) appendLongElements(args [][]byte) [][]byte {
 	return args
 }
 
-// appendPairs appends pairs of a number and a member. There are usually few, and sometimes more than a compact encoding holds.
+// appendPairs appends pairs of a number and a member. It usually appends a few pairs, and sometimes more than a compact encoding can hold.
 func (w *world) appendPairs(args [][]byte) [][]byte {
 	pairs := 1 + w.IntN(4)
 	if w.oneIn(30) {

@@ -6,17 +6,18 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// retries holds the recent RAFT ONCE writes. It belongs to the episode, because a retry may go to another group after a move.
+// retries holds the recent RAFT ONCE writes. It belongs to the episode rather than to a node, because a retry may go to another group after
+// a move.
 type retries struct{ recent []tokenWrite }
 
 // A tokenWrite is a write of RAFT ONCE.
 type tokenWrite struct {
-	tag   string // of its keys
+	tag   string // the hash tag of its keys
 	token fsm.Token
 	item  []byte
 }
 
-// newToken returns a token for a command. The names of tokens repeat, so some are in use for another command.
+// newToken returns a token for a command. Token names repeat, so the name may already be in use for another command.
 func (n *node) newToken(c invocation) fsm.Token {
 	name := n.randomUser()
 	var identity uint64

@@ -8,9 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// This file has what leaders and operators do between the commands of clients.
+// This file contains the work that leaders and operators do between client commands.
 
-// serveReplicas switches the replication stream on, or keeps it alive. It goes off by itself when repl-backlog-ttl is short.
+// serveReplicas switches the replication stream on, or keeps it alive. The stream switches itself off when repl-backlog-ttl is short.
 func serveReplicas(n *node) {
 	if n.oneIn(2) {
 		n.propose(fsm.StartReplication())
@@ -61,7 +61,7 @@ func flush(n *node) {
 	}
 }
 
-// maintain does one of the small things that need no activity of their own.
+// maintain runs one of several minor tasks that are not listed as separate activities of an episode.
 func maintain(n *node) {
 	m := n.machine
 	n.doOneOf([]activity{
@@ -108,7 +108,7 @@ func passOn(n *node) {
 	n.propose(fsm.PassOn(p))
 }
 
-// beginTerm imitates an election. The first entry of the new term may be one without items.
+// beginTerm imitates an election. The first entry of the new term may have no items.
 func beginTerm(n *node) {
 	n.term++
 	if n.oneIn(2) {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// upload proposes the next item of the upload in progress, or prepares a new upload. Some parts get lost, and some come twice.
+// upload proposes the next item of the upload in progress, or prepares a new upload. Some parts get lost, and some are proposed twice.
 func (n *node) upload() {
 	if len(n.parts) == 0 {
 		n.prepareUpload()
@@ -46,8 +46,8 @@ func (n *node) prepareUpload() {
 	}
 
 	if n.oneIn(2) {
-		parts, last := fsm.Split(id, whole.Encode(), 1024<<n.IntN(3))
-		n.parts = append(slices.Collect(parts), last)
+		parts, finalItem := fsm.Split(id, whole.Encode(), 1024<<n.IntN(3))
+		n.parts = append(slices.Collect(parts), finalItem)
 	} else {
 		u := m.NewUpload(id, whole)
 		n.parts = slices.Collect(u.Parts)
@@ -75,7 +75,8 @@ func (n *node) proposeInParts(whole []byte) (answer string) {
 	return answer
 }
 
-// overfillUploads begins uploads that exceed max-upload-bytes together, or by themselves. They are left to expire.
+// overfillUploads begins two uploads that together exceed max-upload-bytes, and a third that exceeds it on its own. They are left to
+// expire.
 func (n *node) overfillUploads() {
 	setParameter(n, "max-upload-bytes 1mb")
 	for _, size := range []int{600_000, 600_000, 1_100_000} {

@@ -27,7 +27,8 @@ func (w *world) unique() uint64 {
 	return w.serial
 }
 
-// passTime advances the clock. Rare jumps let tokens, uploads and absent nodes time out, and rare steps back imitate a new leader.
+// passTime advances the clock. Rare jumps let tokens, uploads and absent nodes time out, and rare steps backwards imitate the clock of a
+// new leader.
 func (w *world) passTime() {
 	switch {
 	case w.oneIn(2500):
@@ -39,7 +40,7 @@ func (w *world) passTime() {
 	}
 }
 
-// randomTag returns one of the hash tags. All keys have one, so the data is in a few slots.
+// randomTag returns one of the hash tags. Every key has a hash tag, so the data occupies only a few slots.
 func (w *world) randomTag() string { return w.oneOf("a", "b", "c") }
 
 // randomUser returns the name of a user, who may not exist.
@@ -53,7 +54,7 @@ func (w *world) randomUser() string {
 // slotOf returns the slot of the keys with a hash tag.
 func slotOf(tag string) int { return int(command.Slot([]byte(tag))) }
 
-// slotsOf returns slotOf as a set.
+// slotsOf returns the set that contains only slotOf(tag).
 func slotsOf(tag string) slots.Set { return slots.Range(slotOf(tag), slotOf(tag)) }
 
 // remember appends v to a list of recent values, and drops the oldest if the list is full.

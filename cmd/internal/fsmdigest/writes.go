@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// write applies an entry with a few independent items of clients.
+// write applies an entry with a few independent client items.
 func (n *node) write() {
 	count := 1
 	if n.oneIn(4) {
@@ -38,7 +38,7 @@ func (n *node) commandOrScript(c invocation) ([]byte, invocation) {
 	return fsm.ForScript(n.randomUser(), n.header(c).Append(nil, c.args)), c
 }
 
-// transaction returns the item of an EXEC, and its first command. watched comes from Vouch, or is nil.
+// transaction returns the item of an EXEC, and its first command. watched is the result of Machine.Vouch, or nil.
 func (n *node) transaction(watched []byte) ([]byte, invocation) {
 	item, first := n.commandOrScript(n.commands.readOrWrite())
 	items := [][]byte{item}
@@ -78,7 +78,8 @@ func (n *node) author() *logitem.Origin {
 	return &logitem.Origin{Node: n.oneOf(thisNode, otherNode), Incarnation: 1, Session: n.Uint64N(3)}
 }
 
-// writePipeline applies the pipeline of one client, in which reads travel with the writes.
+// writePipeline applies the pipeline of one client, in which reads are proposed together with the writes around them
+// (logitem.Header.Travels).
 func (n *node) writePipeline() {
 	if !n.machine.HasLevel(fsm.LevelPipelines) {
 		return

@@ -1,6 +1,6 @@
 // Command gotest runs go test with its arguments, and prints a line for each package as soon as its tests finish. go test itself reports
-// packages in the order in which it starts them, so a slow one hides the progress of all others. gotest prints the output of failed tests
-// only.
+// packages in the order in which it starts them, so a slow package hides the progress of all others. gotest prints the output of failed
+// tests only.
 package main
 
 import (
@@ -33,7 +33,7 @@ func run(args []string) error {
 		return err
 	}
 	err = report(os.Stdout, events)
-	_ = events.Close() // after an error, go test must not wait for a reader
+	_ = events.Close() // if report has stopped early, go test must not block on a full pipe
 	return errors.Join(err, cmd.Wait())
 }
 
@@ -41,9 +41,9 @@ func run(args []string) error {
 type event struct{ Action, Package, Test, Output string }
 
 // report turns the lines of go test -json into text.
-func report(out io.Writer, in io.Reader) error {
+func report(out io.Writer, events io.Reader) error {
 	pending := output{}
-	lines := bufio.NewScanner(in)
+	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
 		var e event

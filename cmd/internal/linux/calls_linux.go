@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MountTmpfs mounts a file system in memory. options are those of mount.
+// MountTmpfs mounts an in-memory file system at dir. options has the syntax of mount -o.
 func MountTmpfs(source, dir, options string) error {
 	return unix.Mount(source, dir, "tmpfs", 0, options)
 }
@@ -26,5 +26,5 @@ func EnterNetwork(namespace *os.File) error {
 // ThreadID returns the ID of the calling thread.
 func ThreadID() int { return unix.Gettid() }
 
-// DieWithThread makes the system kill a new process when the thread that started it exits.
+// DieWithThread sets attr so that the kernel kills the new process when the thread that started it exits.
 func DieWithThread(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }

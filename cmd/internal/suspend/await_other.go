@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// await asks ps for the state of the process. Without waitid, a wait would take the exit status away from its owner.
+// await asks ps for the state of the process. Without waitid, waiting for the process would consume the exit status that its owner needs.
 func await(pid int) {
 	for ; ; time.Sleep(time.Millisecond) {
 		state, err := exec.Command("ps", "-o", "state=", "-p", strconv.Itoa(pid)).Output()

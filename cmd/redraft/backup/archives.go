@@ -18,11 +18,12 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// groupDirPrefix, followed by the group's number, is the directory of a data group's archive. It lies inside the archive of group 0.
+// groupDirPrefix, followed by the group's number, names the directory of a data group's archive. That directory is inside the archive of
+// group 0.
 const groupDirPrefix = "group-"
 
-// logName returns the name that the files of a group carry in place of the cluster's id. Older versions therefore see a data group as
-// another cluster.
+// logName returns the name that identifies a group in its files: the cluster's id for group 0, and ID/GROUP for a data group. The files
+// store this name in place of the cluster's id. Older versions therefore see a data group as another cluster.
 func logName(cluster string, group int) string {
 	if group == 0 {
 		return cluster
@@ -40,7 +41,8 @@ func parseLogName(name string) (cluster string, group int) {
 	return cluster, group
 }
 
-// groupArchive keeps the archive of one group: its entries, its base backups, and its reach file. It implements cluster.GroupArchive.
+// groupArchive keeps the archive of one group: its entries, its base backups, and its reach file (see reach). It implements
+// cluster.GroupArchive.
 type groupArchive struct {
 	service *Service
 	group   int
@@ -71,7 +73,8 @@ func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *gr
 	return a
 }
 
-// OpenArchive begins to archive a group. It is for cluster.Options.OpenArchive, and needs Options.ArchiveDir and Start.
+// OpenArchive starts archiving a group. It is meant for cluster.Options.OpenArchive. Options.ArchiveDir must be set, and Start must have
+// been called.
 func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchive {
 	a := newGroupArchive(s, s.archiveDir(), group, applied)
 	s.mu.Lock()
@@ -93,9 +96,10 @@ func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchi
 	return a
 }
 
-// run works until ctx ends, and then archives the last entries.
+// run keeps the archive up to date until a.ctx ends, and then archives the remaining entries.
 func (a *groupArchive) run() {
-	// A new member of a data group often starts from a snapshot, which does not count as a gap in its archive.
+	// A new member of a data group often starts from a snapshot. Wait until it has applied something, so that the entries before that
+	// snapshot do not count as a gap in its archive.
 	for a.group != 0 && a.isEmpty() {
 		if !awaitCheck(a.ctx) && a.isEmpty() {
 			return
@@ -145,19 +149,19 @@ func (a *groupArchive) openBase(ctx context.Context) (io.ReadCloser, int64, erro
 
 // maintain writes a base backup if the archive needs one, and prunes the archive. A base backup is needed if there is none yet, if the
 // newest one is old, or if the archive has a gap after it. Base backups of other nodes in the same directory count too.
-func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
+func (a *groupArchive) maintain(now time.Time, status archive.Status) {
 	r := &a.bases
-	_, last := a.applied.Range()
+	_, lastApplied := a.applied.Range()
 	if _, err := os.Stat(r.newest.Path); errors.Is(err, fs.ErrNotExist) { // the disk may have been emptied or replaced
 		r.newest = seriesFile{}
 	}
 	needsBase := func() bool {
-		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
+		unconnected := r.newest.Path == "" || r.newest.Index+1 < status.First
 		old := now.Sub(r.newest.began) >= baseInterval
-		hasNewEntries := entries.First != 0 && last > r.newest.Index
+		hasNewEntries := status.First != 0 && lastApplied > r.newest.Index
 		return hasNewEntries && (unconnected || old)
 	}
-	neverWritten := entries == (archive.Status{}) // not if the Writer has failed: it may need the space that pruning frees
+	neverWritten := status == (archive.Status{}) // false if the Writer has failed, because it may need the space that pruning frees
 	if neverWritten || !needsBase() && now.Before(r.pruneAt) {
 		return
 	}
@@ -195,7 +199,7 @@ func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
 		}
 		precedesBase := func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }
 		if i == 0 && !slices.ContainsFunc(files, precedesBase) {
-			return nil // nothing precedes it, so it need not be read
+			return nil // no file precedes this base, so there is nothing to delete, and no need to verify it
 		}
 		if err := verify(base.Path); err != nil {
 			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)
@@ -213,10 +217,11 @@ func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
 	return nil
 }
 
-// pruneFormerGroups deletes the archives of data groups in dir to which no node has written within Options.KeepArchive.
+// pruneFormerGroups deletes the archive of each data group in dir that this node is not archiving, unless some node has written to that
+// archive within Options.KeepArchive.
 func (s *Service) pruneFormerGroups(now time.Time, dir string) {
 	keep := s.options.KeepArchive()
-	groups, _ := os.ReadDir(dir) // the archive of group 0 reports errors
+	groups, _ := os.ReadDir(dir) // ignore the error: the archive of group 0 uses dir too, and reports it
 	for _, g := range groups {
 		number, isGroup := strings.CutPrefix(g.Name(), groupDirPrefix)
 		if group, err := strconv.Atoi(number); keep == 0 || !isGroup || err != nil || s.archive(group) != nil {

@@ -30,7 +30,7 @@ type groupFiles struct {
 }
 
 // Find looks for backups and archives. Each path is a backup, or a directory that is searched recursively. If the files come from several
-// clusters, id has to name one; otherwise it may be empty.
+// clusters, id must name one of those clusters; otherwise it may be empty.
 func Find(paths []string, id string) (*Catalog, error) { return new(finder).find(paths, id) }
 
 // FindWithNodes is like Find, but also uses the data directories of nodes, which may be running.
@@ -81,7 +81,7 @@ func (f *finder) walk(path string) error {
 	})
 }
 
-// isSetAside reports whether a directory has stores that a node no longer uses, such as group-0.damaged-TIME.
+// isSetAside reports whether a directory name, such as group-0.damaged-TIME, marks stores that a node has set aside and no longer uses.
 func isSetAside(name string) bool {
 	stores, _, marked := strings.Cut(name, ".")
 	return marked && (stores == "raft" || strings.HasPrefix(stores, groupDirPrefix))
@@ -133,7 +133,7 @@ func (f *finder) addEntries(file archive.File) error {
 		if c, dir := f.filesOf(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
 			c.dirs = append(c.dirs, dir)
 		}
-	} else if file.Last != 0 { // a partial file may be empty or renamed; the archive's Reader reports its damage
+	} else if file.Last != 0 { // skip a partial file: it may be empty or renamed, and the archive's Reader reports any damage
 		f.noteDamage(err)
 	}
 	return nil
@@ -164,7 +164,7 @@ func (f *finder) noteDamage(err error) {
 	}
 }
 
-// add records a file. If the user named it explicitly, it has to be a backup.
+// add records a file. named is true if the user gave the file's own path, in which case the file must be a backup.
 func (f *finder) add(path string, named bool) error {
 	file, isEntries := archive.ParseName(path)
 	switch {
@@ -206,7 +206,7 @@ func (f *finder) addBackup(path string, named bool) error {
 // Damaged returns the errors of the files that were left out. A Rebuild reports them itself, through Warn.
 func (c *Catalog) Damaged() []error { return c.damaged }
 
-// describe returns the id, with details that help to distinguish the cluster from others.
+// describe returns the cluster's id, with details that help to distinguish the cluster from others.
 func (c *Catalog) describe() string {
 	bases := c.groups[0].bases
 	if nodes := c.groups[0].histories; len(nodes) > 0 {

@@ -31,8 +31,8 @@ var errForeignDump = errors.New("this node has not written the file")
 
 // Dump keeps dump.rdb in the data directory as a hard link to the newest snapshot, so the file costs no space and no time.
 //
-// It only replaces a file that it has put there itself. Any other file, even one that redraft has written, may be the only copy of
-// somebody's data. It recognizes its own file by a fingerprint, which it records before the file gets its name:
+// A Dump only replaces a file that it has put there itself. Any other file, even one that redraft has written, may be the only copy of
+// somebody's data. The Dump recognizes its own file by a fingerprint, which it records before the file gets its name:
 //
 //  1. It records the fingerprints of the current file and the new one. After a crash, either is recognized.
 //  2. It links the snapshot under a temporary name, and renames the link.
@@ -65,12 +65,12 @@ func (d *Dump) State() string { return *d.state.Load() }
 
 // IsOwn reports whether the file exists, and was written by a node with this data directory.
 func (d *Dump) IsOwn() bool {
-	present, _ := d.ownFingerprint() // it is empty after an error
-	return present != ""
+	current, _ := d.ownFingerprint() // after an error, the fingerprint is empty, so the file does not count as ours
+	return current != ""
 }
 
-// Update makes the snapshot at path the dump.rdb. It logs a problem only when it first occurs. If the snapshot has only some slots, it
-// calls Withdraw instead.
+// Update makes dump.rdb a link to the file at the path snapshot. It logs a problem only when it first occurs. If the snapshot has only some
+// slots, it calls Withdraw instead.
 func (d *Dump) Update(snapshot string) {
 	switch {
 	case d.path == "":
@@ -81,13 +81,14 @@ func (d *Dump) Update(snapshot string) {
 	}
 }
 
-// Withdraw removes the node's dump.rdb because the cluster is sharded. A script would mistake the file for a current copy of all keys.
+// Withdraw removes the node's dump.rdb because the cluster is sharded. Otherwise a backup script would mistake the file for a current copy
+// of all keys.
 func (d *Dump) Withdraw() {
 	if state := d.State(); state == dumpOff || state == dumpSpread {
 		return
 	}
 	d.change(dumpSpread, func() error {
-		if present, err := d.ownFingerprint(); present == "" {
+		if current, err := d.ownFingerprint(); current == "" {
 			return err
 		}
 		return d.Disk.Remove(d.path)
@@ -120,20 +121,21 @@ func (d *Dump) change(state string, do func() error) {
 }
 
 func (d *Dump) update(snapshot string) error {
-	present, err := d.ownFingerprint()
+	current, err := d.ownFingerprint()
 	if err != nil {
 		return err
 	}
-	err = d.replace(present, snapshot)
-	if err != nil && present != "" {
-		// A script would mistake the old file for the new one. The file would also keep the space of a removed snapshot in use.
+	err = d.replace(current, snapshot)
+	if err != nil && current != "" {
+		// Remove the old file, because a backup script would mistake it for the new one. It would also keep the space of a removed snapshot in
+		// use.
 		err = errors.Join(err, d.Disk.Remove(d.path))
 	}
 	return err
 }
 
-// ownFingerprint returns the fingerprint of the current file, or "" if there is none. It returns errForeignDump if the fingerprint is not
-// recorded.
+// ownFingerprint returns the fingerprint of the current file, or "" if the file does not exist. It returns errForeignDump if the
+// fingerprint is not recorded.
 func (d *Dump) ownFingerprint() (string, error) {
 	info, err := os.Lstat(d.path)
 	switch {
@@ -160,13 +162,14 @@ func (d *Dump) ownFingerprint() (string, error) {
 
 func (d *Dump) recordPath() string { return filepath.Join(filepath.Dir(d.path), dumpRecord) }
 
-// replace replaces the file with a link to snapshot, in the three steps that Dump describes. present is the current file's fingerprint.
-func (d *Dump) replace(present, snapshot string) error {
-	next, err := fingerprint(snapshot)
+// replace replaces the file with a link to snapshot, in the three steps that Dump describes. oldFingerprint belongs to the current file,
+// and is empty if that file does not exist.
+func (d *Dump) replace(oldFingerprint, snapshot string) error {
+	newFingerprint, err := fingerprint(snapshot)
 	if err != nil {
 		return err
 	}
-	if err := d.Disk.WriteFile(d.recordPath(), []byte(present+"\n"+next+"\n")); err != nil {
+	if err := d.Disk.WriteFile(d.recordPath(), []byte(oldFingerprint+"\n"+newFingerprint+"\n")); err != nil {
 		return err
 	}
 	temporary := d.recordPath() + ".link"
@@ -184,7 +187,7 @@ func (d *Dump) replace(present, snapshot string) error {
 	if err := d.Disk.Sync(filepath.Dir(d.path)); err != nil {
 		return err
 	}
-	_ = d.Disk.WriteFile(d.recordPath(), []byte(next+"\n")) // the record from step 1 lists the new file too
+	_ = d.Disk.WriteFile(d.recordPath(), []byte(newFingerprint+"\n")) // an error is harmless: the record from step 1 lists the new file too
 	return nil
 }
 

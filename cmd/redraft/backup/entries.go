@@ -21,14 +21,14 @@ type groupReader struct {
 	bases     []Info // from the archive and the histories, newest first
 
 	archive     *archive.Reader // nil until it is needed
-	archiveNext uint64          // the entry that it reads next
+	archiveNext uint64          // the index of the entry that archive returns next
 }
 
-// openHistory is a History whose log is opened when it is needed.
+// openHistory is a cluster.History, that is, a node's directory with snapshots and a log. The log is opened when it is first needed.
 type openHistory struct {
 	cluster.History
 	log *cluster.HistoryLog
-	err error // why it is no longer used
+	err error // the error from opening or reading the log; once it is set, the log is not read again
 }
 
 // isStores reports whether h consists of the live stores of a group, as opposed to the files kept to undo flushes.
@@ -40,7 +40,7 @@ func (h *openHistory) open() {
 	}
 }
 
-// read returns an entry. ok is false if h does not have it, or if h.err is set.
+// read returns an entry. ok is false if h does not have the entry, or if h.err is set.
 func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
 	if index < h.First || index > h.Last {
 		return e, false
@@ -59,10 +59,10 @@ func newGroupReader(files *groupFiles, warn func(error)) *groupReader {
 	for _, found := range files.histories {
 		h := &openHistory{History: found}
 		if h.isStores() {
-			if now, err := cluster.ReadHistory(h.Dir); err == nil && now.Cluster == h.Cluster {
-				h.History = now
+			if reread, err := cluster.ReadHistory(h.Dir); err == nil && reread.Cluster == h.Cluster {
+				h.History = reread
 			}
-			h.open() // now, because the node may truncate its log while a snapshot is loaded
+			h.open() // open it right away, because the node may truncate its log while we load a snapshot
 		}
 		r.histories = append(r.histories, h)
 		r.addSnapshots(h.History)
@@ -113,7 +113,7 @@ func (r *groupReader) whyMissing(index uint64) error {
 		case index < h.First:
 			err = fmt.Errorf("the log no longer has entry %d", index)
 		case index <= h.Last:
-			return fmt.Errorf("entry %d in %s: %v", index, h.Dir, h.err) // without %w, so that it does not look like the end
+			return fmt.Errorf("entry %d in %s: %v", index, h.Dir, h.err) // no %w, so that callers cannot mistake it for io.EOF
 		}
 	}
 	return err
@@ -131,24 +131,23 @@ func (r *groupReader) seekArchive(index uint64) (err error) {
 	return err
 }
 
-// skipped returns the names of the entries that the group has skipped. first is the entry that will be read next.
-func (r *groupReader) skipped(first uint64) ([]string, error) {
-	if err := r.seekArchive(first); err != nil {
+// skipped returns the names of the entries that the group has skipped. nextIndex is the index of the entry that will be read next.
+func (r *groupReader) skipped(nextIndex uint64) ([]string, error) {
+	if err := r.seekArchive(nextIndex); err != nil {
 		return nil, err
 	}
 	names := r.archive.Skipped()
-	if len(r.histories) > 0 { // the history that reaches furthest agrees with the majority
+	if len(r.histories) > 0 { // use the history that reaches furthest, because it agrees with the majority
 		names = append(names, slices.MaxFunc(r.histories, func(a, b *openHistory) int { return cmp.Compare(a.Last, b.Last) }).Skipped...)
 	}
 	return names, nil
 }
 
-// reach returns a time, in ms since the epoch, up to which the group had no entries after index last. It returns 0 if no such time is
-// known.
-func (r *groupReader) reach(last uint64) (timestamp int64) {
-	for _, known := range r.files.reaches {
-		if known.Index <= last {
-			timestamp = max(timestamp, known.Time)
+// reach returns a time, in ms since the epoch, up to which the group had no entries after lastIndex. It returns 0 if no such time is known.
+func (r *groupReader) reach(lastIndex uint64) (timestamp int64) {
+	for _, recorded := range r.files.reaches {
+		if recorded.Index <= lastIndex {
+			timestamp = max(timestamp, recorded.Time)
 		}
 	}
 	for _, h := range r.histories {

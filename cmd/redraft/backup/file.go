@@ -55,7 +55,7 @@ var errNoBackup = errors.New("it is not a backup that redraft has written")
 // Info describes a backup.
 type Info struct {
 	Path    string
-	Cluster string    // the id of the cluster
+	Cluster string    // the id of the cluster; for a base backup of a data group, followed by /GROUP
 	Index   uint64    // the index of the last entry that it includes
 	Time    time.Time // the timestamp of that entry
 	Size    int64     // in bytes
@@ -66,10 +66,11 @@ type Info struct {
 	exported bool // written by State.Export, so it may be incomplete
 }
 
-// ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error for all other files.
+// ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error if the file is not a backup.
 func ReadInfo(path string) (Info, error) { return readInfo(path, "") }
 
-// readInfo is like ReadInfo. Given the id of a cluster, it also accepts a snapshot, which does not name its cluster.
+// readInfo is like ReadInfo. If cluster is not empty, it also accepts a plain snapshot, which does not name its cluster, and uses cluster
+// as the name.
 func readInfo(path, cluster string) (Info, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -103,14 +104,14 @@ func readInfo(path, cluster string) (Info, error) {
 // labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.
 type labeled struct {
 	snap io.ReadCloser
-	body io.Reader     // all but the checksum
+	body io.Reader     // the whole backup except its checksum
 	left int64         // unread bytes of body
 	sum  uint64        // the checksum of what has been read from body
 	end  *bytes.Reader // the new checksum; nil until body has been read
 }
 
-// label turns a snapshot of size bytes into a backup of a cluster, and returns its size. snap has to return an error instead
-// of its last bytes if it is damaged. Closing the result closes snap.
+// label turns a snapshot of size bytes into a backup of a cluster, and returns the backup and its size. If the snapshot is damaged, snap
+// must return an error instead of its last bytes. Closing the result closes snap.
 func label(snap io.ReadCloser, size int64, cluster string) (io.ReadCloser, int64) {
 	field := append([]byte{byte(snapshot.OpAux), byte(len(auxCluster))}, auxCluster...)
 	field = append(append(field, byte(len(cluster))), cluster...) // a length below 64 takes one byte
@@ -160,14 +161,15 @@ func CheckTarget(path string) error {
 	return fmt.Errorf("%s exists, and %w: choose another name, or move it away", path, errNoBackup)
 }
 
-// Write writes a backup to path, with mode 0600. The file gets that name only when it is on disk, and has been read back and
-// checked. It may replace another backup, but no other file. After an error nothing has changed.
-func Write(path string, from io.Reader) (Info, error) {
+// Write writes a backup to path, with mode 0600. The file gets that name only when it is on disk, and has been read back and checked. It
+// may replace another backup, but no other file. After an error nothing has changed, unless only the final sync of the directory has
+// failed.
+func Write(path string, src io.Reader) (Info, error) {
 	temporary, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return Info{}, err
 	}
-	return writeVia(fileutil.Disk{}, temporary, from, func(Info) string { return path })
+	return writeVia(fileutil.Disk{}, temporary, src, func(Info) string { return path })
 }
 
 // temporaryFile is a new file that is open for writing.
@@ -177,14 +179,15 @@ type temporaryFile interface {
 	Sync() error
 }
 
-// writeVia is like Write, but uses the caller's temporary file, which it closes, and renames or removes. name returns the final path.
-func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name func(Info) string) (info Info, err error) {
+// writeVia is like Write, but uses the caller's temporary file. It closes that file, and then renames or removes it. name returns the final
+// path.
+func writeVia(disk fileutil.Disk, temporary temporaryFile, src io.Reader, name func(Info) string) (info Info, err error) {
 	defer func() {
 		if err != nil {
-			_ = disk.Remove(temporary.Name()) // the first error is the cause
+			_ = disk.Remove(temporary.Name()) // report the original error, not a failure to clean up
 		}
 	}()
-	_, err = io.Copy(temporary, from)
+	_, err = io.Copy(temporary, src)
 	if err == nil {
 		err = temporary.Sync()
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxStepGap is the longest time between two steps of one flush. It allows for an election, and for a move of slots.
+	// maxStepGap is the longest time between two steps of one flush. It leaves time for an election, and for a slot move.
 	maxStepGap = 30 * time.Second
 	// maxConcurrent is how many flushes may run at the same time, and still be told apart.
 	maxConcurrent = 8
@@ -30,7 +30,7 @@ type Flush struct {
 	slots slots.Set // the slots of all steps
 }
 
-// A flushStep is an entry of a Flush. In a sharded cluster each group has one, or several while slots move.
+// A flushStep is one of the log entries that make up a Flush. In a sharded cluster, each group has one step, or several while slots move.
 type flushStep struct {
 	group int
 	cluster.KeptFlush
@@ -39,7 +39,7 @@ type flushStep struct {
 
 func (s *flushStep) isInRoot() bool { return s.group == 0 }
 
-// Flushes returns the flushes that have affected keys, or may have done so in other groups. The oldest comes first.
+// Flushes returns the flushes that have affected keys, or may have affected keys in groups whose files are missing. The oldest comes first.
 func (c *Catalog) Flushes() (all []*Flush) {
 	for _, s := range c.flushSteps() {
 		recent := all[max(0, len(all)-maxConcurrent):]
@@ -76,12 +76,13 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 // continues reports whether s is another step of the earlier flush f. The logs do not record that. But a flush empties each slot exactly
 // once, so a step that empties a slot again belongs to another flush.
 func (s *flushStep) continues(f *Flush) bool {
-	last := f.steps[len(f.steps)-1]
-	if !s.Part || !last.Part || s.Time-last.Time > maxStepGap.Milliseconds() || !s.Slots.Intersect(f.slots).IsEmpty() {
+	previous := f.steps[len(f.steps)-1]
+	if !s.Part || !previous.Part || s.Time-previous.Time > maxStepGap.Milliseconds() || !s.Slots.Intersect(f.slots).IsEmpty() {
 		return false
 	}
 	if s.isInRoot() && slices.ContainsFunc(f.steps, (*flushStep).isInRoot) {
-		return s.Command != fsm.CommandFlushAll // only the first step in group 0 empties the other databases
+		// Only the first step in group 0 empties the other databases, so a second FLUSHALL there belongs to another flush.
+		return s.Command != fsm.CommandFlushAll
 	}
 	return s.Command == f.Command
 }
@@ -121,8 +122,8 @@ func (f *Flush) mayBeMistakenFor(other *Flush) bool {
 	return other != f && other.Keys > 0 && (isClose || isEarlierAndLarger)
 }
 
-// beforeFlush is a Machine that leaves out a flush, and the rest of its entry. The writes before it in the same entry were acknowledged
-// too, and must not be lost.
+// beforeFlush is a Machine that skips a flush, and the items after it in the same entry. The writes before the flush in that entry were
+// acknowledged too, and must not be lost.
 type beforeFlush struct {
 	cluster.Machine
 	flush *cluster.KeptFlush

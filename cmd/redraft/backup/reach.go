@@ -26,7 +26,8 @@ type confirmer interface {
 }
 
 // noteReach writes the reach file if the cluster is sharded and the archive has all entries. A busy group needs no such file, because its
-// next entry proves the same. Errors are ignored: they only mean that the archive is not proven complete up to now.
+// next entry proves just as well that no earlier entry is missing. Errors are ignored: they only mean that the archive is not proven
+// complete up to now.
 func (a *groupArchive) noteReach() {
 	log, ok := a.applied.(confirmer)
 	if !ok || !a.service.options.Map().IsSpread() {
@@ -35,7 +36,7 @@ func (a *groupArchive) noteReach() {
 	ctx, cancel := context.WithTimeout(a.ctx, checkInterval)
 	defer cancel()
 	if index, now, err := log.Confirm(ctx); err == nil && index <= a.Archived() {
-		raw, _ := json.Marshal(reach{a.bases.cluster, index, now}) // it has only numbers and strings
+		raw, _ := json.Marshal(reach{a.bases.cluster, index, now}) // cannot fail: a reach has only numbers and strings
 		_ = a.service.options.Disk.WriteFile(filepath.Join(a.bases.dir, a.bases.node+reachSuffix), append(raw, '\n'))
 	}
 }

@@ -38,7 +38,7 @@ type Rebuild struct {
 	Catalog *Catalog
 	// NewMachine returns an empty machine for a group.
 	NewMachine func(group int) *fsm.Machine
-	// Dir is an empty directory for a snapshot of each group. The caller removes it when the State is written.
+	// Dir is an empty directory for a snapshot of each group. The caller removes it after the State has been written.
 	Dir string
 	// Skip names entries that are left out, as cluster.Options.SkipEntries does.
 	Skip []string
@@ -53,11 +53,12 @@ type groupState struct {
 	Result
 	path      string
 	ownership *fsm.Ownership
-	slots     slots.Set  // the slots that may be taken from it
-	handovers []handover // since the base, the oldest first
+	slots     slots.Set  // the slots that this state may contribute to the result
+	handovers []handover // the handovers since the base backup, the oldest first
 }
 
-// A handover is an attempt whose slots a group has given away. The group still had their keys after the entry at index.
+// A handover is an attempt to move slots, in which the source group has given the slots away. The group still had their keys after the
+// entry at index.
 type handover struct {
 	fsm.Attempt
 	index uint64
@@ -67,22 +68,22 @@ type handover struct {
 // entry's time.
 func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	s := r.newState()
-	first, err := r.replay(ctx, target, nil)
+	initial, err := r.replay(ctx, target, nil)
 	switch {
 	case err != nil && target.Group != 0:
 		return nil, fmt.Errorf("group %d: %w", target.Group, err)
 	case err != nil:
 		return nil, err
 	}
-	s.groups = append(s.groups, first)
-	if target.Group == 0 && first.slots == slots.All() && !target.isLatest() {
+	s.groups = append(s.groups, initial)
+	if target.Group == 0 && initial.slots == slots.All() && !target.isLatest() {
 		return s, nil
 	}
 	if target.Index != 0 {
-		target = Target{Time: first.Time}
+		target = Target{Time: initial.Time}
 	}
 	for _, target.Group = range slices.Sorted(maps.Keys(r.Catalog.groups)) {
-		if target.Group != first.Group {
+		if target.Group != initial.Group {
 			r.add(ctx, s, target, nil)
 		}
 	}
@@ -105,13 +106,13 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	return s, ctx.Err()
 }
 
-// Before rebuilds the state just before a flush. The state contains the groups that the flush reached, each before its first step. A later
-// step adds the slots that arrived in between.
+// Before rebuilds the state just before a flush. The state contains the groups that the flush reached, each as it was before its first step
+// of the flush. If a group has a later step, the state before that step contributes the slots that moved to the group in between.
 func (r *Rebuild) Before(ctx context.Context, f *Flush) (*State, error) {
 	s := r.newState()
 	s.needsSlots = f.steps[0].Part
 	s.needsRoot = slices.ContainsFunc(f.steps, (*flushStep).isInRoot)
-	var flushed slots.Set // later steps have lost the keys of these slots
+	var flushed slots.Set // emptied by earlier steps, so the state before a later step lacks their keys
 	for _, step := range f.steps {
 		if s.group(step.group) == nil || !step.Slots.Intersect(s.missing()).IsEmpty() {
 			if g := r.add(ctx, s, Target{Index: step.Index, Group: step.group}, &step.KeptFlush); g != nil {
@@ -164,7 +165,8 @@ func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.Kept
 	return g, err
 }
 
-// skipIn returns the names in Skip that belong to a group, without the group's number as a prefix.
+// skipIn returns the names in Skip that belong to a group, without the prefix GROUP/. For group 0 it also returns the names of other
+// groups, which keep their prefix and therefore match no entry.
 func (r *Rebuild) skipIn(group int) (names []string) {
 	for _, name := range r.Skip {
 		if name, ok := strings.CutPrefix(name, fmt.Sprint(group, "/")); ok || group == 0 {
@@ -181,7 +183,7 @@ func (g *groupState) noteHandover(o *fsm.Ownership, index uint64) {
 	}
 }
 
-// writeSnapshot writes a snapshot of a machine to a new file in dir. It does not sync it.
+// writeSnapshot writes a snapshot of a machine to a new file in dir. It does not sync the file.
 func writeSnapshot(m *fsm.Machine, dir string) (path string, err error) {
 	write, release, err := m.Snapshot()
 	if err != nil {
@@ -202,7 +204,7 @@ func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
 		wanted := s.missing()
 		for _, h := range slices.Backward(source.handovers) {
 			moving := h.Slots.Intersect(wanted)
-			wanted = wanted.Minus(moving) // earlier handovers of them are out of date
+			wanted = wanted.Minus(moving) // earlier handovers of these slots are out of date
 			if target := s.group(h.To); moving.IsEmpty() || target == nil || mayHaveTaken(target.ownership, h.Attempt) {
 				continue
 			}
@@ -215,16 +217,16 @@ func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
 
 // mayHaveTaken reports whether the target of an attempt may have taken its slots. A target remembers only the last attempt of each source.
 func mayHaveTaken(target *fsm.Ownership, a fsm.Attempt) bool {
-	last := target.ArrivalFrom(a.From)
-	if last == nil {
+	arrival := target.ArrivalFrom(a.From)
+	if arrival == nil {
 		return false
 	}
-	taken := last.Number == a.Number && last.Outcome == ownership.Taken
-	return taken || last.Number > a.Number
+	taken := arrival.Number == a.Number && arrival.Outcome == ownership.Taken
+	return taken || arrival.Number > a.Number
 }
 
-// dropOutdated removes the groups whose files end long before those of the others. It returns an error if a backup is newer than all of
-// them.
+// dropOutdated removes the groups whose files end long before the other groups' files. It returns an error if a backup of the sharded
+// cluster is newer than the files of all groups.
 func (r *Rebuild) dropOutdated(s *State) error {
 	newest := slices.MaxFunc(s.groups, func(a, b *groupState) int { return cmp.Compare(a.reach, b.reach) }).reach
 	for _, b := range r.Catalog.groups[0].bases {

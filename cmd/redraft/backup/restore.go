@@ -42,7 +42,7 @@ type Replay struct {
 	Machine cluster.Machine
 	// Skip names entries that are left out, in addition to those that the cluster has skipped.
 	Skip []string
-	// Reading is called before a base of size bytes is loaded, and returns the reader that is used instead of r.
+	// Reading is called before a base backup of size bytes is loaded, and returns the reader that is used instead of r.
 	Reading func(base Info, r io.Reader, size int64) io.Reader
 	// Applied is called after each entry, and Warn for each damaged file.
 	Applied func(index uint64)
@@ -58,11 +58,11 @@ type Result struct {
 	Time  time.Time // its timestamp
 	Group int
 
-	reach int64 // up to this timestamp the group is known to have no further entry
+	reach int64 // the group is known to have no entry after Index up to this time, in ms since the epoch
 }
 
 // Run loads the newest undamaged base backup that is not after the target, and applies the entries from there up to the target. It returns
-// an error if one of them is missing or damaged, and if the archive ends before the target.
+// an error if one of those entries is missing or damaged, or if the archive ends before the target.
 func (r *Replay) Run(ctx context.Context) (Result, error) {
 	for _, err := range r.Catalog.damaged {
 		r.Warn(err)
@@ -99,14 +99,15 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	return result, r.explain(result, err)
 }
 
-// loadBase loads one of the base backups. It returns the zero value if none of them is suitable.
+// loadBase loads the first suitable backup in bases, which must be ordered newest first. It returns the zero value if no backup is
+// suitable.
 func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
-	index, timestamp := r.Target.limits()
+	maxIndex, maxTime := r.Target.limits()
 	if r.flush != nil {
-		index-- // the base must precede the entry with the flush
+		maxIndex-- // the base must precede the entry with the flush
 	}
 	for _, base := range bases {
-		afterTarget := base.Index > index || base.Time.UnixMilli() > timestamp
+		afterTarget := base.Index > maxIndex || base.Time.UnixMilli() > maxTime
 		superseded := base.Groups > 0 && r.Catalog.hasLogsOfGroups()
 		if afterTarget || superseded {
 			continue
@@ -133,35 +134,35 @@ func (r *Replay) load(ctx context.Context, base Info) error {
 	return r.Machine.Restore(r.Reading(base, cancelable{f, ctx}, info.Size()))
 }
 
-// apply applies the entries after index last, and returns the index of the last entry that it applied. It returns io.EOF if the archive
-// ends before the target is known to be reached.
-func (r *Replay) apply(ctx context.Context, entries *groupReader, last uint64) (uint64, error) {
-	index, timestamp := r.Target.limits()
-	skipped, err := entries.skipped(last + 1)
+// apply applies the entries after lastIndex, and returns the index of the last entry that it applied. It returns io.EOF if the archive ends
+// before the target is known to be reached.
+func (r *Replay) apply(ctx context.Context, entries *groupReader, lastIndex uint64) (uint64, error) {
+	maxIndex, maxTime := r.Target.limits()
+	skipped, err := entries.skipped(lastIndex + 1)
 	if err != nil {
-		return last, err
+		return lastIndex, err
 	}
 	skipped = append(skipped, r.Skip...)
 	machine := r.Machine
 	if r.flush != nil {
 		machine = beforeFlush{machine, r.flush}
 	}
-	for last < index && ctx.Err() == nil {
-		e, err := entries.read(last + 1)
+	for lastIndex < maxIndex && ctx.Err() == nil {
+		e, err := entries.read(lastIndex + 1)
 		if err != nil {
-			return last, err
+			return lastIndex, err
 		}
-		late, err := cluster.ApplyArchived(machine, e, skipped, timestamp)
+		late, err := cluster.ApplyArchived(machine, e, skipped, maxTime)
 		if late || err != nil {
-			return last, err
+			return lastIndex, err
 		}
-		last = e.Index
-		r.Applied(last)
+		lastIndex = e.Index
+		r.Applied(lastIndex)
 	}
-	return last, ctx.Err()
+	return lastIndex, ctx.Err()
 }
 
-// explain turns the error of apply into one that says what to do.
+// explain turns the error of apply into an error that tells the user what to do.
 func (r *Replay) explain(reached Result, err error) error {
 	at := fmt.Sprintf("entry %d of %s", reached.Index, reached.Time.Format(TimeLayout))
 	ended := errors.Is(err, io.EOF)

@@ -23,7 +23,7 @@ const (
 	// snapshot.
 	minRetryPause = 2 * time.Second
 	maxRetryPause = 10 * time.Minute
-	// baseInterval is the age at which the newest base backup of an archive is followed by a new one.
+	// baseInterval is how old an archive's newest base backup may get before a new base backup is written.
 	baseInterval = 24 * time.Hour
 	// pruneInterval is how often the archive is pruned.
 	pruneInterval = time.Hour
@@ -37,7 +37,7 @@ const (
 	kindBase   = "base"
 )
 
-// SeriesStatus is the state of a node's scheduled backups, or of the bases of its archive.
+// SeriesStatus is the state of a node's scheduled backups, or of the base backups of its archive.
 type SeriesStatus struct {
 	Running bool      // a backup is being written
 	Newest  time.Time // when the newest backup was started; zero if unknown
@@ -54,7 +54,7 @@ type seriesFile struct {
 // may call status.
 type series struct {
 	service       *Service
-	ctx           context.Context // ends the work
+	ctx           context.Context // canceled to stop work on the series
 	kind, dir     string
 	cluster, node string // node is escaped for use in file names
 
@@ -88,7 +88,7 @@ func (r *series) change(f func(*SeriesStatus)) {
 	f(&r.state)
 }
 
-// attempt calls work and reports its outcome, unless the last failure is too recent.
+// attempt calls work and reports its outcome, unless the pause after the last failure has not ended yet.
 func (r *series) attempt(now time.Time, work func() error) {
 	if now.Before(r.retryAt) {
 		return
@@ -105,8 +105,8 @@ func (r *series) attempt(now time.Time, work func() error) {
 		"dir", r.dir, "pause", r.pause, "error", err)
 }
 
-// list returns the backups of the series, the oldest first, and updates newest. If ownOnly is set, it returns only this node's backups. A
-// file counts only if both its name and its content match.
+// list returns the backups of the series, the oldest first, and updates r.newest. If ownOnly is set, it returns only this node's backups. A
+// file counts only if it is named like a backup of the series, and its header names the series' cluster.
 func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 	names, err := os.ReadDir(r.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -133,7 +133,7 @@ func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 	return all, nil
 }
 
-// write adds a backup to the series. open returns its content.
+// write adds a backup to the series. open returns the content of the backup.
 func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser, int64, error)) error {
 	r.change(func(s *SeriesStatus) { s.Running = true })
 	disk := r.service.options.Disk
@@ -145,12 +145,12 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err != nil {
 		return err
 	}
-	from, _, err := open(r.ctx)
+	src, _, err := open(r.ctx)
 	if err != nil {
 		return errors.Join(err, temporary.Close(), disk.Remove(temporary.Name()))
 	}
-	defer func() { _ = from.Close() }() // it was only read
-	info, err := writeVia(disk, temporary, from, func(info Info) string {
+	defer func() { _ = src.Close() }() // it was only read
+	info, err := writeVia(disk, temporary, src, func(info Info) string {
 		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s.rdb", r.kind, now.UTC().Format(nameTime), info.Index, r.node))
 	})
 	if err != nil {

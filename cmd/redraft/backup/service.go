@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// checkInterval is how often a node checks whether a backup or a base is due.
+	// checkInterval is how often a node checks whether a scheduled backup or a base backup is due.
 	checkInterval = time.Second
 	// catchUpTimeout is how long a backup waits until the node has everything that was acknowledged.
 	catchUpTimeout = 10 * time.Second
 )
 
-// Node is what a Service needs of a cluster.Node.
+// Node is the part of cluster.Node that a Service uses.
 type Node interface {
 	ID() string
 	ClusterID() string
@@ -49,7 +49,7 @@ type Options struct {
 	KeepBackups func() int
 	// KeepArchive returns how far back the archive has to reach. 0 means that nothing is deleted.
 	KeepArchive func() time.Duration
-	// CheckNotLoading returns an error while the node has only some of the data, so that a backup could not be restored.
+	// CheckNotLoading returns an error while the node has only some of the data, because a backup taken then could not be restored.
 	CheckNotLoading func() error
 	// Map returns the node's cluster map.
 	Map func() *clustermap.Map
@@ -88,7 +88,7 @@ func NewService(o Options) *Service {
 	return s
 }
 
-// Start begins the work for a node. It is called once.
+// Start starts the scheduled backups and the archive of a node, if they are enabled. It must be called only once.
 func (s *Service) Start(n Node) error {
 	applied, err := n.AppliedLog(0)
 	if err != nil {
@@ -142,7 +142,7 @@ func (s *Service) forget(a *groupArchive) {
 }
 
 // Close archives the entries that were applied so far, and abandons any backup that is being written. It returns an error if ctx ends
-// before that is done. The node has to be open until then.
+// before that is done. The node must stay open until Close returns.
 func (s *Service) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.cancel()
@@ -160,14 +160,14 @@ func (s *Service) Close(ctx context.Context) error {
 	}
 }
 
-// Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader holds only
-// files, and fails when ctx ends. The caller has to close it. In a sharded cluster, the size is an upper bound.
+// Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader holds open
+// files but no locks, and fails when ctx ends. The caller has to close it. In a sharded cluster, the size is an upper bound.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
-	var first *clustermap.Map
+	var initialMap *clustermap.Map
 	r, size, err := s.open(ctx, 0, func() error {
 		m := s.options.Map()
-		first = cmp.Or(first, m)
-		if m.IsSpread() || m.Epoch != first.Epoch {
+		initialMap = cmp.Or(initialMap, m)
+		if m.IsSpread() || m.Epoch != initialMap.Epoch {
 			return errSpread
 		}
 		return s.options.CheckNotLoading()
@@ -200,14 +200,14 @@ func (s *Service) open(ctx context.Context, group int, check func() error) (io.R
 	if err := check(); err != nil {
 		return nil, 0, err
 	}
-	from, size, err := n.OpenSnapshot(ctx, group)
+	snap, size, err := n.OpenSnapshot(ctx, group)
 	if err != nil {
 		return nil, 0, err
 	}
 	if err := check(); err != nil {
-		return nil, 0, errors.Join(err, from.Close())
+		return nil, 0, errors.Join(err, snap.Close())
 	}
-	r, size := label(cancelable{from, ctx}, size, logName(n.ClusterID(), group))
+	r, size := label(cancelable{snap, ctx}, size, logName(n.ClusterID(), group))
 	return r, size, nil
 }
 

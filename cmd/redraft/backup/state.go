@@ -20,7 +20,9 @@ type State struct {
 	groups   []*groupState // each slot is taken from the first group that has it
 	failures []error       // the errors of the groups that are left out
 
-	needsSlots, needsRoot bool // what the state must contain: a flush may affect only database 0, or only other databases
+	// needsSlots is set if the state must contain all slots, and needsRoot if it must contain group 0. The state before a flush may need
+	// only one of the two, because a flush may affect only database 0, or only other databases.
+	needsSlots, needsRoot bool
 }
 
 // group returns the first state of a group, or nil.
@@ -40,7 +42,7 @@ func (s *State) missing() slots.Set {
 	return missing
 }
 
-// used returns the group states that contribute to the result. It returns at least one.
+// used returns the group states that contribute to the result. It always returns at least one state.
 func (s *State) used() (used []*groupState) {
 	missing := slots.All()
 	for _, g := range s.groups {
@@ -84,7 +86,7 @@ func (s *State) Check() error {
 	return errors.New(strings.Join(lines, "; "))
 }
 
-// Merge returns the path of one RDB file with the state, in Rebuild.Dir. The State must not be used afterwards.
+// Merge combines the state into a single RDB file in Rebuild.Dir, and returns the file's path. The State must not be used afterwards.
 func (s *State) Merge() (path string, err error) {
 	used := s.used()
 	if len(used) == 1 {
@@ -110,12 +112,12 @@ func (s *State) Export(ctx context.Context, path string) (Info, error) {
 		fields = append(fields, [2]string{auxOwnership, string((&ownership.State{Owned: slots.All().Minus(missing)}).Encode())})
 	}
 	r, w := io.Pipe()
-	defer func() { _ = r.Close() }() // this ends the goroutine
+	defer func() { _ = r.Close() }() // unblocks the goroutine below if Write returns early
 	go func() { w.CloseWithError(s.write(w, fields...)) }()
 	return Write(path, cancelable{r, ctx})
 }
 
-// write writes the state like the backup of a sharded cluster, with further auxiliary fields.
+// write writes the state in the format of a sharded cluster's backup, and adds the given auxiliary fields.
 func (s *State) write(w io.Writer, fields ...[2]string) error {
 	var all groupSnapshots
 	defer func() { all.close() }()

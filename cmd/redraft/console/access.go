@@ -52,12 +52,12 @@ func loginOf(r *http.Request) observe.Login {
 // addresses returns the two ends of a request's connection. An address that is not known is the zero value, which is not a loopback
 // address.
 func addresses(r *http.Request) (client, server *net.TCPAddr) {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
 	server, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	if !ok {
 		server = &net.TCPAddr{}
 	}
-	return net.TCPAddrFromAddrPort(from), server
+	return net.TCPAddrFromAddrPort(remote), server
 }
 
 // admit returns a failure if the console must not answer a request, regardless of its password. The node checks the password.
@@ -83,11 +83,11 @@ func (c *console) admit(r *http.Request) error {
 	return nil
 }
 
-// isFromOtherSite reports whether a page of another origin has made the request, other than by a link. Browsers send the viewer's
-// password with such requests. Unlike http.CrossOriginProtection, it also covers GET.
+// isFromOtherSite reports whether a page of another origin has made the request, other than by a link. Browsers send the viewer's password
+// with such requests. Unlike http.CrossOriginProtection, this check also covers GET.
 func isFromOtherSite(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
-	if site == "" { // browsers send it only to loopback addresses and over HTTPS
+	if site == "" { // browsers send this header only to loopback addresses and over HTTPS, so fall back to Origin
 		_, origin, _ := strings.Cut(r.Header.Get("Origin"), "://")
 		return r.Header.Get("Origin") != "" && origin != r.Host
 	}
@@ -95,8 +95,8 @@ func isFromOtherSite(r *http.Request) bool {
 	return site != "same-origin" && site != "none" && !link
 }
 
-// isFixedHost reports whether the meaning of a Host header does not depend on DNS. An attacker can let a browser load a script from
-// a name, then point the name at this node, and so read the console (DNS rebinding).
+// isFixedHost reports whether the meaning of a Host header does not depend on DNS. An attacker can make a browser load a script from a host
+// name, then point that name at this node, and so read the console (DNS rebinding).
 func isFixedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -118,13 +118,13 @@ func connect(r *http.Request, dial func(ctx context.Context, client, server net.
 // A limit bounds how many requests of one kind are served at a time.
 type limit chan struct{}
 
-// enter counts a request until leave is called. If the limit has been reached, it returns a failure with the given text instead.
-func (l limit) enter(text string) error {
+// enter counts a request until leave is called. If the limit has been reached, it returns a failure with the given message instead.
+func (l limit) enter(message string) error {
 	select {
 	case l <- struct{}{}:
 		return nil
 	default:
-		return failure{http.StatusServiceUnavailable, text}
+		return failure{http.StatusServiceUnavailable, message}
 	}
 }
 

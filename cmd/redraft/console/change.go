@@ -26,8 +26,8 @@ type change struct {
 // isConfirmed reports whether the viewer has pressed the button of a confirmation. Only the body of a POST can say so.
 func isConfirmed(r *http.Request) bool { return r.PostForm.Get("confirm") == "yes" }
 
-// useCurrentData selects a database, and turns off the stale reads that observe.Open enabled. A user who is not allowed to turn them off
-// could not have enabled them either.
+// useCurrentData selects a database, and turns off the stale reads that observe.Open enabled. It ignores a refusal to turn them off,
+// because a user without that permission could not have enabled them either.
 func useCurrentData(conn *observe.Conn, db int) error {
 	if _, err := conn.Do(0, "RAFT", "CONSISTENCY", "linearizable"); endsPage(err) {
 		return err
@@ -96,7 +96,8 @@ func deleteValue(r *http.Request, p *page, conn *observe.Conn) error {
 	return err
 }
 
-// finishChange sends the viewer back to the key, or to the list if the key is gone. After an error the form stays.
+// finishChange sends the viewer back to the key, or to the list if the key is gone. If err is not nil, it shows the form again with the
+// error instead.
 func (p *page) finishChange(conn *observe.Conn, err error, done string) {
 	if err != nil {
 		p.reject(err)

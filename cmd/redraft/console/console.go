@@ -119,7 +119,7 @@ func (c *console) hasPrompt() bool { return c.Catalog != nil && c.DialPrompt != 
 // A responder answers a request. If it returns an error, it must not have written anything.
 type responder func(http.ResponseWriter, *http.Request, *page) error
 
-// handle returns a handler that admits a request and calls serve.
+// handle returns a handler that checks a request with admit, and then calls serve.
 func (c *console) handle(view observe.View, serve responder) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		p := &page{View: view, HasPrompt: c.hasPrompt(), Writes: c.AllowsWrites != nil && c.AllowsWrites()}
@@ -148,7 +148,7 @@ func (c *console) write(w http.ResponseWriter, p *page) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(cmp.Or(p.httpStatus, http.StatusOK))
-	_ = c.templates().ExecuteTemplate(w, cmp.Or(p.template, "page"), p) // this fails if the viewer has left
+	_ = c.templates().ExecuteTemplate(w, cmp.Or(p.template, "page"), p) // ignore the error: writing fails if the viewer has left
 }
 
 // A filler fills a page, over a connection on which the viewer has logged in.

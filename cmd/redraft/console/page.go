@@ -26,7 +26,7 @@ type page struct {
 
 	Failure   string // if it is set, the page shows nothing else
 	Status    observe.Cell
-	Sample    *observe.Sample // nil if the node refused to provide it
+	Sample    *observe.Sample // the state of the cluster; nil if the node refused to provide it
 	Charts    []observe.Chart // only on the overview
 	ChartNote string
 	Table     observe.Table
@@ -49,7 +49,8 @@ func parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
 }
 
-// parse reads what a request asks for. It rejects a malformed request, whose readable part might name another key or database.
+// parse reads what a request asks for. It rejects a malformed request entirely, because the readable part alone might name the wrong key or
+// database.
 func (p *page) parse(w http.ResponseWriter, r *http.Request) error {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
@@ -126,17 +127,18 @@ func (p *page) ChangeLink(form string, element *string) string {
 // A crumb is a breadcrumb link to one level of the tree's prefix.
 type crumb struct{ Text, URL string }
 
-// Crumbs returns links to the root of the tree, and to the first levels down to the page's prefix.
+// Crumbs returns links to the root of the tree, and to each level down to the page's prefix. In a very deep prefix, the last link covers
+// all remaining levels.
 func (p *page) Crumbs() []crumb {
 	const maxCrumbs = 16
 	crumbs := []crumb{{"all keys", link("tree", &observe.Query{DB: p.Query.DB})}}
-	for prefix, from := p.Query.Prefix, 0; from < len(prefix); {
-		to := len(prefix)
-		if at := strings.IndexAny(prefix[from:], observe.Separators); at >= 0 && len(crumbs) < maxCrumbs {
-			to = from + at + 1
+	for prefix, start := p.Query.Prefix, 0; start < len(prefix); {
+		end := len(prefix)
+		if sep := strings.IndexAny(prefix[start:], observe.Separators); sep >= 0 && len(crumbs) < maxCrumbs {
+			end = start + sep + 1
 		}
-		crumbs = append(crumbs, crumb{observe.Printable(prefix[from:to]), link("tree", &observe.Query{DB: p.Query.DB, Prefix: prefix[:to]})})
-		from = to
+		crumbs = append(crumbs, crumb{observe.Printable(prefix[start:end]), link("tree", &observe.Query{DB: p.Query.DB, Prefix: prefix[:end]})})
+		start = end
 	}
 	return crumbs
 }

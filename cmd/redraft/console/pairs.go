@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// PairListener is a net.Listener for connections within the process. Each is a net.Pipe, so it needs no port, no file and no
-// certificate. The accepted end reports the addresses that were given to Dial. So the server treats it like a connection from the
+// PairListener is a net.Listener for connections within the process. Each connection is a net.Pipe, so it needs no port, no file and no
+// certificate. The accepted end reports the addresses that were given to Dial. The server therefore treats it like a connection from the
 // viewer's machine.
 type PairListener struct {
 	accepted chan net.Conn
@@ -39,8 +39,8 @@ func (p *PairListener) Close() error {
 // Addr implements net.Listener.
 func (p *PairListener) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name: "console"} }
 
-// Dial returns a connection whose other end has been accepted. That end appears to come from client, and to have arrived at server. After
-// Close, the error is net.ErrClosed.
+// Dial returns a connection whose other end has been accepted. That end reports client as its remote address, and server as its local
+// address. After Close, the error is net.ErrClosed.
 func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
 	near, far := net.Pipe()
 	var err error

@@ -17,9 +17,10 @@ const MaxPromptReply = 8 << 20
 
 // A Catalog knows the commands of a node.
 type Catalog interface {
-	// Find returns the command that a request would run, its container if the subcommand is missing or unknown, or nil.
+	// Find returns the command that a request would run. If the subcommand is missing or unknown, it returns the container command, such as
+	// CONFIG. It returns nil for an unknown command.
 	Find(args [][]byte) *command.Spec
-	// Commands returns the commands for the help.
+	// Commands returns the commands that HELP describes.
 	Commands() []*command.Spec
 }
 
@@ -48,7 +49,7 @@ func (c *console) answerPrompt(r *http.Request, p *page, conn *observe.Conn) err
 		p.template = "exchange"
 		return nil
 	}
-	if err := c.showPrompt(r, p, conn); err != nil { // the command may have closed conn, but its answer must be shown
+	if err := c.showPrompt(r, p, conn); err != nil { // the command may have closed conn; show its answer anyway
 		p.Status = observe.Cell{Text: failureOf(err).text, Tone: observe.Warning}
 	}
 	return nil
@@ -86,7 +87,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 	return &exchange{Answer: prompt.Format(spec, reply)}
 }
 
-// run runs a command on a new connection. Closing the connection ends the wait of a blocking command.
+// run runs a command on a new connection. It closes the connection afterwards, which cancels a blocking command that is still waiting.
 func (c *console) run(r *http.Request, db int, args [][]byte) (observe.Reply, error) {
 	if err := c.commands.enter("too many commands are running; this one was not sent"); err != nil {
 		return observe.Reply{}, observe.Refusal(err.Error())

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// serveStream sends the content of a live page every second, for as long as the viewer may see it.
+// serveStream sends the content of a live page every second, for as long as the viewer is allowed to see it.
 func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) error {
 	if err := c.requests.enter("The console is busy."); err != nil {
 		return err
@@ -24,7 +24,7 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 		return err
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	w.Header().Set("X-Accel-Buffering", "no") // tells nginx not to buffer the events
 	err = c.streams.enter("Too many console pages are open. This page will resume when you close another one.")
 	if err == nil {
 		defer c.streams.leave()

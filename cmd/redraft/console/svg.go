@@ -11,7 +11,8 @@ import (
 // seriesColours is the number of colours that the style sheet has for the lines of a chart, and for groups.
 const seriesColours = 8
 
-// slotLegend returns one range for each colour and kind of bar. The ranges of a group are adjacent.
+// slotLegend returns the ranges that the legend shows: one for each combination of Group and Incoming. It relies on such ranges being
+// adjacent in its input.
 func slotLegend(ranges []observe.SlotRange) []observe.SlotRange {
 	alike := func(a, b observe.SlotRange) bool { return a.Group == b.Group && a.Incoming == b.Incoming }
 	return slices.CompactFunc(slices.Clone(ranges), alike)

@@ -21,7 +21,8 @@ func (c *console) showView(r *http.Request, p *page, conn *observe.Conn) error {
 	return fillView(p, conn)
 }
 
-// fillSummary reads the sample of a page, and the charts of the overview. An error reply replaces the headline.
+// fillSummary reads the state of the cluster into p.Sample, and fills the charts if the page is the overview. An error reply is shown in
+// place of the cluster's status.
 func fillSummary(p *page, conn *observe.Conn) (err error) {
 	isOverview := p.View.Name == ""
 	if !isOverview {

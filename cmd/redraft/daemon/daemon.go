@@ -4,8 +4,8 @@
 // The node sends systemd the datagrams of sd_notify(3). It never sends STOPPING=1, because a node may restart itself with exec, and systemd
 // would kill the new program.
 //
-// After Detach, the node's standard error is a pipe to the command. The command therefore sees any error with which the node exits, and the
-// pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe with /dev/null.
+// After Detach, the node's standard error is a pipe to the command that called Detach. That command therefore sees the error if the node
+// exits, and the pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe with /dev/null.
 package daemon
 
 import (
@@ -152,7 +152,8 @@ func discardStderr() error {
 	return errors.Join(unix.Dup2(int(null.Fd()), syscall.Stderr), null.Close())
 }
 
-// notify sends systemd one assignment. Package net treats a leading @ as an abstract socket, as systemd does.
+// notify sends systemd one assignment of the form NAME=VALUE. Package net treats a socket name with a leading @ as an abstract socket, as
+// systemd does.
 func (n *Notifier) notify(assignment string) {
 	if n.socket == "" {
 		return

@@ -131,7 +131,7 @@ func findManifest(dir string) (string, error) {
 	return "", fmt.Errorf("directory %s has the manifests %s: name the one to load", dir, strings.Join(names, ", "))
 }
 
-// openRegular opens a file. It rejects a pipe or a device, which could block, and has no length.
+// openRegular opens a file. It rejects pipes and devices, because they could block, and have no length.
 func openRegular(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file: copy the data to one", path)
@@ -164,8 +164,8 @@ func (fs *Files) Close() {
 // digestBytes is how many bytes at the end of each file Digest reads.
 const digestBytes = 64 << 10
 
-// Digest returns a short text that distinguishes these files from others, wherever they are stored. It is made of the length and the end of
-// each file. The end of an RDB file is a checksum of all its bytes.
+// Digest returns a short string that distinguishes these files from others, wherever they are stored. It hashes only the length and the
+// last bytes of each file. That covers all of an RDB file, which ends with a checksum of all its bytes.
 func (fs *Files) Digest() (string, error) {
 	sum := sha256.New()
 	for _, f := range fs.files {

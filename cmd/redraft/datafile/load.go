@@ -18,8 +18,8 @@ const gzipMagic = "\x1f\x8b"
 
 // Load reads all files into a Loader, and counts their bytes with m. It does not call Finish. Errors name the file and the offset.
 //
-// If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that crashes leaves such
-// a file, and loads it in the same way.
+// If the last file ends in the middle of a command or transaction, Load skips the incomplete part, with a warning. A server that crashes
+// leaves such a file, and loads it in the same way.
 func (fs *Files) Load(ctx context.Context, loader *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
 	p := &progress{ctx: ctx, meter: m}
 	for i, f := range fs.files {
@@ -65,8 +65,8 @@ func loadRDB(loader *fsm.Loader, f file, p *progress) (end int64, err error) {
 	return end, err
 }
 
-// isEndMark reports whether the rest of a file, from offset on, is the mark with which a server ends a transfer: 40 hexadecimal
-// digits. `redis-cli --rdb -` cannot cut it off.
+// isEndMark reports whether the rest of a file, from offset on, is the mark that a server sends at the end of a transfer: 40 hexadecimal
+// digits. `redis-cli --rdb -` leaves the mark in its output, because it cannot truncate a stream.
 func isEndMark(f file, offset int64) bool {
 	var mark [40]byte
 	if f.size-offset != int64(len(mark)) {

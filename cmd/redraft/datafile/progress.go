@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// progress counts how much of the Files has been read. It also ends the reading when ctx ends.
+// progress counts how much of the Files has been read. Its readers fail when ctx ends.
 type progress struct {
 	ctx   context.Context
 	meter *meter.Meter
@@ -18,7 +18,7 @@ type progress struct {
 
 // reader returns a reader for the current file, starting at offset.
 func (p *progress) reader(f file, offset int64) io.Reader {
-	p.meter.Set(p.done + offset) // the reader of an RDB may have read further
+	p.meter.Set(p.done + offset) // reset the count, because the RDB reader may have read beyond offset
 	return p.meter.Reader(cancelable{p.ctx, io.NewSectionReader(f, offset, f.size-offset)})
 }
 
@@ -39,7 +39,7 @@ func (r cancelable) Read(b []byte) (int, error) {
 // headBytes is how far usedMemory looks into a file.
 const headBytes = 4096
 
-// usedMemory returns the field used-mem at the beginning of an RDB file, or 0.
+// usedMemory returns the auxiliary field used-mem from the beginning of an RDB file, or 0 if the field is missing.
 func usedMemory(f file) int64 {
 	rd := snapshot.NewReader(io.NewSectionReader(f, 0, headBytes), snapshot.Limits{String: headBytes})
 	for {

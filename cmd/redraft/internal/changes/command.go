@@ -64,7 +64,7 @@ func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 					return errors.New("the standard output is closed; to skip changes on purpose, add >/dev/null")
 				}
 				if env.Exclusive {
-					signal.Ignore(syscall.SIGPIPE) // a write fails instead
+					signal.Ignore(syscall.SIGPIPE) // so that a write to a closed pipe returns an error instead of killing the process
 				}
 				return run(untilSignal(), o, env.Stdout, env.Stderr)
 			}
@@ -75,7 +75,7 @@ func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 // exitLost is the exit status if the feed cannot continue at the cursor. Restarting the command would not help.
 const exitLost = 2
 
-// defineFlags declares the flags. The function that it returns checks them after they have been parsed.
+// defineFlags declares the flags. Call the returned function after parsing, to check the flags and get their values.
 func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	var o options
 	flags.StringVar(&o.cursorFile, "cursor-file", "", "save the cursor in this `file`, and resume from it if the file exists")
@@ -112,7 +112,7 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 }
 
 // filterOf returns the options of RAFT CHANGES for the values of --match and --db. `redraft import` accepts these flags more than once, so
-// a repeated flag is rejected here instead of silently replacing the first value.
+// users may expect that here too. A repeated flag is therefore rejected, instead of silently replacing the first value.
 func filterOf(patterns, databases []string) (filter []string, err error) {
 	if len(patterns) > 1 || len(databases) > 1 {
 		return nil, errors.New("--match and --db may each be given only once")
@@ -143,21 +143,21 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 	if o.cursor != "" && file.cursor != "" && o.cursor != file.cursor {
 		return fmt.Errorf("%s has another cursor than --cursor: remove the file, or leave out the flag", o.cursorFile)
 	}
-	last := position{cursor: cmp.Or(file.cursor, o.cursor, "NOW")}
+	previous := position{cursor: cmp.Or(file.cursor, o.cursor, "NOW")}
 	if o.copy && file.cursor == "" {
-		last.cursor = "COPY"
+		previous.cursor = "COPY"
 	}
 	feed := newSource(o, stderr)
 	out := newOutput(stdout)
 	defer feed.disconnect()
-	for !o.untilCurrent || last.status != statusCurrent {
-		b, err := feed.next(ctx, last.cursor)
+	for !o.untilCurrent || previous.status != statusCurrent {
+		b, err := feed.next(ctx, previous.cursor)
 		if ctx.Err() != nil {
 			return nil
 		} else if err != nil {
 			return advise(err, file)
 		}
-		if len(b.changes) > 0 || o.progress && b.position != last {
+		if len(b.changes) > 0 || o.progress && b.position != previous {
 			if err := out.print(b); err != nil {
 				return fmt.Errorf("the output has failed, so the cursor was not advanced: %w", err)
 			}
@@ -165,7 +165,7 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 		if err := file.save(b.cursor); err != nil {
 			return err
 		}
-		last = b.position
+		previous = b.position
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// learnEvery is how often the list of members is refreshed. All members may be replaced while the command runs.
+// learnEvery is how often the list of members is refreshed. It needs refreshing because all members may be replaced while the command runs.
 const learnEvery = 10 * time.Second
 
 var errOtherCluster = errors.New("the node belongs to another cluster")
@@ -21,7 +21,7 @@ type contacts struct {
 	timeout time.Duration
 
 	mu        sync.Mutex
-	addrs     []string // the address that the user gave, and all members seen since; the first is in use
+	addrs     []string // the address that the user gave, and all members seen since; addrs[0] is in use
 	clusterID string   // empty until a node has reported it
 }
 
@@ -31,7 +31,7 @@ func (cs *contacts) current() string {
 	return cs.addrs[0]
 }
 
-// rotate switches to the next address, and returns how many there are.
+// rotate switches to the next address, and returns the number of addresses.
 func (cs *contacts) rotate() int {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -41,7 +41,7 @@ func (cs *contacts) rotate() int {
 
 // learn adds the members that the node at addr knows, unless that node belongs to a different cluster than the first node that answered.
 func (cs *contacts) learn(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, cs.timeout+time.Second) // the node itself waits for members that hang
+	ctx, cancel := context.WithTimeout(ctx, cs.timeout+time.Second) // allow extra time, because the node waits for members that hang
 	defer cancel()
 	c, err := overview.Fetch(ctx, cs.connect, addr)
 	if err != nil || c.ID == "" {

@@ -1,8 +1,8 @@
 // Package edit changes and deletes values for the console, as an ordinary client.
 //
 // [Read] returns a value together with its version. [Save] and [Delete] take that version, and change nothing if the value's version is
-// different by then. They check it between WATCH and EXEC, so no other write can come in between. A form that is submitted twice also fails
-// this check.
+// different by then. They check the version between WATCH and EXEC, so no other write can come in between. A form that is submitted twice
+// also fails this check.
 package edit
 
 import (
@@ -125,19 +125,20 @@ func change(c *observe.Conn, t Target, version string, plan func(old Value) ([]c
 	return ErrBusy
 }
 
-// transact runs commands in a transaction. It sends them one by one: if MULTI were refused, a pipeline would run them without it.
+// transact runs commands in a transaction. It sends them one by one: if MULTI were refused, a pipeline would run them outside a
+// transaction.
 func transact(c *observe.Conn, commands []command) (err error) {
-	var last observe.Reply
+	var reply observe.Reply
 	for _, words := range slices.Concat([]command{{"MULTI"}}, commands, []command{{"EXEC"}}) {
-		last, err = c.Do(0, words...)
+		reply, err = c.Do(0, words...)
 		if err != nil {
 			return err
 		}
 	}
-	if last.Kind == observe.NullReply {
+	if reply.Kind == observe.NullReply {
 		return ErrBusy
 	}
-	for _, result := range last.Elements {
+	for _, result := range reply.Elements {
 		if result.Kind == observe.ErrorReply {
 			return observe.Refusal(result.Text)
 		}

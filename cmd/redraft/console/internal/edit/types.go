@@ -47,7 +47,7 @@ func removeWith(verb string) func(Target) []command {
 
 func removeKey(t Target) []command { return []command{{"UNLINK", t.Key}} }
 
-// readString asks for one byte more than it keeps, which shows whether the string is longer.
+// readString asks for one byte more than MaxBytes, so that the reply shows whether the string is longer than MaxBytes.
 func readString(c *observe.Conn, t Target) (observe.Reply, error) {
 	return c.Do(MaxBytes, "GETRANGE", t.Key, "0", strconv.Itoa(MaxBytes))
 }
@@ -56,7 +56,7 @@ func saveString(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"SET", t.Key, text, "XX", "KEEPTTL"}}, nil
 }
 
-// saveField sets the TTL of a field again, because HSET removes it.
+// saveField returns the commands that set a hash field and then restore its TTL, because HSET removes the TTL.
 func saveField(c *observe.Conn, t Target, text string) ([]command, error) {
 	commands := []command{{"HSET", t.Key, *t.Element, text}}
 	deadlines, err := c.Do(0, "HPEXPIRETIME", t.Key, "FIELDS", "1", *t.Element)
@@ -77,7 +77,8 @@ func saveAtIndex(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"LSET", t.Key, *t.Element, text}}, nil
 }
 
-// removeAtIndex overwrites an element with a unique value and then removes that value, because lists can only remove by value.
+// removeAtIndex overwrites an element with a unique value and then removes that value, because Redis has no command that removes a list
+// element by its index.
 func removeAtIndex(t Target) []command {
 	mark := "deleted-" + rand.Text()
 	return []command{{"LSET", t.Key, *t.Element, mark}, {"LREM", t.Key, "1", mark}}
@@ -101,7 +102,7 @@ func saveScore(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"ZADD", t.Key, "XX", strings.TrimSpace(text), *t.Element}}, nil
 }
 
-// readEntry only checks that an entry exists. Entries do not change.
+// readEntry only checks that a stream entry exists. That is enough for its version, because stream entries never change.
 func readEntry(c *observe.Conn, t Target) (observe.Reply, error) {
 	entries, err := c.Do(0, "XRANGE", t.Key, *t.Element, *t.Element, "COUNT", "1")
 	if len(entries.Elements) == 0 {

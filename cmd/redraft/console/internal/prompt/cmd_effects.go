@@ -32,7 +32,8 @@ const inspections = `ping echo time info role lastsave
 	pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub
 	raft|groups raft|members raft|moves raft|ready raft|safetostop raft|status`
 
-// connectionCommands change the state of a connection, or turn it into a stream. Other such commands are recognized by their group.
+// connectionCommands change the state of a connection, or turn it into a stream. EffectOf recognizes other such commands by their command
+// group.
 const connectionCommands = `auth hello quit reset select readonly readwrite asking monitor sync psync replconf raft|consistency
 	subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe script|debug
 	client|caching client|capa client|import-source client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking`

@@ -30,7 +30,7 @@ func Topics(specs []*command.Spec) (topics []Topic) {
 // Name returns the name of a command as users type it, such as "CONFIG GET".
 func Name(s *command.Spec) string { return strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " ")) }
 
-// Help returns the text for HELP with a subject: a command, a container, or a group such as "@hash".
+// Help returns the text for HELP with a subject: a command, a container command such as CONFIG, or a group such as "@hash".
 func Help(topics []Topic, subject string) string {
 	var found, groups []string
 	for _, t := range topics {
