@@ -13,14 +13,14 @@ import (
 // bufferBytes is how many bytes of entries a partial collects before it writes them.
 const bufferBytes = 256 << 10
 
-// partial is the file that a node appends to. After an error, only abandon may be called.
+// partial is the unfinished archive file that a node appends to. After an error, only abandon may be called.
 type partial struct {
 	Header
 	disk    fileutil.Disk
 	file    fileutil.File
 	created time.Time
 	last    uint64 // the index of the last entry that was added
-	buffer  []byte // not written yet
+	buffer  []byte // bytes that are not written yet
 	size    int64  // bytes that were written
 	synced  int64  // bytes that are on disk
 }
@@ -73,7 +73,8 @@ func (p *partial) sync() error {
 	return err
 }
 
-// complete syncs and closes the file, and gives it its final name. A file of another node with that name has the same entries.
+// complete syncs and closes the file, and gives it its final name. If another node has already created a file with that name, replacing it
+// is harmless, because it has the same entries.
 func (p *partial) complete() error {
 	if err := p.sync(); err != nil {
 		return err
@@ -95,7 +96,7 @@ func (p *partial) abandon() {
 	_ = p.file.Close()
 }
 
-// completeLeftover completes a partial file that a crash or an error has left. It keeps the entries up to the first one that is
+// completeLeftover completes a partial file that was left behind by a crash or an error. It keeps the entries up to the first one that is
 // cut short or damaged. A file without entries is removed.
 func completeLeftover(disk fileutil.Disk, f File) error {
 	p := &partial{Header: Header{First: f.First}, disk: disk}

@@ -10,31 +10,31 @@ import (
 	"sort"
 )
 
-// Reader reads the entries of a cluster in order, from the files in some directories. If a file is damaged, it goes on with
-// another one that has the entry. Nodes may write to the directories meanwhile. Only one goroutine may use a Reader.
+// Reader reads the entries of a cluster in order, from the archive files in one or more directories. If a file is damaged, the Reader
+// continues with another file that has the entry. Nodes may write to the directories meanwhile. Only one goroutine may use a Reader.
 type Reader struct {
 	cluster string
 	dirs    []string
 	warn    func(error)
 
 	files  []File          // ordered by their first index
-	used   map[string]bool // the paths of files that were read to their end or their damage, or belong to another cluster
+	used   map[string]bool // the paths of the files that have been tried; no file is opened twice
 	next   uint64
-	damage error // the error from a complete file that should have had the entry at next
+	damage error // the error from a complete file that should have had the entry at index next
 
 	current File
 	file    *os.File // nil between two files
 	decoder *decoder
 }
 
-// NewReader returns a Reader that begins with the entry at from. It ignores the files of other clusters. warn is called for each
+// NewReader returns a Reader that begins with the entry at firstIndex. It ignores the files of other clusters. warn is called for each
 // file that is damaged. The caller must call Close.
-func NewReader(cluster string, dirs []string, from uint64, warn func(error)) (*Reader, error) {
+func NewReader(cluster string, dirs []string, firstIndex uint64, warn func(error)) (*Reader, error) {
 	files, err := List(dirs...)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{cluster: cluster, dirs: dirs, warn: warn, files: files, used: map[string]bool{}, next: from}, nil
+	return &Reader{cluster: cluster, dirs: dirs, warn: warn, files: files, used: map[string]bool{}, next: firstIndex}, nil
 }
 
 // Skipped returns the names of the entries that the cluster has skipped. It takes them from the file with the highest index. That file
@@ -102,7 +102,7 @@ func (r *Reader) noteDamage(f File, err error) {
 	}
 }
 
-// openNext opens a file that may have the entry at next. Before it gives up, it lists the files again: a node may have completed
+// openNext opens a file that may have the entry at r.next. Before it gives up, it lists the files again: a node may have completed
 // its partial file, which changes the name.
 func (r *Reader) openNext() (err error) {
 	if r.openListed() {
@@ -126,12 +126,12 @@ func (r *Reader) openNext() (err error) {
 	return io.EOF
 }
 
-// firstAfterNext returns the position in files of the first one that begins after next.
+// firstAfterNext returns the position in r.files of the first file that begins after r.next.
 func (r *Reader) firstAfterNext() int {
 	return sort.Search(len(r.files), func(i int) bool { return r.files[i].First > r.next })
 }
 
-// openListed opens the unused file that begins closest to next and may have that entry. It reports whether there is one.
+// openListed opens the unused file that begins closest to r.next and may have that entry. It reports whether it has opened a file.
 func (r *Reader) openListed() bool {
 	for _, f := range slices.Backward(r.files[:r.firstAfterNext()]) {
 		if (f.Last != 0 && f.Last < r.next) || r.used[f.Path] {

@@ -15,15 +15,15 @@ import (
 const (
 	// interval is how often a Writer copies and syncs the entries that were applied meanwhile.
 	interval = time.Second
-	// A partial file is completed when it has maxFileBytes, or is maxFileAge old.
+	// A partial file is completed when its size reaches maxFileBytes, or its age reaches maxFileAge.
 	maxFileBytes = 64 << 20
 	maxFileAge   = 10 * time.Minute
 )
 
 // Log has the entries that a node has applied. Its methods may be called from any goroutine.
 type Log interface {
-	// Range returns the indexes of the first entry that can be read, and of the last one that was applied. If there is none to
-	// read, first is greater than last.
+	// Range returns the indexes of the first entry that can be read, and of the last one that was applied. If no entry can be read, first is
+	// greater than last.
 	Range() (first, last uint64)
 	// Read returns an entry that Range has covered. An error means that the entry has been removed since, or is damaged.
 	Read(index uint64) (Entry, error)
@@ -35,7 +35,7 @@ type Log interface {
 type Status struct {
 	// The archive has all entries from First to Last on disk. Last is First - 1 if nothing was archived since the last gap.
 	First, Last uint64
-	// Gaps is how often entries were missing in the log since the Writer was created.
+	// Gaps counts how often entries were missing from the log since the Writer was created.
 	Gaps uint64
 	// Err is the error of the last attempt to write, or nil.
 	Err error
@@ -44,7 +44,7 @@ type Status struct {
 // Writer copies the entries that a node has applied from its log to the archive. No client write waits for it, so a slow or full disk stops
 // only the archive. If an entry leaves the log before it is copied, the Writer leaves a gap in the archive, and continues after it.
 type Writer struct {
-	// Disk changes the files. It must not be changed once Run was called.
+	// Disk is used for all changes to files. The field must not be modified once Run has been called.
 	Disk fileutil.Disk
 
 	dir, cluster, node string
@@ -129,7 +129,7 @@ func (w *Writer) step(now time.Time, final bool) {
 	w.status.Store(&Status{First: before.First, Last: before.Last, Gaps: w.gaps, Err: err})
 }
 
-// publish updates the status. All entries before next have to be on disk.
+// publish updates the status. All entries before w.next must be on disk.
 func (w *Writer) publish() {
 	w.status.Store(&Status{First: w.first, Last: w.next - 1, Gaps: w.gaps})
 }
@@ -137,7 +137,7 @@ func (w *Writer) publish() {
 // copyApplied copies the entries up to the last one that is applied now, and syncs them.
 func (w *Writer) copyApplied(now time.Time) error {
 	first, last := w.applied.Range()
-	skipped := w.applied.Skipped() // after Range, so that it covers these entries
+	skipped := w.applied.Skipped() // called after Range, so that the list covers all entries up to last
 	if w.next == 0 {
 		if err := w.resume(first); err != nil {
 			return err
@@ -167,7 +167,8 @@ func (w *Writer) copyApplied(now time.Time) error {
 	return w.open.sync()
 }
 
-// add appends the entry at next. A file is completed when it is full, and when its header no longer lists all skipped entries.
+// add appends e, the entry at w.next. It first completes the open file if that file is full, or if its header does not list all skipped
+// entries.
 func (w *Writer) add(e Entry, skipped []string, now time.Time) (err error) {
 	if w.open != nil && (w.open.size >= maxFileBytes || !slices.Equal(w.open.Skipped, skipped)) {
 		if err := w.completeFile(); err != nil {
@@ -210,23 +211,23 @@ func (w *Writer) nextReadable(last uint64) uint64 {
 	return index
 }
 
-// leaveGap skips to the entry at next, because the log no longer has the entries before it. cause may be nil.
-func (w *Writer) leaveGap(next uint64, cause error) error {
+// leaveGap skips to the entry at resumeAt, because the log no longer has the entries before it. cause may be nil.
+func (w *Writer) leaveGap(resumeAt uint64, cause error) error {
 	if err := w.completeFile(); err != nil {
 		return err
 	}
-	details := []any{"from", w.next, "to", next - 1}
+	details := []any{"from", w.next, "to", resumeAt - 1}
 	if cause != nil {
 		details = append(details, "error", cause)
 	}
 	w.log.Warn("this node cannot archive some entries, because its log does not have them. Other nodes may archive them; "+
 		"the archive gets a new base", details...)
-	w.first, w.next = next, next
+	w.first, w.next = resumeAt, resumeAt
 	w.gaps++
 	return nil
 }
 
-// resume finds out where to continue, at the start and after an error. oldest is the first entry of the log.
+// resume finds out where to continue, at startup and after an error. oldest is the index of the log's first entry.
 //
 // It continues with the first entry that is in the log, but not in the complete files. It ignores entries before the first file: they may
 // have been pruned. If the files end before the log begins, copyApplied finds the gap.
@@ -257,7 +258,7 @@ func (w *Writer) resume(oldest uint64) error {
 	return nil
 }
 
-// prepareDir creates the directory, and completes the partial files of this node. It returns the files.
+// prepareDir creates the directory, and completes the partial files of this node. It returns all archive files in the directory.
 func (w *Writer) prepareDir() ([]File, error) {
 	if err := w.Disk.MkdirAll(w.dir, 0o700); err != nil {
 		return nil, err

@@ -14,16 +14,16 @@
 //
 //   - A leader sends a snapshot, and the connection fails. It sends the snapshot again, and the follower catches up.
 //   - The leader acknowledges a write that it and this follower have, and crashes. The third node does not have the write.
-//   - TCP delivers the first snapshot. The library installs it and empties the follower's log.
+//   - TCP delivers the first snapshot. Raft installs it and empties the follower's log.
 //   - The follower and the third node elect a leader that does not have the write.
 //
 // It is not enough to compare the snapshot's index with the commit index. A follower that has 200 entries, and knows that 100 of
 // them are committed, would lose 50 to a snapshot at 150.
 //
-// Without rule 2, a follower may never catch up. A leader that was told "I have that snapshot" continues after it. If the follower's log
-// begins later, the library does not find the entry that precedes the new ones, and refuses them forever.
+// Without rule 2, a follower may never catch up. A leader that was told "I have that snapshot" continues with the entries after the
+// snapshot. If the follower's log begins later, Raft does not find the entry that precedes the new entries, and rejects them forever.
 //
-// Package storage enforces rule 3, and the type Storage the other two.
+// The type Storage enforces rules 1 and 2, and package storage enforces rule 3.
 package committed
 
 import (
@@ -39,7 +39,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// Options are what a Storage needs. All of them are required, except for SnapshotInProgress and the two seeded bugs.
+// Options are what a Storage needs. All of them are required, except that the two deliberate bugs are optional, and only one of
+// SnapshotLock and SnapshotInProgress must be set.
 type Options struct {
 	Log       *storage.Log
 	Snapshots *snapshots.Store
@@ -49,12 +50,13 @@ type Options struct {
 	SnapshotLock sync.Locker
 	// SnapshotInProgress is used if SnapshotLock is nil.
 	SnapshotInProgress *sync.Mutex
-	// BugInstallLate and BugIgnoreChecksums are deliberate bugs for builds with the tag seededbug: committed entries are not
-	// protected, and the checksums of entries are not verified.
+	// BugInstallLate and BugIgnoreChecksums are deliberate bugs for builds with the tag seededbug. The first leaves committed entries
+	// unprotected, and the second turns off the verification of entry checksums.
 	BugInstallLate, BugIgnoreChecksums bool
 }
 
-// Storage is the log and the snapshots of a group as the messages of other nodes see them. It implements transport.Storage.
+// Storage gives the transport the view of a group's log and snapshots that it needs to handle messages from other nodes. It implements
+// transport.Storage.
 type Storage struct {
 	options Options
 	refused atomic.Int64
@@ -110,8 +112,8 @@ func (s *Storage) HasSnapshot(index, term uint64) (bool, error) {
 	return s.options.Log.HasEntry(index, term)
 }
 
-// SkipCommitted implements transport.Storage, by rule 2. The meaning of the answer to the message stays the same: the node has
-// everything up to the last entry that the leader has sent.
+// SkipCommitted implements transport.Storage, by rule 2. It removes the entries within the committed prefix from the message. A successful
+// response still means that the node has everything up to the last entry that the leader has sent.
 //
 // The prefix may have grown by the time that Raft handles the message. Then Raft or the log (storage.Log) refuses the entries,
 // and the leader sends them again.
@@ -121,7 +123,7 @@ func (s *Storage) SkipCommitted(a *raft.AppendEntriesRequest) {
 		return
 	}
 	if found, _ := s.options.Log.HasEntry(a.PrevLogEntry, a.PrevLogTerm); found {
-		return // Raft finds it as well
+		return // Raft will find the preceding entry too, so the message can stay as it is
 	}
 	last := a.PrevLogEntry
 	if n := len(a.Entries); n > 0 {
@@ -141,7 +143,7 @@ func (s *Storage) Install(install func() (answered bool)) (had, diverged bool) {
 	incoming := &incomingSnapshot{storage: s}
 	s.options.Snapshots.SetInstallCheck(incoming.check)
 	defer s.options.Snapshots.SetInstallCheck(nil)
-	if !install() { // raft may still use incoming
+	if !install() { // Raft has not answered and may still write to incoming, so its fields must not be read
 		return false, false
 	}
 	return incoming.had, incoming.diverged

@@ -1,5 +1,5 @@
-// Package datadir is the data directory of a node: its lock, its identity in node.json, and the directories of its groups. It does not know
-// what the groups' directories contain.
+// Package datadir manages the data directory of a node: its lock, its identity in node.json, and the directories of its groups. It does not
+// know what the groups' directories contain.
 //
 //	LOCK              locked by the process that uses the directory
 //	node.json         the identity of the node
@@ -15,7 +15,7 @@
 //  1. RecordLoss records that in node.json.
 //  2. MoveAside gives the group's directory another name. From then on it is only read.
 //  3. ReplaceStores creates new stores, and replaces the old ones with them.
-//  4. Save removes the record.
+//  4. Save removes the record of the loss.
 //
 // After a crash in between, the next start finds the record and goes on from there.
 package datadir
@@ -43,7 +43,7 @@ import (
 const (
 	lockFile     = "LOCK"
 	identityFile = "node.json"
-	// identityFormat is the version of the directory that this program writes.
+	// identityFormat is the format version that this program normally writes to node.json.
 	identityFormat = 1
 	// identityFormatLoss is the version that it writes while the node is in recovery, so that an older program does not start
 	// with the directory.
@@ -72,7 +72,7 @@ var (
 type Options struct {
 	// Path is the directory. It is created if it does not exist.
 	Path string
-	// Disk changes the files. The zero value is the system's.
+	// Disk is used for all changes to files. The zero value uses the operating system's files.
 	Disk fileutil.Disk
 	// NodeID and LogStore must match node.json, unless they are empty. For a new identity, an empty NodeID means a random ID, and an empty
 	// LogStore means storage.WAL.
@@ -81,11 +81,12 @@ type Options struct {
 	// if NodeID is set.
 	CanRejoin bool
 	Log       *slog.Logger
-	// OnStep, which must be set, is called after each step of ReplaceStores. An error ends it there, like a crash.
+	// OnStep, which must be set, is called after each step of ReplaceStores. An error stops ReplaceStores at that step, as a crash would.
 	OnStep func(name string) error
 }
 
-// Dir is a locked data directory. Its methods may be called from any goroutine, but only one at a time may move or replace groups.
+// Dir is a locked data directory. Its methods may be called from any goroutine, but only one goroutine at a time may move or replace the
+// stores.
 type Dir struct {
 	disk   fileutil.Disk
 	path   string
@@ -122,7 +123,7 @@ func openDir(o Options, stores string) (*Dir, error) {
 	return d, nil
 }
 
-// acquire locks the directory against other processes. The lock ends with the process, so its file need not be durable.
+// acquire locks the directory against other processes. The lock is released when the process exits, so its file need not be durable.
 func (d *Dir) acquire() error {
 	lock, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -168,7 +169,7 @@ func (d *Dir) load(o *Options) error {
 	case d.id.Format > identityFormatLoading:
 		return fmt.Errorf("%w (its format is %d, this program knows %d)", ErrNewer, d.id.Format, identityFormatLoading)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && d.id.ClusterID == "":
-		d.id.NodeID = o.NodeID // the node has not joined yet, and is started with another id now
+		d.id.NodeID = o.NodeID // the node has not joined a cluster yet, so it may change its ID
 		return d.checkNewID()
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && o.CanRejoin && d.id.IsOnlyMember():
 		return fmt.Errorf("%w (it is of node %s, not %s)", errOwnCluster, d.id.NodeID, o.NodeID)

@@ -18,11 +18,11 @@ import (
 
 const (
 	groupPrefix = "group-"
-	// groupStores is the name of the stores in the directory of a data group.
+	// groupStores is the name of the subdirectory that holds a data group's stores.
 	groupStores = "raft"
 	// droppedMark is the suffix of the name of a directory that is being deleted.
 	droppedMark = ".dropped"
-	// foreignMark, followed by the time, is appended to the name of a directory that another cluster or another node has left.
+	// foreignMark, followed by the time, is appended to the name of a directory that belongs to another cluster or another node.
 	foreignMark = ".foreign-"
 )
 
@@ -59,8 +59,8 @@ func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 	return openDir(o, groupStores)
 }
 
-// CloseGroup closes a Dir that OpenGroup returned. It waits for a Save that has begun, which could otherwise write to the next directory
-// with the same name.
+// CloseGroup closes a Dir that OpenGroup returned. It waits for a Save that has begun, which could otherwise write to a directory that is
+// created later with the same name.
 func (d *Dir) CloseGroup() { d.Close() }
 
 // IsUnused reports whether a Dir from OpenGroup shows no sign that this node has ever been in the group.
@@ -72,7 +72,7 @@ func (d *Dir) IsUnused() (bool, error) {
 	return err == nil && !used && d.Identity().ClusterID == "", err
 }
 
-// peek returns the identity in the directory of a data group. ok is false if there is none that can be read.
+// peek returns the identity in the directory of a data group. ok is false if its node.json is missing or cannot be read.
 func (d *Dir) peek(number int) (id Identity, ok bool) {
 	raw, err := os.ReadFile(filepath.Join(d.groupPath(number), identityFile))
 	ok = err == nil && json.Unmarshal(raw, &id) == nil && id.NodeID != ""
@@ -115,8 +115,8 @@ func (d *Dir) TidyGroups(log *slog.Logger) error {
 	return errors.Join(err, listErr)
 }
 
-// DropGroup deletes the directory of a data group that is not open, if there is one. It renames the directory first, so that a crash
-// leaves all of it or nothing.
+// DropGroup deletes the directory of a data group, if it exists. The group must not be open. DropGroup renames the directory first, so that
+// a crash cannot leave a half-deleted directory under the group's name.
 func (d *Dir) DropGroup(number int) error {
 	dropped := d.groupPath(number) + droppedMark
 	if err := d.disk.RemoveAll(dropped); err != nil {

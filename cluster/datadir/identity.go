@@ -13,7 +13,7 @@ import (
 
 // Identity is the content of node.json.
 type Identity struct {
-	// Format is the version of the directory. Save sets it.
+	// Format is the version of the directory's format. Save sets it.
 	Format int    `json:"format"`
 	NodeID string `json:"node_id"`
 	// ClusterID is empty until the node is a member of a cluster.
@@ -29,8 +29,9 @@ type Identity struct {
 	Bootstrapping bool `json:"founding,omitempty"`
 	// Joining says that the node is joining, or has joined and is still waiting to become a voter.
 	Joining bool `json:"joining,omitempty"`
-	// Founding is the state of package founding, on a node with bootstrap-expect. It is set at the first start, and cleared when the node
-	// has a vote and the cluster has the expected number of voters. The JSON name "founding" belongs to Bootstrapping.
+	// Founding is the state of package founding, on a node with bootstrap-expect. It is set at the first start, and cleared when the node has
+	// a vote. A node that has helped to create the cluster also waits until the cluster has the expected number of voters. The JSON name
+	// "founding" belongs to Bootstrapping.
 	Founding founding.State `json:"discovery,omitzero"`
 	// Removed says that the leader has confirmed the removal of this node. With bootstrap-expect, it joins as a new member at its next start.
 	Removed bool `json:"removed,omitempty"`
@@ -44,20 +45,20 @@ type Identity struct {
 	// AheadUntil is set while the time in the logs is ahead of the clocks. It is the moment at which the two will agree again, in ms since
 	// the epoch.
 	AheadUntil int64 `json:"ahead_until,omitempty"`
-	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
-	// goes back, so that an old copy of the directory can be distinguished from new stores.
+	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories that the first version of the program wrote.
+	// It never decreases, so that an old copy of the directory can be distinguished from new stores.
 	StoresCreated int64 `json:"made,omitempty"`
 	// Confirmed is the committed entry with which the leader last confirmed the node's join, recovery or new address.
-	// It may be zero. Package join says why it is kept.
+	// It may be zero. Package join explains why it is kept.
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`
-	// Members are the members that this node knew last. Without a ClusterID, they are the members of a cluster whose leader has contacted
-	// this node, and which it has to join. The slice is never changed, only replaced.
+	// Members is the last membership that this node knew. If ClusterID is empty, it lists the members of a cluster whose leader has contacted
+	// this node, and the node has to join that cluster. The slice is never changed, only replaced.
 	Members []Member `json:"members,omitempty"`
 	// Loss is set while the node is in recovery. It is never changed, only replaced.
 	Loss *Loss `json:"loss,omitempty"`
-	// Loading is set while the node creates a cluster from data, and Origin when it has done so. They are never changed, only
+	// Loading is set while the node creates a cluster from data, and Origin is set once it has done so. They are never changed, only
 	// replaced.
 	Loading *Origin `json:"loading,omitempty"`
 	Origin  *Origin `json:"origin,omitempty"`
@@ -82,7 +83,7 @@ func (id *Identity) IsOnlyMember() bool {
 	return len(id.Members) == 1 && id.Members[0].ID == id.NodeID
 }
 
-// MarkNewStores sets StoresCreated to now.
+// MarkNewStores sets StoresCreated to the current time. The value increases even if the clock was set back.
 func (id *Identity) MarkNewStores() {
 	id.StoresCreated = max(time.Now().UnixNano(), id.StoresCreated+1)
 }
@@ -91,7 +92,7 @@ func (id *Identity) MarkNewStores() {
 type Loss struct {
 	// What says what was lost, for the operator.
 	What string `json:"what"`
-	// Kept is the name of the directory in which the rest of the group's files are kept. It is in the data directory.
+	// Kept is the name of the subdirectory of the data directory that keeps the group's remaining files.
 	Kept string `json:"kept"`
 }
 

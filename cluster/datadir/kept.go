@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// The name of kept files is their old name, keptMark, and the time in keptTimeFormat.
+// Damaged files are moved aside and kept for the operator. Their new name is the old name, followed by keptMark and the time in
+// keptTimeFormat.
 const (
 	keptMark       = ".damaged-"
 	keptTimeFormat = "2006-01-02T15-04-05"
@@ -47,10 +48,10 @@ func (d *Dir) RecordLoss(what string, storesCreated int64) (*Loss, error) {
 	return d.Identity().Loss, nil
 }
 
-// MoveAside gives a group's directory the name that a loss has recorded, unless that was done before a crash.
+// MoveAside renames the directory with the stores to loss.Kept, unless that was done before a crash.
 func (d *Dir) MoveAside(loss *Loss) error { return d.moveTo(loss.Kept) }
 
-// moveTo renames a group's directory to name, unless that was done before a crash.
+// moveTo renames the directory with the stores to name, unless that was done before a crash.
 func (d *Dir) moveTo(name string) error {
 	to := filepath.Join(d.path, name)
 	if exists, err := fileutil.Exists(to); exists || err != nil {
@@ -71,12 +72,12 @@ func (d *Dir) moveTo(name string) error {
 	return d.disk.Sync(d.path)
 }
 
-// KeptPath returns the path of the files from a loss.
+// KeptPath returns the path of the directory that keeps the files that were left after a loss.
 func (d *Dir) KeptPath(loss *Loss) string { return filepath.Join(d.path, loss.Kept) }
 
-// Kept returns the paths of all files of a group that were moved aside and are still there.
+// Kept returns the paths of all directories with stores of this group that were moved aside and still exist.
 func (d *Dir) Kept() []string {
-	paths, _ := filepath.Glob(d.Stores() + keptMark + "*") // a wrong pattern finds nothing
+	paths, _ := filepath.Glob(d.Stores() + keptMark + "*") // the only possible error is a malformed pattern, which matches nothing
 	return paths
 }
 
@@ -85,7 +86,7 @@ func (d *Dir) RemoveStores() error {
 	return errors.Join(d.disk.RemoveAll(d.Stores()), d.disk.Sync(d.path))
 }
 
-// ReplaceStores calls create to create stores in a new directory, and then puts that directory in the place of the group's. After
+// ReplaceStores calls create to create stores in a new directory, and then renames that directory to the path that Stores returns. After
 // a crash, either the old stores are there or the new ones. Old files, from a crash or from a directory that has lost its
 // node.json, are moved aside.
 func (d *Dir) ReplaceStores(log *slog.Logger, create func(fresh string) error) error {

@@ -15,7 +15,7 @@ import (
 
 // Place is what a directory knows about moves and copies of itself. Package cluster/internal/fence describes the protocol.
 type Place struct {
-	// Lock is the result of Dir.LockID when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
+	// Lock is what Dir.LockID returned when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
 	// directory.
 	Lock string `json:"lock,omitempty"`
 	// Tried lists the addresses at which the node has started since then, and which no leader has confirmed. While it is not empty, the node
@@ -51,8 +51,9 @@ func (d *Dir) LockID() string {
 	return fmt.Sprintf("%s/%d/%d/%x", strings.TrimSpace(string(boot)), file.Dev, file.Ino, sum[:8])
 }
 
-// Vacated returns the addresses at which this same directory has run. No process still uses it there, because this process holds its lock.
-// A copy of it may have run there since, which only other nodes can know. The result is nil if the directory may be a copy.
+// Vacated returns the addresses at which a node has run with this very directory. No process is still using the directory at those
+// addresses, because this process holds its lock. A copy of the directory may have run at one of them since, but only other nodes can know
+// that. The result is nil if the directory may be a copy.
 func (d *Dir) Vacated() []string {
 	id := d.Identity()
 	same := id.Place.Lock != "" && id.Place.Lock == d.LockID()
@@ -77,7 +78,7 @@ func ConfirmMove(path string, force bool) error {
 }
 
 // Fork makes the stopped node in the directory at path a member of a separate cluster, and returns the ID of that cluster. Directories of
-// one cluster that are forked with the same name belong together. It is safe to run Fork again, and necessary after an error or a crash.
+// one cluster that are forked with the same name belong together. Running Fork again is safe, and is required after an error or a crash.
 func Fork(path, name string) (clusterID string, err error) {
 	if name == "" {
 		return "", errors.New("a fork needs a name")
@@ -92,8 +93,8 @@ func Fork(path, name string) (clusterID string, err error) {
 	return clusterID, err
 }
 
-// forkID returns the ID of a fork. It replaces the first half of the cluster's ID, and depends only on the second half and the name. So
-// a second fork with the same name changes nothing.
+// forkID returns the ID of a fork. It replaces the first half of the cluster's ID with a hash of the second half and the name. So forking
+// again with the same name changes nothing.
 func forkID(clusterID, name string) string {
 	kept := clusterID[len(clusterID)/2:]
 	sum := sha256.Sum256([]byte(kept + "\x00" + name))

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// abandonedMark, followed by the time, is appended to the name of the directory of a group that the cluster has given up.
+// abandonedMark, followed by the time, is appended to the name of the directory of a group that the cluster has abandoned.
 const abandonedMark = ".abandoned-"
 
 // asidePath returns a new path for the directory of a data group that is moved aside. mark says why.
@@ -33,7 +33,8 @@ func (d *Dir) SetGroupAside(number int) (string, error) {
 	return to, d.disk.Sync(d.path)
 }
 
-// An Aside is the directory of a data group that was moved aside, because it was abandoned or belongs to another cluster.
+// An Aside is the directory of a data group that was moved aside, because the group was abandoned, or because the directory belongs to
+// another cluster or another node.
 type Aside struct {
 	Path     string
 	Identity Identity // if the directory's node.json cannot be read, only LogStore is set, to the node's value

@@ -9,14 +9,15 @@ import (
 
 // Admission decides which proposals a leader accepts. It implements proposal.Space.
 //
-// A proposal for which there is no room waits for the next check of the disks, and tries again. It is refused after Patience, or
-// at once while Limits.Refusing is set. All methods may be called from any goroutine.
+// A proposal for which there is no room waits for the next check of the disks, and tries again. It is refused once it has waited for
+// Patience. While Limits.Refusing is set, a proposal that may make the data larger is refused at once. All methods may be called from any
+// goroutine.
 type Admission struct {
 	leads      func() bool
 	needsSpace func(item []byte) bool
 	check      func()
 
-	limits   atomic.Pointer[Limits] // nil while another node leads, and until a new leader has measured
+	limits   atomic.Pointer[Limits] // nil while another node leads, and until a new leader has checked the disks
 	proposed atomic.Int64
 	waiting  atomic.Int32 // number of proposals that wait for space
 	timedOut atomic.Bool  // a proposal has waited for Patience since the last Update
@@ -31,7 +32,7 @@ func NewAdmission(leads func() bool, needsSpace func(item []byte) bool, check fu
 	return &Admission{leads: leads, needsSpace: needsSpace, check: check, checked: make(chan struct{})}
 }
 
-// Proposed adds the size of an entry that this node proposes.
+// Proposed adds the size of an entry that this node proposes to the total that ProposedBytes returns.
 func (a *Admission) Proposed(size int) { a.proposed.Add(int64(size)) }
 
 // ProposedBytes returns the size of all entries that this node has proposed since its start.
@@ -40,7 +41,7 @@ func (a *Admission) ProposedBytes() int64 { return a.proposed.Load() }
 // HasRoom reports whether there is space for a proposal of size bytes, in addition to the bytes that are already queued.
 func (a *Admission) HasRoom(queued, size int, items [][]byte) bool {
 	l := a.limits.Load()
-	if l == nil { // a new leader has to measure first; if another node leads, the proposer refuses the proposal
+	if l == nil { // a new leader has to check the disks first; if another node leads, the proposer refuses the proposal
 		return !a.leads()
 	}
 	total := a.proposed.Load() + int64(queued) + int64(size)
@@ -52,14 +53,14 @@ func (a *Admission) anyNeedsSpace(items [][]byte) bool {
 	return a.needsSpace != nil && slices.ContainsFunc(items, a.needsSpace)
 }
 
-// Wait waits for the next check of the disks. A proposal for which there was no room calls it before it tries again; since is when
-// it first tried. Wait returns false if the proposal is to be refused: because it needs space and this leader refuses such
-// proposals, because it has waited for Patience, or because done is closed.
-func (a *Admission) Wait(since time.Time, items [][]byte, done <-chan struct{}) bool {
+// Wait waits for the next check of the disks. A proposal for which there was no room calls it before it tries again. firstTry is the time
+// of its first attempt. Wait returns false if the proposal is to be refused: because it needs space and this leader refuses such proposals,
+// because it has waited for Patience, or because done is closed.
+func (a *Admission) Wait(firstTry time.Time, items [][]byte, done <-chan struct{}) bool {
 	if a.Refuses() && a.anyNeedsSpace(items) {
 		return false
 	}
-	if time.Since(since) >= Patience {
+	if time.Since(firstTry) >= Patience {
 		a.timedOut.Store(true)
 		a.check()
 		return false
@@ -90,9 +91,9 @@ func (a *Admission) Checked() {
 }
 
 // Update replaces the limits, and returns the new ones. The arguments are the same as for NewLimits and Limits.Follow.
-func (a *Admission) Update(now time.Time, reported []Voter, voters int, proposed, enough int64) *Limits {
+func (a *Admission) Update(now time.Time, reported []Voter, voters int, proposed, resumeAbove int64) *Limits {
 	l := NewLimits(reported, voters, proposed)
-	l.Follow(a.limits.Load(), now, proposed, enough, a.timedOut.Swap(false))
+	l.Follow(a.limits.Load(), now, proposed, resumeAbove, a.timedOut.Swap(false))
 	a.limits.Store(l)
 	return l
 }
@@ -100,11 +101,11 @@ func (a *Admission) Update(now time.Time, reported []Voter, voters int, proposed
 // Reset forgets the limits, because this node no longer leads, or has just been elected.
 func (a *Admission) Reset() { a.limits.Store(nil) }
 
-// Limits returns the current limits, or nil while another node leads, and until a new leader has measured. They must not be
-// changed.
+// Limits returns the current limits, or nil while another node leads, and until a new leader has checked the disks. The caller must not
+// modify the result.
 func (a *Admission) Limits() *Limits { return a.limits.Load() }
 
-// Refuses reports whether this node leads and refuses proposals that need space. It costs an atomic load.
+// Refuses reports whether this node leads and refuses proposals that need space. It costs only an atomic load.
 func (a *Admission) Refuses() bool {
 	l := a.limits.Load()
 	return l != nil && l.Refusing

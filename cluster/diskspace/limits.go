@@ -10,7 +10,8 @@ const (
 	// Patience is how long disks have to be short of space before writes are refused. Until then writes wait, because a
 	// snapshot may be about to free space.
 	Patience = 3 * time.Second
-	// SmallProposal is the largest size in bytes of a proposal that may use the reserve.
+	// SmallProposal is the largest size in bytes of a proposal that may use the reserve, which is the space that a node keeps free for its
+	// next snapshot and for the log (Usage.Reserved).
 	SmallProposal = 256 << 10
 )
 
@@ -26,11 +27,11 @@ type Voter struct {
 // count all bytes since the leader's start.
 //
 // A write needs only a majority. One of three disks may fill up and stop its node, but a second one must not. So the voters are ranked by
-// free space, and the last one needed for a majority sets the limit: with three voters, the second.
+// free space, and the last voter needed for a majority sets the limit. With three voters, that is the voter with the second most space.
 type Limits struct {
-	// Spare is the limit for all proposals, and SpareForDeletes the one for small proposals that do not make the data larger.
+	// Spare is the limit for all proposals, and SpareForDeletes is the limit for small proposals that do not make the data larger.
 	Spare, SpareForDeletes int64
-	// Short are the ids of the voters that have nothing to spare.
+	// Short lists the IDs of the voters that have no space to spare.
 	Short []string
 	// Refusing says that proposals are refused at once if they may make the data larger.
 	Refusing bool
@@ -55,14 +56,14 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	}
 	slices.Sort(spare)
 	slices.Sort(deletes)
-	last := max(0, len(reported)-(voters/2+1)) // the last voter that is needed for a majority
-	l.Spare, l.SpareForDeletes = spare[last], deletes[last]
+	limiting := max(0, len(reported)-(voters/2+1)) // the voter with the least space among those needed for a majority
+	l.Spare, l.SpareForDeletes = spare[limiting], deletes[limiting]
 	return l
 }
 
 // Follow sets l.Refusing, given the previous limits, which may be nil. Refusing begins when there has been no space for Patience, or when
-// timedOut says that a proposal has waited that long. It ends when the remaining space exceeds the threshold given in enough.
-func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, timedOut bool) {
+// timedOut says that a proposal has waited that long. It ends when the remaining space exceeds resumeAbove bytes.
+func (l *Limits) Follow(before *Limits, now time.Time, proposed, resumeAbove int64, timedOut bool) {
 	if before == nil {
 		before = &Limits{}
 	}
@@ -73,7 +74,7 @@ func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, t
 			l.shortSince = now
 		}
 	}
-	stillShort := (before.Refusing || timedOut) && left <= enough
+	stillShort := (before.Refusing || timedOut) && left <= resumeAbove
 	fullForLong := left <= 0 && now.Sub(l.shortSince) >= Patience
 	l.Refusing = stillShort || fullForLong
 }

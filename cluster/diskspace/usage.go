@@ -7,7 +7,7 @@
 //  1. Each node reserves space for its next snapshot and two segments of the log (Usage).
 //  2. It tells the leader how much may still be written without touching the reserve (Report).
 //  3. From the reports, the leader calculates how much it may propose before a majority of the voters has no space left (Limits).
-//  4. Beyond that limit it takes only small proposals that do not make the data larger, such as deletes (Admission).
+//  4. Beyond that limit the leader accepts only small proposals that do not make the data larger, such as deletes (Admission).
 package diskspace
 
 import "encoding/binary"
@@ -17,9 +17,9 @@ type Usage struct {
 	// Free is the free space of the file system, excluding the space reserved for root, and Total its size. Total is 0 if the file system
 	// does not say.
 	Free, Total int64
-	// Snapshot is what the next snapshot needs, or the rest of the one that is being written.
+	// Snapshot is the space that the next snapshot needs. While a snapshot is being written, it is the space for the remainder.
 	Snapshot int64
-	// Segment is what a new segment of the log takes.
+	// Segment is the space that a new segment of the log takes.
 	Segment int64
 	// OtherGroups is the number of other groups on the disk, and OthersReserved the sum of their Need results.
 	OtherGroups, OthersReserved int64
@@ -28,7 +28,7 @@ type Usage struct {
 // Need returns how much is reserved for this group.
 func (u *Usage) Need() int64 { return u.Snapshot + 2*u.Segment }
 
-// Reserved returns how much writes leave free, for all groups together.
+// Reserved returns the size of the reserve: the space that writes must leave free, for all groups together.
 func (u *Usage) Reserved() int64 { return u.Need() + u.OthersReserved }
 
 // Spare returns how much may be written. It is negative if too much was written already. It is half of the free space beyond the
@@ -42,7 +42,7 @@ func (u *Usage) SpareForDeletes() int64 { return u.Free/(1+u.OtherGroups) - u.Se
 
 // Report is what a node tells others about its Usage.
 type Report struct {
-	// Known is false if the node runs an older version, which tells nothing.
+	// Known is false if the node runs an older version, which does not report its space.
 	Known bool
 	// Spare and SpareForDeletes are the results of the Usage methods with the same names.
 	Spare, SpareForDeletes int64
@@ -53,7 +53,7 @@ func (u *Usage) Report() Report {
 	return Report{Known: true, Spare: u.Spare(), SpareForDeletes: u.SpareForDeletes()}
 }
 
-// Append appends the report to b, as two signed varints.
+// Append appends the report to b, as two signed varints. It appends nothing if the report is not Known.
 func (r Report) Append(b []byte) []byte {
 	if !r.Known {
 		return b
@@ -65,7 +65,7 @@ func (r Report) Append(b []byte) []byte {
 const maxReported = 1 << 60
 
 // OrUnlimited returns r if it is Known, and otherwise a report of more space than any disk has. Append writes nothing for a report
-// that is not Known, so a message with further fields needs this one.
+// that is not Known, so a message that has more fields after the report must use OrUnlimited.
 func (r Report) OrUnlimited() Report {
 	if r.Known {
 		return r

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Check verifies the checksum of a command. Entries of other types are the Raft library's own and have none.
+// Check verifies the checksum of an entry of type raft.LogCommand. Entries of other types are the Raft library's own and have no checksum.
 func Check(l *raft.Log) error {
 	if l.Type != raft.LogCommand {
 		return nil
@@ -48,5 +48,5 @@ func Read(log Reader, index uint64, l *raft.Log) (err error) {
 }
 
 // IsUnreadable reports whether l stands for an entry that could not be read from disk: a command without any bytes. The
-// log store returns such an entry because the library would panic on an error. Every real command has bytes.
+// log store returns such an entry because the Raft library would panic on an error. Every real command has bytes.
 func IsUnreadable(l *raft.Log) bool { return l.Type == raft.LogCommand && len(l.Data) == 0 }

@@ -1,7 +1,7 @@
 // Package entry defines the bytes of a command in the Raft log: a head, a list of opaque items, and a checksum.
 // docs/internals/formats/entry.md has the layout and its reasons.
 //
-// The node that leads builds an entry with Append. Every node parses it with Decode when it applies it, and verifies
+// The leader builds an entry with Append. Every node parses it with Decode when it applies it, and verifies
 // it with Check when it is received or read from disk.
 package entry
 
@@ -43,19 +43,21 @@ type Head struct {
 	Timestamp int64
 	// Seed seeds the random numbers of the commands in the entry.
 	Seed uint64
-	// Term is the term in which the entry was proposed. If Raft has put it into its log in another term, the items must not be
-	// applied. It is 0 in the first entry of a term, whose number was not known for certain, and in entries of version 1.
+	// Term is the term in which the entry was proposed. If Raft has appended the entry to its log in another term, the items must not be
+	// applied. Term is 0 in entries of version 1. These include the first entry of each term, because the leader does not yet know its term
+	// for certain when it proposes that entry.
 	Term uint64
 	// Sources say which items other nodes have forwarded. They are in the order of the items. If Term is 0, there are none.
 	Sources []Source
 }
 
-// A Source says that consecutive items of an entry were forwarded by another node, as part of one request. It tells that node the outcome
-// of the request.
+// A Source says that consecutive items of an entry were forwarded by another node, as part of one request. That node learns the outcome of
+// its request when it applies the entry.
 type Source struct {
 	// Incarnation and Request identify the request: a random number that the node has drawn at its start, and a counter.
 	Incarnation, Request uint64
-	// First is the index of the first of the items in the entry, Offset its index in the request, and Count the number of items.
+	// First is the position of the first of these items within the entry, and Offset is its position within the request. Count is the number
+	// of items.
 	First, Offset, Count int
 }
 
@@ -66,7 +68,7 @@ func OriginOf(nodeID string) uint64 {
 	return h.Sum64()
 }
 
-// Checksum returns the CRC32C of b. Processors have an instruction for it.
+// Checksum returns the CRC32C of b, which is fast because CPUs have an instruction for it.
 func Checksum(b []byte) uint32 {
 	return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))
 }
@@ -86,8 +88,8 @@ func Size(head Head, items [][]byte) int {
 // uvarintSize returns the number of bytes of n as a varint.
 func uvarintSize(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 
-// Append appends an entry to dst. It allocates only to grow dst. Without a Term it writes version 1, which all versions of the program
-// know.
+// Append appends an entry to dst. It allocates only to grow dst. If head.Term is 0, it writes format version 1, which all versions of the
+// program can read.
 func Append(dst []byte, head Head, items [][]byte) []byte {
 	start := len(dst)
 	version := byte(version1)

@@ -1,7 +1,7 @@
-// Package event marks the lines of the log that tell the history of a node, and keeps the newest of them for INFO.
+// Package event marks the lines of a node's diagnostic log that tell the node's history, and keeps the newest of them for INFO.
 //
 // An event is a line of the log with the attribute that [Kind.Attr] returns. Its message is one sentence that makes sense without the
-// other attributes. A [Journal] wraps the handler of the log, so the log and INFO cannot disagree.
+// other attributes. A [Journal] wraps the logger's slog.Handler, so the log and INFO cannot disagree.
 package event
 
 import (
@@ -22,7 +22,7 @@ const (
 	Membership Kind = "membership" // a node was added or removed, or its vote or address has changed
 	Snapshot   Kind = "snapshot"   // a snapshot was taken, loaded, sent or installed
 	Recovery   Kind = "recovery"   // a node has lost data, or is back after that
-	Flush      Kind = "flush"      // databases were emptied or swapped, or that can no longer be undone
+	Flush      Kind = "flush"      // databases were emptied or swapped, or such a change can no longer be undone
 )
 
 const (
@@ -94,7 +94,7 @@ func (j *Journal) add(at time.Time, kind, text string) {
 	j.count++
 }
 
-// Watch returns a logger that writes to log, and adds each event to the Journal, even if log leaves out lines of its level.
+// Watch returns a logger that writes to log, and adds each event to the Journal, even if log discards lines of the event's level.
 func (j *Journal) Watch(log *slog.Logger) *slog.Logger { return slog.New(handler{j, log.Handler()}) }
 
 // handler implements slog.Handler.

@@ -4,7 +4,7 @@ package fileutil
 
 import "golang.org/x/sys/unix"
 
-// control makes a system call with the file's descriptor, and repeats it if a signal interrupts it.
+// control makes a system call with the file's descriptor, and retries it if a signal interrupts it.
 func (f systemFile) control(call func(fd int) error) error {
 	raw, err := f.SyscallConn()
 	if err != nil {

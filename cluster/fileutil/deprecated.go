@@ -1,6 +1,6 @@
 package fileutil
 
-// SyncDir makes the names in a directory of the system durable: files that were created, renamed or removed there.
+// SyncDir syncs a directory of the operating system, so that the creation, renaming or removal of files in it is durable.
 //
 // Deprecated: Use [Disk.Sync].
 func SyncDir(path string) error { return Disk{}.Sync(path) }

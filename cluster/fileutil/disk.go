@@ -13,8 +13,8 @@ import (
 // Truncate and WriteFile.
 type Disk struct{ fs FS }
 
-// NewDisk returns a Disk that uses files, or the operating system's files if files is nil.
-func NewDisk(files FS) Disk { return Disk{files} }
+// NewDisk returns a Disk that uses fsys, or the operating system's files if fsys is nil.
+func NewDisk(fsys FS) Disk { return Disk{fsys} }
 
 func (d Disk) files() FS {
 	if d.fs == nil {
@@ -54,7 +54,7 @@ func (d Disk) Space(dir string) (free, total int64, err error) { return d.files(
 // MkdirAll is like os.MkdirAll, and makes the name of the directory durable. It also does that for a directory that exists, because a
 // process may have been killed just after creating it.
 //
-// It is not an error if the parent cannot be synced at all: it may be somebody else's, or part of a container's image.
+// It is not an error if the parent cannot be synced at all: it may belong to another user, or be part of a container's image.
 func (d Disk) MkdirAll(path string, perm fs.FileMode) error {
 	if path != "" {
 		path = filepath.Clean(path)
@@ -97,7 +97,7 @@ func isDir(path string) bool {
 // RemoveAll is like os.RemoveAll.
 func (d Disk) RemoveAll(path string) error {
 	if d.fs == nil {
-		return os.RemoveAll(path) // it also withstands another process that swaps a directory for a symbolic link
+		return os.RemoveAll(path) // unlike the code below, this is safe if another process swaps a directory for a symbolic link
 	}
 	info, err := os.Lstat(path)
 	if err == nil && info.IsDir() {
@@ -130,8 +130,8 @@ func (d Disk) Truncate(path string, size int64) error {
 	return errors.Join(f.Truncate(size), f.Close())
 }
 
-// WriteFile replaces the file at path. After a crash it has the old content or the new one. WriteFile returns when the new
-// one is on disk. It uses path with the suffix .tmp for a moment.
+// WriteFile replaces the file at path. After a crash it has the old content or the new one. WriteFile returns when the new content is on
+// disk. It writes to a temporary file first, whose name is path with the suffix .tmp.
 func (d Disk) WriteFile(path string, content []byte) error {
 	tmp := path + ".tmp"
 	f, err := d.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

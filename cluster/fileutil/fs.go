@@ -21,7 +21,7 @@ type FS interface {
 	// Transact calls change, which lets a database library create or modify the named file directly. The library syncs the content, and a
 	// crash leaves either all of the change or none of it. change must not use the FS.
 	Transact(name string, change func() error) error
-	// Space returns the free space and the size of the file system that has dir, in bytes. free excludes the space reserved for root.
+	// Space returns the free space and the size of the file system that contains dir, in bytes. free excludes the space reserved for root.
 	Space(dir string) (free, total int64, err error)
 }
 

@@ -7,22 +7,23 @@
 //
 // # The steps
 //
-//  1. An empty node saves a random token. The token stands for its directory: a node that loses the directory gets another one.
+//  1. An empty node saves a random token. The token stands for its directory: a node that loses the directory gets a new token.
 //  2. If any answer comes from a member of a cluster, the node records that it has met a cluster. From then on it only joins. It does
 //     not matter whether the member knows a leader.
-//  3. Otherwise the node has a complete view if every address has answered, all answers are of empty nodes that expect N, and there
+//  3. Otherwise the node has a complete view if every address has answered, all answers are from empty nodes that expect N, and there
 //     are exactly N tokens, including its own. It reports these tokens. The nodes agree if all of them report the same tokens.
-//  4. If they agree, the node with the lowest token begins an attempt: it saves a promise to itself, with a new number. It withdraws
-//     the promise as soon as a round shows no agreement, or shows a lower token.
-//  5. If they agree, each other node saves the promise that the node with the lowest token has made to itself. A node has at most
+//  4. If they agree, the node with the lowest token, called the founder, begins an attempt: it saves a promise to itself, with a new
+//     attempt number. It withdraws the promise as soon as a round shows no agreement, or shows a lower token.
+//  5. If they agree, each other node saves the promise that the founder has made to itself. A node has at most
 //     one promise. It gives the promise up only when the founder, still empty, reports that it has withdrawn that attempt.
-//  6. If they agree, and all report its promise, the founder creates the cluster. The others meet it in their next round, and join.
+//  6. If they agree, and all report the founder's promise, the founder creates the cluster. The others meet that cluster in their next
+//     round, and join.
 //
 // # What is guaranteed
 //
-// No directory takes part in creating two clusters. Creating one needs the promises of N directories. A promise binds until the attempt is
-// withdrawn, and a withdrawn attempt never creates a cluster. So a second cluster needs N directories that had no part in the first one.
-// With N machines that means that all of them have lost their data.
+// No directory takes part in creating two clusters. Creating one needs the promises of N directories. A promise is binding until the
+// attempt is withdrawn, and a withdrawn attempt never creates a cluster. So a second cluster needs N directories that had no part in the
+// first one. With N machines that means that all of them have lost their data.
 //
 // # The schedules that break without the rules
 //
@@ -39,7 +40,7 @@
 //   - If silent addresses did not count (3): two of three nodes lose their volumes, a fourth is added, and C is slow. A', B' and D create a
 //     cluster without C.
 //   - If a node forgot that it has met a cluster (2): A', B' and D wait for C, which has the data and no leader. C restarts, and
-//     is missing in DNS for a moment. A', B' and D create a cluster.
+//     is missing from DNS for a moment. A', B' and D create a cluster.
 //
 // # What is not guaranteed
 //

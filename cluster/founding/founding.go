@@ -10,7 +10,7 @@ import (
 type State struct {
 	// Token is random, and stands for the node's directory.
 	Token string `json:"token,omitempty"`
-	// Attempts is how often the node has begun an attempt to create a cluster.
+	// Attempts is how many times the node has begun an attempt to create a cluster.
 	Attempts uint64 `json:"attempts,omitempty"`
 	// Promise is the only attempt in which the node takes part, or zero.
 	Promise Promise `json:"promise,omitzero"`
@@ -20,7 +20,7 @@ type State struct {
 
 // Promise names an attempt to create a cluster.
 type Promise struct {
-	// Founder is the token of the node that makes the attempt, and Attempt the number of the attempt, from 1 on.
+	// Founder is the token of the node that makes the attempt, and Attempt the number of the attempt, starting at 1.
 	Founder string `json:"founder"`
 	Attempt uint64 `json:"attempt"`
 }
@@ -38,7 +38,7 @@ type Report struct {
 	State
 	// Expect is the number of nodes that it expects, or 0 if it does not take part in bootstrapping a cluster.
 	Expect int `json:"expect,omitempty"`
-	// Seen is Decision.Seen of its last round.
+	// Seen is the Decision.Seen from the node's last round.
 	Seen []string `json:"seen,omitempty"`
 	// Clock is its wall clock, in ms since the epoch, or 0. The protocol does not use it. The founder needs it for its first timestamp.
 	Clock int64 `json:"clock,omitempty"`
@@ -57,34 +57,34 @@ type Answer struct {
 type Decision struct {
 	// State has to be saved before the node reports it, and before the next round begins.
 	State State
-	// Seen has the sorted tokens of a complete view, or is nil.
+	// Seen has the sorted tokens of a complete view (step 3 in the package comment), or is nil.
 	Seen []string
-	// Found says that the node has to create the cluster now. It must not begin another round.
+	// Found (as in "to found a cluster") says that the node has to create the cluster now. It must not begin another round.
 	Found bool
 	// Waiting tells the operator why the node is not creating a cluster yet. It is empty if Found is set.
 	Waiting string
 }
 
-// Step decides what a node does after a round. expect is N, and own is the node's saved state. All requests of the round must have been
-// sent after own was saved.
-func Step(expect int, own State, answers []Answer) Decision {
+// Step decides what a node does after a round. expect is N, the number of nodes to expect. state is the node's saved state, and all
+// requests of the round must have been sent after it was saved.
+func Step(expect int, state State, answers []Answer) Decision {
 	if i := slices.IndexFunc(answers, func(a Answer) bool { return a.Err == nil && a.Report.Member }); i >= 0 {
-		own.Met = true
-		return Decision{State: own, Waiting: "the node at " + answers[i].Addr + " belongs to a cluster, which has no leader at the moment"}
+		state.Met = true
+		return Decision{State: state, Waiting: "the node at " + answers[i].Addr + " belongs to a cluster, which has no leader at the moment"}
 	}
-	if own.Met {
-		return Decision{State: own, Waiting: "this node has met a cluster or has files with data, and no member answers: start the members. " +
+	if state.Met {
+		return Decision{State: state, Waiting: "this node has met a cluster or has files with data, and no member answers: start the members. " +
 			"To give up the data and found an empty cluster, empty the directories of all nodes"}
 	}
-	if isWithdrawn(own.Promise, answers) {
-		own.Promise = Promise{}
+	if isWithdrawn(state.Promise, answers) {
+		state.Promise = Promise{}
 	}
-	seen, waiting := view(expect, own.Token, answers)
+	seen, waiting := view(expect, state.Token, answers)
 	if waiting == "" {
 		waiting = disagreement(seen, answers)
 	}
-	d := Decision{State: own, Seen: seen, Waiting: waiting}
-	if own.Promise.Founder == own.Token && (waiting != "" || seen[0] != own.Token) {
+	d := Decision{State: state, Seen: seen, Waiting: waiting}
+	if state.Promise.Founder == state.Token && (waiting != "" || seen[0] != state.Token) {
 		d.State.Promise = Promise{}
 	}
 	if waiting == "" {
@@ -138,7 +138,7 @@ func disagreement(seen []string, answers []Answer) string {
 	return ""
 }
 
-// proceed performs steps 4 to 6, when the nodes agree.
+// proceed performs steps 4 to 6 of the package comment. It is called only if the nodes agree.
 func (d *Decision) proceed(answers []Answer) {
 	own, founder := &d.State, d.Seen[0]
 	d.Waiting = "the nodes are choosing the one that founds the cluster"

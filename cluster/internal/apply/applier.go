@@ -39,12 +39,12 @@ type Machine interface {
 	Restore(io.Reader) error
 }
 
-// Applier is the Machine as Raft sees it. Raft never calls it concurrently: at first from the goroutine that starts Raft, and later from
-// its FSM goroutine.
+// Applier adapts the Machine to raft.FSM. Raft never calls it concurrently. The first calls come from the goroutine that starts Raft, and
+// later calls from Raft's FSM goroutine.
 //
-// The Machine keeps the applied index, because the library has no usable one: its AppliedIndex covers entries that are only queued for the
-// Applier, its no-ops never reach the Applier, and Restore is not given an index. The index moves with commands and with changes of the
-// membership, and is part of the Machine's snapshots.
+// The Machine keeps the applied index, because the Raft library has no usable index: its AppliedIndex covers entries that are only queued
+// for the Applier, its no-ops never reach the Applier, and Restore is not given an index. The applied index advances with commands and with
+// changes of the membership, and is part of the Machine's snapshots.
 type Applier struct {
 	Machine     Machine
 	Tasks       *tasks.Set
@@ -74,7 +74,7 @@ type Applier struct {
 	// Only the applier writes these. Any goroutine may read them.
 	LastClock       atomic.Pointer[proposal.Reading] // the timestamp of the last entry, and when it was applied
 	MembershipIndex atomic.Uint64                    // the index of the newest membership change since the node started
-	Installed       atomic.Uint64                    // the index of the last snapshot from a leader since the start
+	Installed       atomic.Uint64                    // the index of the last snapshot that a leader has sent since the node started
 	// LoadError is the error of the first snapshot that could not be restored. Read it only after raft.NewRaft has failed.
 	LoadError error
 
@@ -173,7 +173,8 @@ func (a *Applier) fromDisk(l *raft.Log) *raft.Log {
 	return nil
 }
 
-// PrepareEntry corrects the head of an entry, and returns the items to apply. term is the entry's term in the log.
+// PrepareEntry corrects the head of an entry so that its timestamp is not before the Machine's clock, and returns the items to apply. term
+// is the entry's term in the log.
 //
 // An entry is outdated if its proposer lost the leadership and was elected again before Raft appended the entry. The items may have
 // been proposed again meanwhile, so all nodes apply the entry without them.
@@ -189,13 +190,13 @@ func PrepareEntry(m Machine, head *entry.Head, term uint64, items [][]byte) (_ [
 
 // AdvanceMachine advances the Machine past a membership change. It returns the Machine's term, which never goes back.
 func AdvanceMachine(m Machine, index, term uint64) uint64 {
-	_, last := m.Applied()
-	term = max(term, last)
+	_, appliedTerm := m.Applied()
+	term = max(term, appliedTerm)
 	m.Advance(index, term)
 	return term
 }
 
-// skip leaves an entry out for good.
+// skip permanently skips an entry instead of applying it.
 func (a *Applier) skip(l *raft.Log, sources []entry.Source, b *proposal.Batch) {
 	name := entry.Name(l.Index, l.Data)
 	a.Log.Warn("an entry of the log is skipped, because a majority of the voters was told to skip it", "entry", name)
@@ -207,8 +208,8 @@ func (a *Applier) skip(l *raft.Log, sources []entry.Source, b *proposal.Batch) {
 	}
 }
 
-// sinks returns the sinks of an entry with n items: those of the sessions that have proposed items on this node, or whose items were
-// forwarded to the leader. The others are nil.
+// sinks returns one sink, which receives the reply, for each of an entry's n items. An item has a sink if it comes from a session on this
+// node, whether this node proposed the item or forwarded it to the leader. The other sinks are nil.
 func (a *Applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	if b != nil {
 		return b.Sinks()
@@ -219,8 +220,8 @@ func (a *Applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	return a.sinkBuf
 }
 
-// fail stops this node after a panic, because its state may no longer match the other nodes'. name is empty if the entry
-// itself is damaged.
+// fail stops this node after a panic, because its state may no longer match the other nodes'. name is the result of entry.Name. It is empty
+// if the entry is damaged or is a membership change.
 func (a *Applier) fail(index uint64, name string, cause any, b *proposal.Batch) {
 	a.stopped.Store(true)
 	err := fmt.Errorf("entry %d: %v", index, cause)
@@ -287,8 +288,8 @@ func (a *Applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 	}, nil
 }
 
-// Restore replaces the Machine's state with a snapshot. Once Raft runs, an error is fatal: the old state is gone, and the
-// new one is not there.
+// Restore replaces the Machine's state with a snapshot. Once Raft is running, an error is fatal: the old state is gone, and the new state
+// has not been loaded.
 func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	if a.stopped.Load() {
 		return errors.New("this node has stopped applying entries")
@@ -311,8 +312,8 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	}
 	meta := snapshotMeta(source)
 	if err := a.Loads.Load(meta, source, a.Machine.Restore); err != nil {
-		// The store compares the checksum only at the end. So read the rest. Otherwise a damaged snapshot would be mistaken for one from
-		// another version.
+		// Read the rest, because the snapshot store verifies the checksum only at the end of the snapshot. Otherwise a damaged snapshot would
+		// be mistaken for a snapshot from another version.
 		_, _ = io.Copy(io.Discard, source)
 		return err
 	}
@@ -329,7 +330,7 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	return nil
 }
 
-// minSizeForGC is the size of the data, in bytes, from which unload runs the garbage collector.
+// minSizeForGC is the smallest data size, in bytes, for which unload runs the garbage collector.
 const minSizeForGC = 16 << 20
 
 // unload frees the memory of the Machine's old state, if the Machine is a cluster.Unloader. The leader's snapshot has replaced that state
@@ -369,7 +370,7 @@ type machineSnapshot struct {
 	completed func() // called when the snapshot is on disk
 }
 
-// Persist writes the snapshot. The library closes the sink.
+// Persist writes the snapshot. Raft closes the sink.
 func (s *machineSnapshot) Persist(sink raft.SnapshotSink) (err error) {
 	defer panics.Catch(s.fatal, &err)
 	stopReport := s.report()

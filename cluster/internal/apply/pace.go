@@ -18,8 +18,8 @@ const (
 	busyWithin = 20 * time.Millisecond
 )
 
-// A pacedWriter gives the writer of a snapshot about a quarter of a CPU while clients write. Without pauses it keeps a CPU for
-// whole time slices of the scheduler, and writes wait behind it. Longer pauses delay writes less, and make the snapshot take longer;
+// A pacedWriter gives the writer of a snapshot about a quarter of a CPU while clients write. Without pauses the snapshot occupies a CPU for
+// whole time slices of the scheduler, and client writes wait behind it. Longer pauses delay writes less, and make the snapshot take longer;
 // `bench latency` measures both.
 type pacedWriter struct {
 	io.Writer

@@ -28,7 +28,7 @@ type mark struct {
 // markSize is the number of bytes that mark.append appends.
 const markSize = 3*8 + entry.ChecksumSize
 
-// append appends the encoded mark to dst. It has a checksum, because a wrong mark stops a node.
+// append appends the encoded mark to dst. The encoding includes a checksum, because a damaged mark would stop a node.
 func (m mark) append(dst []byte) []byte {
 	start := len(dst)
 	dst = binary.BigEndian.AppendUint64(dst, m.index)
@@ -80,8 +80,8 @@ func (g *Guard) has(p position) bool {
 // limits their number.
 const lookBack = 16
 
-// lastCommand returns the last command at or before index. If the log has no such command within lookBack entries, the mark has only the
-// author from authorFile.
+// lastCommand returns the mark of the last command at or before index. If the log has no such command within lookBack entries, the mark has
+// only the author from authorFile.
 func (g *Guard) lastCommand(index uint64) mark {
 	for at := index; at > 0 && index-at < lookBack; at-- {
 		e := g.read(at)

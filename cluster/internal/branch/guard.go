@@ -26,7 +26,7 @@ type Options struct {
 	Dir  string
 	Disk fileutil.Disk
 	Log  Log
-	// Snapshot returns the last entry in the newest snapshot, or zeros.
+	// Snapshot returns the index and term of the last entry in the newest snapshot, or zeros if there is no snapshot.
 	Snapshot func() (index, term uint64)
 	// CommitIndex and Term return Raft's commit index and current term.
 	CommitIndex, Term func() uint64
@@ -60,8 +60,8 @@ func New(o Options) *Guard {
 	return g
 }
 
-// AddMark adds a mark to a message, which identifies the last command before its entries. It uses the field Leader, which Raft does not
-// read if the header has an address. So nodes of earlier versions ignore the mark.
+// AddMark adds a mark to a message. The mark identifies the last command before the message's entries. It is stored in the field Leader,
+// which Raft does not read if the header has an address. So nodes of earlier versions ignore the mark.
 func (g *Guard) AddMark(message *raft.AppendEntriesRequest) {
 	m := g.lastCommand(message.PrevLogEntry)
 	if m.isKnown() && g.options.Term() == message.Term { // in a later term, the log may have been replaced
@@ -69,7 +69,8 @@ func (g *Guard) AddMark(message *raft.AppendEntriesRequest) {
 	}
 }
 
-// Compacting must be called before the entries up to an index are removed from the log.
+// Compacting saves the author of the last command at or before index. It must be called before the entries up to index are removed from the
+// log.
 func (g *Guard) Compacting(index uint64) { g.keep(g.lastCommand(index).author) }
 
 // CheckBranch returns an error if a message must be kept from Raft, because the sender's log has branched off. In that case it calls
@@ -85,7 +86,8 @@ func (g *Guard) CheckBranch(message *raft.AppendEntriesRequest) error {
 	if err == nil {
 		err = g.checkMark(message)
 	}
-	// The term is read last. Otherwise a later leader could commit entries in between, which this sender need not have.
+	// Read the term after the checks. Otherwise a later leader could commit entries in between, and the sender would be blamed for not having
+	// them.
 	if err == nil || message.Term < g.options.Term() {
 		return nil
 	}

@@ -21,12 +21,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// moveWarningAfter is how long a newcomer waits before it tells the operator why.
+// moveWarningAfter is how long a newcomer waits before it logs why it is waiting. A newcomer is a node with a new address that no leader
+// has confirmed yet.
 const moveWarningAfter = 10 * time.Second
 
 // Claimant plays this process's part in the protocol of package fence. It gets a new address confirmed in a group, and stops the node if
-// another process is the member. claim and sendClaim may be called from any goroutine. Begin is called before Raft starts, and the other
-// methods only from Search.Run.
+// another process counts as this member. claim and sendClaim may be called from any goroutine. Begin is called before Raft starts, and the
+// other methods only from Search.Run.
 type Claimant struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set
@@ -51,16 +52,16 @@ type Claimant struct {
 	// ShowWait tells the operator what the node is waiting for; see cluster.Options.OnWait.
 	ShowWait func(what string, cause error)
 
-	// MarkRejected records that the directory may not start again, and returns the error with which the node must stop.
+	// MarkRejected records that no node may start from this directory again, and returns the error with which the node must stop.
 	MarkRejected func(datadir.Place) error
 	// Each of these stops the node. After DiscardState its next start fetches the leader's state. After StopAsDiverged it does not start
 	// again.
 	Fatal, StopAsDiverged func(error)
 	DiscardState          func(why string)
 
-	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
+	warnAt time.Time // when to log that the move is not confirmed; zero once that has been logged
 
-	reachedSelf bool // the announced address has led to this process
+	reachedSelf bool // a connection to the announced address has reached this process
 }
 
 // Begin records where the directory runs. It is called before Raft starts.
@@ -74,8 +75,8 @@ func (c *Claimant) Begin() error {
 	return nil
 }
 
-// becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its old
-// address, it would otherwise be mistaken for a fenced original.
+// becomeNewcomer closes the gate. It records the new address before any leader can commit it. Otherwise a node that crashed after the
+// commit and returned to its old address would be mistaken for a fenced original.
 func (c *Claimant) becomeNewcomer() error {
 	c.Gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
@@ -133,8 +134,9 @@ func (c *Claimant) advance(found []finding) {
 	}
 }
 
-// lookForOriginal stops a newcomer if its original answers at the address that another node lists for it. If the original is itself the
-// leader, this is the only way to find out, because two processes with the same ID do not talk to each other.
+// lookForOriginal stops a newcomer if its original, the process whose directory was copied, answers at the address that another node lists
+// for it. If the original is itself the leader, this is the only way to find out, because two processes with the same ID do not talk to
+// each other.
 func (c *Claimant) lookForOriginal(members []datadir.Member) {
 	for _, m := range members {
 		if m.ID == c.Self.ID && m.Addr != c.Self.Addr && HasOriginalAt(c.Tasks.Context(), c.Link, m.Addr) {
@@ -159,11 +161,12 @@ func (c *Claimant) followVerdicts(found []finding) {
 	}
 }
 
-// askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
+// askLeader asks another node to confirm this node's address. It reports whether the request is settled: that node has either granted it,
+// or found that this node is a copy.
 func (c *Claimant) askLeader(leader finding) bool {
 	ctx, cancel := context.WithTimeout(c.Tasks.Context(), proposal.Timeout)
 	defer cancel()
-	last := c.claim().Last
+	lastEntry := c.claim().Last
 	var response protocol.MemberResponse
 	err := c.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
 	switch {
@@ -171,13 +174,13 @@ func (c *Claimant) askLeader(leader finding) bool {
 		c.stopAsCopy(response.Incumbent)
 	case !c.Granted(join.KindAnnounce, &response.Response, err):
 		return false
-	case c.Members.IsOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
+	case c.Members.IsOnlyVoter(): // this node has elected itself, and may have committed entries that the group does not have
 		c.DiscardState("the directory is an old copy, from when this node was the only voter")
-	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
-		// The leader created that entry after the request, yet it does not come after this node's last entry. With an open gate, this node
-		// could use its longer log to depose the leader.
+	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(lastEntry):
+		// The leader created the entry in the response after the request, yet it does not come after this node's last entry. With an open gate,
+		// this node could use its longer log to depose the leader.
 		c.StopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
-			response.Index, response.Term, last.Index, last.Term))
+			response.Index, response.Term, lastEntry.Index, lastEntry.Term))
 	default:
 		c.confirmed(&response.Response)
 	}
@@ -196,12 +199,12 @@ func (c *Claimant) confirmAsLeader() {
 }
 
 // confirmed records the leader's confirmation, and opens the gate.
-func (c *Claimant) confirmed(leader *join.Response) {
+func (c *Claimant) confirmed(response *join.Response) {
 	err := c.Dir.Save(func(id *datadir.Identity) {
 		id.ClusterAddr, id.ClientAddr = c.Self.Addr, c.ClientAddr
 		id.Place = datadir.Place{Lock: c.Dir.LockID()}
-		if leader.Index != 0 { // a leader of an earlier version names no entry
-			id.Confirmed = datadir.Position{Term: leader.Term, Index: leader.Index}
+		if response.Index != 0 { // a leader of an earlier version names no entry
+			id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
 			id.MarkNewStores() // this log may legitimately be shorter than the original's; see package rollback
 		}
 	})
@@ -215,18 +218,19 @@ func (c *Claimant) confirmed(leader *join.Response) {
 	}
 }
 
-// stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the
-// original, which will stop.
-func (c *Claimant) stopAsCopy(original string) {
+// stopAsCopy stops a newcomer whose original is running at originalAddr. In a data group the newcomer only waits, because group 0 has
+// fenced the original, which will stop.
+func (c *Claimant) stopAsCopy(originalAddr string) {
 	if c.Self.Group == 0 {
-		c.Fatal(c.MarkRejected(datadir.Place{CopyOf: original}))
+		c.Fatal(c.MarkRejected(datadir.Place{CopyOf: originalAddr}))
 	}
 }
 
 // giveWay acts on other members' verdicts about this node, whose address a leader has already confirmed. It trusts only the members that it
 // recognizes, because the nodes of a copied cluster would reject this node too.
 //
-// Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
+// Group 0 alone decides which process stops. In a data group this node becomes a newcomer and asks for its place back. It gets the place if
+// group 0 lists the node at its current address.
 func (c *Claimant) giveWay(found []finding) {
 	for _, f := range found {
 		member, ok := c.Members.Find(f.id)
@@ -246,7 +250,7 @@ func (c *Claimant) giveWay(found []finding) {
 }
 
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
-// cloned together with its configuration. Silence proves nothing, so a leader repeats the check until it has reached itself.
+// cloned together with its configuration. Getting no answer proves nothing, so a leader repeats the check until it has reached itself.
 func (c *Claimant) checkOwnAddress() {
 	if c.Self.Group != 0 || c.Self.Addr == c.Listen {
 		return

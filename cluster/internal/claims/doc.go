@@ -4,9 +4,9 @@
 // Nodes may come back with new addresses, even all at once. A process at a new address may also be a copy of a member that is still
 // running. Package fence has the rules that tell the two apart. This package gathers the facts and acts on the verdicts:
 //
-//  1. A newcomer, or a node without a leader, asks which node listens at every address that it knows: the addresses in the
-//     membership, those that other nodes name, and the one that cluster.Options.Join finds ([Search]).
-//  2. It sends each node that it finds a join.KindCheck with its fence.Claim.
+//  1. A newcomer (a node whose new address no leader has confirmed), or a node without a leader, probes every address that it knows: the
+//     addresses in the membership, those that other nodes report, and the address that cluster.Options.Join finds ([Search]).
+//  2. It sends a join.KindCheck request with its fence.Claim to each node that it finds.
 //  3. The receiver judges the claim ([Judge]), and answers with its verdict and with the addresses that it knows.
 //  4. The sender acts on the verdicts ([Claimant]): it takes part in the group, keeps waiting, or stops.
 //

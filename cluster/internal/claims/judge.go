@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// leaderlessTimeouts is the number of election timeouts that a node must be without a leader before it accepts a new address by itself.
-	// An ordinary election is over by then.
+	// leaderlessTimeouts is the number of election timeouts that a node must be without a leader before it accepts a member's new address
+	// without a leader's confirmation. An ordinary election is over by then.
 	leaderlessTimeouts = 4
-	// claimMemory is how long the claim of a possible copy counts.
+	// claimMemory is how long a member counts as a possible copy after it has made such a claim.
 	claimMemory = 2 * SearchTimeout
 )
 
-// Judge decides on the processes that claim to be members of a group. It gathers the facts, and package fence decides.
+// Judge evaluates the claims of processes that say they are members of a group. It gathers the facts, and package fence gives the verdict.
 type Judge struct {
 	JudgeConfig
 
@@ -93,14 +93,14 @@ func (c *Judge) decide(ctx context.Context, id string, claim fence.Claim) fence.
 	}
 	claim = claim.CheckedAgainst(c.Locks.last(id))
 	c.noteClaim(id, claim)
-	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
+	if claim.Newcomer && c.hadLeaderRecently() { // the verdict would be Undecided anyway, so do not wait for ProbeIncumbent
 		return fence.Undecided
 	}
 	current := c.Members.Address(member)
 	incumbent := fence.Silent
 	if current != claim.Addr {
 		peer, _ := peerAt(ctx, c.Link, claim.Addr)
-		if peer.ID != id { // the claim has arrived late
+		if peer.ID != id { // the claim has arrived late: its sender is no longer at that address
 			return fence.Undecided
 		}
 		incumbent = c.ProbeIncumbent(ctx, member, claim.Addr)

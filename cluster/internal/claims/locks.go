@@ -19,7 +19,7 @@ import (
 const lockKeyPrefix = "redraft-lock-"
 
 // Locks tells the other members of a group which directory this node is using, and remembers theirs. A directory is named by its
-// datadir.Dir.LockID. Package fence says why that is needed.
+// datadir.Dir.LockID. Package fence explains why that is needed.
 type Locks struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set
@@ -27,7 +27,7 @@ type Locks struct {
 	Members  *roster.Members
 	Claimant *Claimant
 
-	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which it is being sent
+	told sync.Map // the IDs of the members that have accepted this process's claim, or to which the claim is being sent
 
 	saving waitlock.Mutex // held while a lock ID is compared and saved
 }

@@ -44,13 +44,13 @@ type Search struct {
 	Locks    *Locks
 	Log      *slog.Logger
 
-	// MemberIDs returns more nodes that may be members of a data group. It may be nil.
+	// MemberIDs returns the IDs of additional nodes that may be members of a data group. It may be nil.
 	MemberIDs func() []string
 	// AskIfRemoved asks the leader of a data group whether this node has been removed.
 	AskIfRemoved func(context.Context)
 
 	// Only findContact uses these.
-	contact string // the last address from Options.Join whose cluster is known
+	contact string // the last address from Options.Join that has been checked for belonging to another cluster
 	warned  bool   // see warnIfForeign
 
 	mu    sync.Mutex
@@ -78,7 +78,7 @@ func (s *Search) Run() {
 		case s.Members.IsNewcomer():
 			s.Claimant.advance(s.search())
 			interval = newcomerInterval
-		case roundsWithoutLeader >= 2: // an election alone needs no search
+		case roundsWithoutLeader >= 2: // wait two rounds, because an ordinary election is no reason to search
 			s.Claimant.checkOwnAddress()
 			s.Claimant.giveWay(s.search())
 		case s.State.Leadership() != nil:
@@ -153,7 +153,7 @@ func (s *Search) warnIfForeign(err error) {
 		"them and run `redraft fork` with the same name on each", event.Membership.Attr())
 }
 
-// known returns the addresses at which members may be, each once.
+// known returns the addresses at which members may be listening, without duplicates.
 func (s *Search) known() []string {
 	addrs := s.heard()
 	var ids []string
@@ -180,7 +180,7 @@ func (s *Search) heard() []string {
 	return slices.Clone(s.named)
 }
 
-// Remember adds an address to those that the next search asks.
+// Remember adds an address to the list that later searches query.
 func (s *Search) Remember(addr string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -229,7 +229,7 @@ func (s *Search) ask(ctx context.Context, addr string) *finding {
 	return f
 }
 
-// Answer judges the claim of the node with the given ID, and adds the verdict and what this node knows to response.
+// Answer judges the claim of the node with the given ID, and fills in response with the verdict and with what this node knows.
 func (s *Search) Answer(ctx context.Context, id string, claim fence.Claim, response *protocol.MemberResponse) {
 	response.Verdict = s.Judge.decide(ctx, id, claim)
 	if member, ok := s.Members.Find(id); ok && response.Verdict == fence.Duplicate {

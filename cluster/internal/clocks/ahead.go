@@ -1,13 +1,13 @@
 package clocks
 
-// SlewDivisor sets how fast the time in a log approaches the clocks: by one tenth of the elapsed time.
+// SlewDivisor sets how fast the time in a log approaches the clocks: the difference shrinks by one tenth of the elapsed time.
 const SlewDivisor = 10
 
 // AheadUntil describes logs that are ahead of the clocks: it is the moment at which they will agree with the clocks again. That moment
-// stays the same while they approach the clocks, so a node stores it once. After a restart of all nodes, it tells how far the logs have got
-// meanwhile.
+// stays the same while the logs approach the clocks, so a node stores it only once. After a restart of all nodes, the stored moment tells
+// them what time the logs have reached meanwhile.
 //
-// Zero means that the logs are not ahead. AheadUntil and the times of its methods are in ms since the epoch.
+// Zero means that the logs are not ahead. AheadUntil and the times that its methods take and return are in ms since the epoch.
 type AheadUntil int64
 
 // NewAheadUntil returns the AheadUntil for logs whose time is logTime while the clocks show clockTime.
@@ -31,7 +31,7 @@ func (u AheadUntil) Near(other AheadUntil) bool {
 }
 
 // StepDetector notices that most clocks have been set back. The logs then seem to be ahead, but the clocks may be wrong. A node must not
-// compute AheadUntil from them: if they were corrected during a restart, the correction would count as time that has passed.
+// compute AheadUntil from such clocks: if they were corrected during a restart, the correction would count as time that has passed.
 //
 // The zero value is ready for use.
 type StepDetector struct {
@@ -40,7 +40,8 @@ type StepDetector struct {
 	stepped bool
 }
 
-// Observe takes a result of Majority. A change that comes with new members is not a step: they have outvoted the first node's clock.
+// Observe records a result of Majority. A jump that coincides with a change in the number of members does not count as a step, because new
+// members may simply have outvoted the first node's clock.
 func (d *StepDetector) Observe(majority Range, members int) {
 	if majority.Narrow() {
 		setBack := members == d.members && d.last.Ahead(majority) > Tolerance

@@ -9,5 +9,5 @@
 //     leader rejects writes.
 //
 // The applier reports each entry to the Snapshotter. Raft's own triggers for snapshots and compaction are off, because they count
-// entries instead of bytes. Package diskspace has the arithmetic.
+// entries instead of bytes. Package diskspace has the calculations.
 package compaction

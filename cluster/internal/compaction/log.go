@@ -8,8 +8,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 )
 
-// With LimitLog, a snapshot is taken when three eighths of the limit have been written since the last one. Another three eighths are kept
-// as the tail that the snapshot covers. The rest is for the segments at both ends, which are only partly in use.
+// If LogLimit returns a limit, a snapshot is taken at the latest when three eighths of the limit have been written since the last snapshot.
+// Up to another three eighths are kept as the tail: entries that stay in the log although a snapshot covers them. The rest is for the
+// segments at both ends of the log, which are only partly in use.
 const (
 	logShare        = 3
 	logShareDivisor = 8
@@ -28,7 +29,7 @@ func (s *Snapshotter) snapshotBytes() int64 {
 }
 
 // trailingTarget returns how many bytes of the log should be kept after a snapshot has covered them. That is the value of KeepLog or twice
-// the size of the snapshot, whichever is larger, within the log's limit.
+// the size of the snapshot, whichever is larger, but at most three eighths of the log's limit.
 func (s *Snapshotter) trailingTarget() int64 {
 	keep := max(s.KeepLog(), 2*s.Stores.Snapshots.Newest().Size)
 	if limit := s.LogLimit(); limit > 0 {
@@ -37,8 +38,8 @@ func (s *Snapshotter) trailingTarget() int64 {
 	return keep
 }
 
-// trailingBytes returns how many of those bytes are actually kept. When space is short it is less than trailingTarget: a quarter of the
-// space beyond the reserve that would be free if the log were empty.
+// trailingBytes returns how many bytes of the log are actually kept after a snapshot has covered them. Normally that is trailingTarget.
+// When space is short, it is limited to a quarter of the space beyond the reserve that would be free if the log were empty.
 func (s *Snapshotter) trailingBytes() int64 {
 	target := s.trailingTarget()
 	spare := s.space.LastUsage().Spare()
@@ -61,9 +62,10 @@ func (s *Snapshotter) bytesLeft() int64 {
 	return max(0, s.ExpectedSize()-s.Stores.Snapshots.Written())
 }
 
-// ExpectedSize returns how many bytes the next snapshot will take: the current size of the data plus an eighth, because the data grows
-// while the snapshot is written. Since the last snapshot, the data may have grown by more than the log has, because a short command such as
-// COPY can add a lot of data.
+// ExpectedSize estimates how many bytes the next snapshot will take. It starts from the size of the last snapshot, and adds the growth
+// since then of the log or of the data, whichever is larger: a short command such as COPY can add a lot of data. If DataBytes is set, the
+// sum is capped at the current size of the data. ExpectedSize then adds a fixed overhead and an eighth, because the data grows while the
+// snapshot is written.
 func (s *Snapshotter) ExpectedSize() int64 {
 	const overhead = 64 << 10
 	size := s.Stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
@@ -81,8 +83,8 @@ func (s *Snapshotter) LastSnapshotIndex() uint64 {
 	return index
 }
 
-// compact removes the entries from the front of the log that the snapshot covers and that are not kept for other nodes. The
-// library could do it too, but it counts entries instead of bytes.
+// compact removes the entries from the front of the log that the snapshot covers and that are not kept for other nodes. The Raft library
+// could do that too, but it counts entries instead of bytes.
 //
 // The caller holds InProgress. Otherwise Raft could install a snapshot meanwhile, which changes the log.
 func (s *Snapshotter) compact() {
@@ -148,20 +150,21 @@ func (s *Snapshotter) awaitArchive() {
 	}
 }
 
-// keepForArchive returns the first entry that stays in the log. from is the first one that would stay without an archive. Entries that are
-// not archived yet stay too, up to the smallest of three limits: maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
-func (s *Snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
+// keepForArchive returns the index of the first entry that stays in the log. firstKept is the first entry that would stay without an
+// archive. Unless space is short, entries that are not archived yet stay too. They may extend the tail by maxArchiveBacklog or by a quarter
+// of the spare space, whichever is less, but not beyond three eighths of the log's limit.
+func (s *Snapshotter) keepForArchive(firstKept, snapshot uint64) (uint64, error) {
 	if s.Archive() == nil {
-		return from, nil
+		return firstKept, nil
 	}
 	needed := s.Archive().Archived() + 1
-	if needed >= from || s.space.IsShort() {
-		return from, nil
+	if needed >= firstKept || s.space.IsShort() {
+		return firstKept, nil
 	}
 	bytes := s.trailingBytes() + min(maxArchiveBacklog, s.space.LastUsage().Spare()/4)
 	if limit := s.LogLimit(); limit > 0 {
 		bytes = min(bytes, limit/logShareDivisor*logShare)
 	}
 	oldest, err := s.Stores.Log.FirstToKeep(bytes, snapshot)
-	return min(from, max(needed, oldest)), err
+	return min(firstKept, max(needed, oldest)), err
 }

@@ -54,7 +54,7 @@ func (s *Snapshotter) NoteRestored() {
 	s.sinceSnapshot.data.Store(s.DataSize())
 }
 
-// DataSize returns about how many bytes a snapshot would take now, or 0 if the Machine does not say.
+// DataSize returns roughly how many bytes a snapshot would take now, or 0 if the Machine does not report its size.
 func (s *Snapshotter) DataSize() int64 {
 	if s.DataBytes == nil {
 		return 0

@@ -24,17 +24,18 @@ const (
 	minSnapshotRetryDelay = 100 * time.Millisecond
 	// MaxSnapshotRetryDelay limits that delay.
 	MaxSnapshotRetryDelay = 10 * time.Second
-	// urgentFactor overrides the rule that no snapshot is taken while one is being sent: it applies once the log has grown by this multiple
-	// of snapshotBytes.
+	// urgentFactor limits how long sending a snapshot to a follower can postpone the next snapshot: only until the log has grown by this
+	// multiple of snapshotBytes.
 	urgentFactor = 4
 )
 
-// Snapshotter takes snapshots when enough was applied since the last one, and compacts the log after each. The library's own
-// trigger is off, because it counts entries instead of bytes.
+// Snapshotter takes snapshots when enough was applied since the last one, and compacts the log after each. The Raft library's own trigger
+// is off, because it counts entries instead of bytes.
 //
 // No new snapshot is taken while one is being sent to a follower. Otherwise the log would be compacted up to the new snapshot, and the
-// follower would need that one too. It would never catch up if installing a snapshot takes longer than the time between two snapshots. Only
-// a log that grows far beyond its limit overrides this.
+// follower would need that one too. It would never catch up if installing a snapshot takes longer than the time between two snapshots. This
+// rule is overridden if the log grows far beyond snapshotBytes (see urgentFactor), if the disk needs the space, or if a snapshot was
+// explicitly requested.
 type Snapshotter struct {
 	SnapshotterConfig
 
@@ -69,7 +70,7 @@ type SnapshotterConfig struct {
 	// Turn is shared by the groups of a node, and has room for one value. It holds a value while a group takes a snapshot that was due.
 	Turn chan struct{}
 
-	// DataBytes returns about how large a snapshot would be now. It may be nil.
+	// DataBytes returns roughly how large a snapshot would be now. It may be nil.
 	DataBytes func() int64
 	// UploadedBytes returns the size of the unfinished uploads in the Machine. It may be nil.
 	UploadedBytes func() int64
@@ -78,7 +79,7 @@ type SnapshotterConfig struct {
 	// Sending reports whether a snapshot is being sent to a follower.
 	Sending func() bool
 
-	// ProposeEmpty has the leader append an empty entry, and waits until this node has applied something.
+	// ProposeEmpty has the leader append an empty entry, and waits until this node's applied index has advanced.
 	ProposeEmpty func(context.Context) error
 	// OnTaken is called after each snapshot, with its last index and its size.
 	OnTaken func(index uint64, size int64, took time.Duration)
@@ -159,7 +160,7 @@ func (s *Snapshotter) Run() {
 }
 
 // awaitRetry waits for the delay after a failure. It returns early if space runs low in the meantime, because the log could fill the disk
-// in the rest of the time. If space was already short, it waits for the full delay, because that may be why the snapshot failed.
+// during the rest of the delay. If space was already short, it waits for the full delay, because that may be why the snapshot failed.
 func (s *Snapshotter) awaitRetry(delay time.Duration) {
 	wasShort := s.space.SnapshotWouldFreeSpace()
 	elapsed := time.After(delay)
@@ -192,7 +193,8 @@ func (s *Snapshotter) takeIfDue() error {
 	return s.Take(s.Tasks.Context())
 }
 
-// due reports whether enough was applied, and no transfer to a follower is holding up the next snapshot.
+// due reports whether a snapshot should be taken now. It should if it was requested, if the disk needs the space, or if enough has been
+// applied and no transfer to a follower is holding it up.
 func (s *Snapshotter) due() bool {
 	if s.requested.Load() {
 		return true
@@ -200,11 +202,11 @@ func (s *Snapshotter) due() bool {
 	entries := s.sinceSnapshot.entries.Load()
 	bytes := s.sinceSnapshot.bytes.Load()
 	replay := time.Duration(s.sinceSnapshot.nanos.Load())
-	pays := s.space.SnapshotWouldFreeSpace()
-	if entries < s.MaxEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {
+	freesSpace := s.space.SnapshotWouldFreeSpace()
+	if entries < s.MaxEntries && bytes < s.snapshotBytes() && replay < replayLimit && !freesSpace {
 		return false
 	}
-	return !s.Sending() || bytes >= urgentFactor*s.snapshotBytes() || pays
+	return !s.Sending() || bytes >= urgentFactor*s.snapshotBytes() || freesSpace
 }
 
 // Take takes a snapshot now, and records the attempt.
@@ -244,7 +246,7 @@ func (s *Snapshotter) updateHistory(change func(*Attempts)) {
 	change(&s.history)
 }
 
-// attempt takes a snapshot. The library refuses if it has applied nothing since it started. In that case, attempt proposes an empty entry
+// attempt takes a snapshot. Raft refuses if it has applied nothing since it started. In that case, attempt proposes an empty entry
 // and tries again.
 func (s *Snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error {
 	err := s.takeDuringChanges(ctx, cancelled)
@@ -260,7 +262,7 @@ func (s *Snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error
 // maxChanges is the maximum number of consecutive membership changes that takeDuringChanges waits for.
 const maxChanges = 5
 
-// takeDuringChanges takes a snapshot even while the membership changes. The library refuses snapshots between the commit of a change and
+// takeDuringChanges takes a snapshot even while the membership changes. Raft refuses snapshots between the commit of a change and
 // its application to the Machine, and its error does not reveal that reason. So if an attempt fails while committed entries are still
 // unapplied, takeDuringChanges waits for the next entry to be applied, and retries.
 func (s *Snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.Bool) error {
@@ -274,13 +276,13 @@ func (s *Snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.B
 		waitErr := s.Progress.Wait(waitCtx, before+1)
 		cancel()
 		if waitErr != nil {
-			return err // there was another reason, or the entry is a no-op
+			return err // the snapshot failed for another reason, or the unapplied entry is a no-op, which the Machine never sees
 		}
 	}
 	return s.takeOnce(cancelled)
 }
 
-// takeOnce asks the library for a snapshot, and compacts the log.
+// takeOnce asks Raft for a snapshot, and compacts the log.
 func (s *Snapshotter) takeOnce(cancelled *atomic.Bool) error {
 	s.InProgress.Lock()
 	defer s.InProgress.Unlock()

@@ -24,7 +24,8 @@ const (
 	// it measures ten times as often, and every waitInterval while a proposal waits for space.
 	SpaceInterval = time.Second
 	waitInterval  = 10 * time.Millisecond
-	// retryPause is the shortest time between two checks while proposals wait. Each check wakes them, and they ask for the next at once.
+	// retryPause is the shortest time between two checks while proposals wait. Each check wakes them, and they immediately request another
+	// check.
 	retryPause = time.Millisecond
 	// MinFree is how many bytes a snapshot always leaves free, for the small files that hold the term and the list of segments.
 	// It is more than what a snapshot writes between two measurements.
@@ -33,13 +34,14 @@ const (
 
 // SpaceMonitor keeps a node's disk from filling up. Package diskspace has the calculations.
 //
-// As the spare space shrinks, the node first removes what it keeps to undo flushes. Then:
+// The spare space is how much may still be written (diskspace.Usage.Spare). As it shrinks, the node first removes the files that it keeps
+// for undoing flushes. Then:
 //
 //  1. A snapshot is taken as soon as the log since the last one takes more than the spare space (SnapshotWouldFreeSpace). Only the newest
 //     snapshot is kept then.
 //  2. Less of the log is kept for followers, down to nothing (Snapshotter.trailingBytes).
-//  3. When fewer than a majority of the voters have spare space, the leader takes only small proposals that do not need space,
-//     such as deletes. Others wait for a snapshot to free some, and after a while they are refused (space_leader.go).
+//  3. When fewer than a majority of the voters have spare space, the leader accepts only small proposals that do not need space, such as
+//     deletes. Other proposals wait for a snapshot to free some space, and after a while they are refused (space_leader.go).
 //
 // So nodes whose disks are equally large stop writing before the first of them is full. A single node whose disk is smaller than
 // the others' does not hold them up.
@@ -82,7 +84,7 @@ type SpaceConfig struct {
 // LastUsage returns the last measurement.
 func (s *SpaceMonitor) LastUsage() *diskspace.Usage { return s.usage.Load() }
 
-// Measure measures the disk now. If the file system does not answer, or does not say how large it is, it assumes plenty of space.
+// Measure measures the disk now. If the file system returns an error, or does not report its size, Measure assumes plenty of space.
 func (s *SpaceMonitor) Measure() *diskspace.Usage {
 	free, total, err := s.DiskSpace()
 	if err != nil || total == 0 || seeded.Bug == seeded.FullDisks {
@@ -112,8 +114,8 @@ func (s *SpaceMonitor) AllowsSnapshot() bool {
 	return roomForSegment || restFits
 }
 
-// minDisk returns the size of the last snapshot, one segment of the log, and the reserve. A disk of that size or less has no spare space,
-// however short the log is.
+// minDisk returns the combined size of the last snapshot, one segment of the log, and the reserve. A disk of that size or less has no spare
+// space, however short the log is.
 func (s *SpaceMonitor) minDisk(u *diskspace.Usage) int64 {
 	return s.Stores.Snapshots.Newest().Size + u.Segment + u.Reserved()
 }
@@ -123,22 +125,23 @@ func (s *SpaceMonitor) IsShort() bool {
 	return s.usage.Load().Spare() < s.snapshotter.snapshotBytes()
 }
 
-// IsShortNow is IsShort after a new measurement.
+// IsShortNow is like IsShort, but measures the disk first.
 func (s *SpaceMonitor) IsShortNow() bool {
 	return s.Measure().Spare() < s.snapshotter.snapshotBytes()
 }
 
-// SnapshotWouldFreeSpace reports whether a snapshot would free more space than the disk has to spare now.
+// SnapshotWouldFreeSpace reports whether a snapshot would free at least as much space as the disk has to spare now, and at least one
+// segment of the log.
 func (s *SpaceMonitor) SnapshotWouldFreeSpace() bool {
 	u := s.usage.Load()
 	if s.snapshotter.sinceSnapshot.entries.Load() == 0 {
 		return false
 	}
 	gain := s.snapshotter.sinceSnapshot.bytes.Load()
-	last := s.Stores.Snapshots.Newest().Size
-	next := s.snapshotter.ExpectedSize()
-	if next < last/2 { // much was deleted
-		gain += last - next
+	lastSize := s.Stores.Snapshots.Newest().Size
+	nextSize := s.snapshotter.ExpectedSize()
+	if nextSize < lastSize/2 { // a lot of data was deleted
+		gain += lastSize - nextSize
 	}
 	return gain >= max(u.Segment, u.Spare())
 }
@@ -174,7 +177,7 @@ func (s *SpaceMonitor) Run() {
 		case s.usage.Load().Spare() <= 0:
 			pause = SpaceInterval / 10
 		}
-		timer.Reset(periodic.UntilNextMultiple(pause)) // never later, because HistoryDelay depends on it
+		timer.Reset(periodic.UntilNextMultiple(pause)) // never longer than pause, because cluster.HistoryDelay depends on that
 	}
 }
 

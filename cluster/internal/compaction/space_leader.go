@@ -49,11 +49,11 @@ func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 	s.transferIfAlone(now, reported, onlyLeaderIsShort)
 }
 
-// transferIfAlone transfers the leadership to the voter with the most space when this node's disk has been short for a while, and
-// the disks of a majority have not. If the leader's disk filled up, the others would be without a leader for a moment. alone says
-// whether only this node's disk is short now.
-func (s *SpaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter, alone bool) {
-	if !alone {
+// transferIfAlone transfers the leadership to the voter with the most space when this node's disk has been short of space for aloneLimit,
+// while a majority of the voters has had enough. Otherwise the leader's disk could fill up, which would leave the others without a leader
+// for a moment. onlyLeaderIsShort says whether that condition holds now.
+func (s *SpaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter, onlyLeaderIsShort bool) {
+	if !onlyLeaderIsShort {
 		s.aloneSince = time.Time{}
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/diskspace"
 )
 
-// spaceStages are the measures that a node takes while space is short. The log says when each begins and ends.
+// spaceStages are the measures that a node takes while space is short. The node logs when each of them begins and ends.
 type spaceStages struct {
 	smallDisk, earlySnapshots, shortLog, refusing diskspace.Stage
 }
@@ -38,7 +38,7 @@ func (s *SpaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
 			"give these nodes larger disks", "nodes", s.Names.List(s.Admission.Limits().Short))
-	case ended && s.Admission.Limits() != nil: // otherwise another node leads, and its log says so
+	case ended && s.Admission.Limits() != nil: // without limits another node leads, and that node logs whether writes are accepted
 		log.Info("there is space on the disks again: writes are accepted")
 	}
 }
@@ -46,7 +46,7 @@ func (s *SpaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 // logSmallDisk logs that the disk is too small for the data, or no longer is.
 func (s *SpaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog.Logger) {
 	if u.Total == 0 {
-		return // unknown
+		return // the size of the disk is unknown
 	}
 	minSize := s.minDisk(u)
 	began, ended := s.stages.smallDisk.Change(u.Total <= minSize, now)

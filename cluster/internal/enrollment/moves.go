@@ -25,8 +25,9 @@ func (e *originalRuns) Error() string {
 // Unwrap returns errMemberRunning.
 func (e *originalRuns) Unwrap() error { return errMemberRunning }
 
-// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node already
-// votes and acknowledges entries. A node that runs an earlier version does not say whether it is a newcomer.
+// handleAnnounce records the addresses of a member. Only a newcomer (a node whose new address no leader has confirmed) may take the place
+// of another process, because any other node already votes and acknowledges entries. A node that runs an earlier version does not say
+// whether it is a newcomer.
 func (r *Requests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
 	member, ok := r.Members.Find(request.ID)
@@ -37,7 +38,7 @@ func (r *Requests) handleAnnounce(ctx context.Context, request *join.Request, cl
 	return r.HandleMove(ctx, request, response)
 }
 
-// HandleMove gives a member the address in a request, and sets the confirmed entry in response.
+// HandleMove gives a member the address in a request, and records in response the committed entry that confirms the move.
 func (r *Requests) HandleMove(ctx context.Context, request *join.Request, response *join.Response) error {
 	if err := r.Members.CheckRootAddress(request.ID, request.Addr); err != nil {
 		return err
@@ -60,8 +61,9 @@ func (r *Requests) HandleMove(ctx context.Context, request *join.Request, respon
 	return nil
 }
 
-// checkOriginal returns an error unless the member's current process may be fenced. That process must be silent, and the group must be able
-// to commit without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
+// checkOriginal returns an error unless the member's current process may be fenced. That process must not answer, and the group must be
+// able to commit without it: a new address takes effect before it is committed, so without a majority the change would lock out both
+// processes.
 func (r *Requests) checkOriginal(ctx context.Context, request *join.Request) error {
 	member, ok := r.Members.Find(request.ID)
 	if !ok {

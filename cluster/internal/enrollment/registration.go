@@ -63,7 +63,7 @@ func (r *Registration) Run() {
 	}
 }
 
-// Step takes the next step, and reports whether it was the last.
+// Step takes the next step of the registration, and reports whether the registration is complete.
 func (r *Registration) Step() bool {
 	if r.Members.IsNewcomer() {
 		return false
@@ -76,16 +76,16 @@ func (r *Registration) Step() bool {
 		r.Dir.TrySave(r.Log, func(id *datadir.Identity) { id.ClientAddr = r.ClientAddr })
 	}
 	// node.json may record longer leases from before the restart. The record is lowered once they have expired; see Node.saveLeaseDuration.
-	if own := r.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
+	if leaseMS := r.LeaseTimeout.Milliseconds(); id.LeaseMS > leaseMS {
 		if r.LeaseClock() < r.Voter.StartupEnd() {
 			return false
 		}
-		r.Dir.TrySave(r.Log, func(id *datadir.Identity) { id.LeaseMS = own })
+		r.Dir.TrySave(r.Log, func(id *datadir.Identity) { id.LeaseMS = leaseMS })
 	}
 	if !id.Joining {
 		return true
 	}
-	if r.Progress.Index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
+	if r.Progress.Index() < id.Confirmed.Index { // catch up first: an older membership may list a removed voter with this node's ID
 		return false
 	}
 	self, ok := r.Members.Find(r.Self.ID)

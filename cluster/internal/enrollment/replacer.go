@@ -24,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/replacement"
 )
 
-// candidateTimeout is how long a member counts as a candidate after it has asked for its vote.
+// candidateTimeout is how long a non-voter counts as a candidate for promotion after it has asked for its vote.
 const candidateTimeout = 3 * time.Second
 
 // Replacer lets new nodes take the place of members that are gone, while this node leads. Package replacement has the rules. Without
@@ -68,9 +68,9 @@ func NewReplacer(c ReplacerConfig) *Replacer {
 	return &Replacer{ReplacerConfig: c, asked: map[raft.ServerID]time.Time{}}
 }
 
-// Run returns when the group stops. Each second, a leader measures the silence of the members, and removes those that are gone. A node
-// without a leader asks whether it was removed itself. A node with a leader corrects its address in the membership
-// (Registration.CorrectAddress).
+// Run performs one round each second until the group stops. A leader measures how long each member has been silent, and removes the members
+// that are gone. A node without a leader asks whether it has itself been removed. A node with a leader corrects its address in the
+// membership (Registration.CorrectAddress).
 func (r *Replacer) Run() {
 	var measuredBy *proposal.Leadership
 	for roundsWithoutLeader := 0; ; {
@@ -161,7 +161,7 @@ func (r *Replacer) silent(ctx context.Context, members []raft.Server) []raft.Ser
 	return silent
 }
 
-// Assess returns the members with what this node knows of them. It forgets candidates that no longer ask.
+// Assess returns the members with what this node knows of them. It forgets candidates that have stopped asking for a vote.
 func (r *Replacer) Assess() []replacement.Member {
 	servers := r.Members.All()
 	r.mu.Lock()
@@ -180,8 +180,8 @@ func (r *Replacer) Assess() []replacement.Member {
 	return members
 }
 
-// mayPromote reports whether the member with the given ID, which has caught up and asks for its vote, may get it now. It asks the voters
-// first, because one may have stopped since the last round.
+// mayPromote reports whether the member with the given ID, which has caught up and asks for its vote, may get it now. Before it says yes,
+// it checks which voters answer, because a voter may have stopped since the last round.
 func (r *Replacer) mayPromote(ctx context.Context, id string) bool {
 	if r == nil {
 		return true
@@ -203,10 +203,10 @@ func (r *Replacer) mayPromote(ctx context.Context, id string) bool {
 
 // prepareJoin changes addresses in the membership so that a node can join. It does so only if the node answers at its address:
 //
-//   - If the membership lists another member at that address, that member gets a placeholder. It stays a member, and may announce a new
-//     address.
-//   - If the node is already a member without a vote, and no longer runs at its old address, it gets the new one. Such a node has crashed
-//     while it joined. A voter is not moved this way: two processes with its id could vote twice.
+//   - If the node is not a member yet, and the membership lists another member at that address, that member gets a placeholder address. It
+//     stays a member, and may announce a new address.
+//   - If the node is already a member without a vote, and no longer runs at its old address, it gets the new address. Such a node crashed
+//     while it was joining. A voter is not moved this way: two processes with its id could vote twice.
 func (r *Replacer) prepareJoin(ctx context.Context, request *join.Request) error {
 	if r == nil {
 		return nil

@@ -34,7 +34,7 @@ var (
 // MaxVoterLag is how many entries a node may be behind when it gets a vote.
 const MaxVoterLag = 256
 
-// Requests handles the requests of nodes about their own membership, on the leader. Package join makes them.
+// Requests runs on the leader, and handles the requests that nodes make about their own membership. Package join defines the requests.
 //
 // A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the meantime. Two
 // checks keep such a request from undoing newer changes: checkReachable and hasNewestMembership. A node that still wants the change retries
@@ -59,7 +59,7 @@ type Requests struct {
 	Replacer *Replacer
 
 	ClusterID func() string
-	// FeatureLevels returns the group's feature level, and the newest one that this node knows.
+	// FeatureLevels returns the group's feature level, and the newest level that this node supports.
 	FeatureLevels func() (current, newest uint64)
 	// MembershipIndex returns the index of the last change of the membership that was applied since the start, or 0.
 	MembershipIndex func() uint64
@@ -236,8 +236,8 @@ func isLoopback(addr string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// checkReachable returns an error unless the node that has sent a request answers at the address in it. If a joining node has the address
-// of an existing member, checkReachable accepts it, and the caller has to check it.
+// checkReachable returns an error unless the node that has sent a request answers at the address in the request. If a joining node has the
+// address of an existing member, checkReachable returns nil, and the caller has to handle that case.
 func (r *Requests) checkReachable(ctx context.Context, request *join.Request) error {
 	member, known := r.Members.At(request.Addr)
 	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
@@ -287,8 +287,8 @@ func (r *Requests) confirmMajority(ctx context.Context, item []byte, response *j
 	return nil
 }
 
-// handleRecover answers a member that has lost data. The entry is proposed first: it proves that this node leads, and
-// therefore that it knows the current members.
+// handleRecover answers a member that has lost data. It commits an empty entry first, which proves that this node leads, and therefore that
+// it knows the current members.
 func (r *Requests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
@@ -335,8 +335,8 @@ func (r *Requests) admit(ctx context.Context, request *join.Request) error {
 }
 
 // adoptAddress lets a node join a data group at the address that it has in group 0. If the node is already a member at another address, its
-// address is updated. If another member has the address, that member gets a placeholder. Group 0 has made sure that only one process has
-// the node's ID.
+// address is updated. If another member has the address, that member gets a placeholder address. Group 0 has made sure that only one
+// process has the node's ID.
 func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) error {
 	if _, member := r.Members.Find(request.ID); member {
 		return r.Changes.ChangeAddress(ctx, request.ID, request.Addr)

@@ -17,7 +17,7 @@ var errNotNewMember = errors.New("the leader has changed since the node has join
 type unfitSettings struct{ error }
 
 // checkSettings refuses a node that would exit because of its settings, so that it does not become a member in the first place. A leader
-// that has not applied an entry of its term may have an old state, and refuses nobody.
+// that has not applied an entry of its term may have outdated state, so it skips the check.
 func (r *Requests) checkSettings(request *join.Request) error {
 	if r.CheckJoinSettings == nil || !r.State.LeadsAndIsReady() {
 		return nil
@@ -32,7 +32,7 @@ func (r *Requests) checkSettings(request *join.Request) error {
 type newMembers struct {
 	mu      sync.Mutex
 	term    uint64
-	entries map[string]uint64 // by node id: an index in term
+	entries map[string]uint64 // by node ID: the index of the entry that confirmed the node's join
 }
 
 // joined records the response to a join.

@@ -2,7 +2,7 @@ package fence
 
 import "slices"
 
-// Claim is what a process says about itself to count as a member. The JSON is part of the protocol.
+// Claim is what a process, the claimant, says about itself in order to count as a member. The JSON is part of the protocol.
 type Claim struct {
 	// Addr is its cluster address.
 	Addr string `json:"addr"`
@@ -10,11 +10,12 @@ type Claim struct {
 	Last Position `json:"last"`
 	// Newcomer says that no leader has confirmed Addr yet.
 	Newcomer bool `json:"newcomer,omitempty"`
-	// Lock identifies its directory. A newcomer sends it only as evidence for Vacated.
+	// Lock identifies its directory; see datadir.Dir.LockID. A newcomer sends it only as evidence for Vacated.
 	Lock string `json:"lock,omitempty"`
 	// Vacated lists addresses at which the newcomer's own directory has run, and no longer runs. It is empty if the directory may be a copy.
 	Vacated []string `json:"vacated,omitempty"`
-	// Accepted says that a node without a leader has accepted the newcomer. That node forgets this when it restarts.
+	// Accepted says that a node without a leader has accepted the newcomer. The newcomer has to say so, because the accepting node forgets it
+	// when it restarts.
 	Accepted bool `json:"accepted,omitempty"`
 	// Former lists all addresses at which the newcomer's directory, or the one that it was copied from, is known to have run. It includes
 	// Addr.
@@ -24,11 +25,11 @@ type Claim struct {
 // MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
 func (c *Claim) MayBeCopy() bool { return c.Newcomer && len(c.Vacated) == 0 }
 
-// CheckedAgainst returns the claim without any evidence that cannot be trusted. lock is the Lock that the member last ran with, or "" if
-// unknown. If the member has since run with another directory, the claimant's directory is treated like a copy.
-func (c *Claim) CheckedAgainst(lock string) Claim {
+// CheckedAgainst returns the claim without any evidence that cannot be trusted. lastLock is the Lock that the member last ran with, or ""
+// if unknown. If the member has since run with another directory, the claimant's directory is treated like a copy.
+func (c *Claim) CheckedAgainst(lastLock string) Claim {
 	checked := *c
-	if c.Lock != "" && lock != "" && c.Lock != lock {
+	if c.Lock != "" && lastLock != "" && c.Lock != lastLock {
 		checked.Vacated, checked.Accepted = nil, false
 	}
 	return checked
@@ -56,7 +57,7 @@ const (
 	Duplicate Verdict = "duplicate" // another process is the member, and the claimant has to stop
 )
 
-// Incumbent says what answers at the current address of a member, if a claimant has another address.
+// Incumbent describes what answers at a member's current address when a claimant has a different address.
 type Incumbent int
 
 // The states of an incumbent.
@@ -82,7 +83,7 @@ type Case struct {
 	// Last is the last entry in the log of this node, and Applied is the last index that it has applied.
 	Last    Position
 	Applied uint64
-	// HasLeader says that this node has heard from a leader recently enough that, at worst, an election is under way.
+	// HasLeader says that this node has a leader, or lost it so recently that an ordinary election may still be under way.
 	HasLeader bool
 	// LeaderReported says that another node has a leader.
 	LeaderReported bool
@@ -108,14 +109,14 @@ func (c *Case) decideNewcomer() Verdict {
 		return Duplicate
 	case isCurrent || c.acceptanceHolds() || c.hasNoOriginal():
 		return Accepted
-	case 2*c.Copies >= c.Voters: // the other voters could never confirm the move
+	case 2*c.Copies >= c.Voters: // the other voters are not a majority, so they could never confirm the move
 		return Accepted
 	}
 	return Undecided
 }
 
-// acceptanceHolds reports whether the newcomer was accepted before, and this node knows of no process that has replaced it. The node that has
-// accepted it may have missed that move.
+// acceptanceHolds reports whether the newcomer was accepted before, and this node knows of no process that has replaced it. The second
+// condition is needed because the node that accepted the newcomer may have missed the replacement.
 func (c *Case) acceptanceHolds() bool {
 	return c.Claim.Accepted && (slices.Contains(c.Claim.Former, c.Listed) || c.listedIsOutdated())
 }
