@@ -1,21 +1,21 @@
 // Package lease lets the leader of a Raft group answer reads without asking the other nodes each time.
 //
 // A valid lease means that no other node can have been elected. Then everything that was acknowledged anywhere before a read
-// began is covered by the leader's commit index. Voter is the side of a node that grants leases, Holder the side of the leader.
+// began is covered by the leader's commit index. Voter implements the side that grants leases, and Holder the leader's side.
 //
 // # Protocol
 //
 // D is the duration of a lease. All times are measured on BootTime.
 //
 //  1. The leader of term T sends a Request to every voter, itself included, every D/4, as long as there are reads.
-//  2. A voter grants it if all of this holds:
+//  2. A voter grants the lease if all of these conditions hold:
 //     its current term is T;
 //     no vote that was passed to Raft is unanswered;
 //     it has no live grant to another node;
 //     it has not seen a newer request or release of this leader;
-//     D is not longer than it may grant;
+//     D does not exceed the longest lease that it may grant;
 //     its startup delay is over (see below).
-//  3. For D from then on, the voter votes for nobody but that leader. Votes and pre-votes for other candidates are refused
+//  3. For the next D, the voter votes for nobody but that leader. Votes and pre-votes for other candidates are refused
 //     before Raft sees them, whatever flags they carry. The voter does not ask for votes itself either.
 //  4. If a majority has granted the request, the leader holds the lease until 0.9 D after it sent the request. A tenth is
 //     left for clocks that run at different speeds.
@@ -30,14 +30,14 @@
 //
 //   - No unanswered vote. V passes a vote request for term T+1 to Raft, which is busy. V's term is still T, so it grants a
 //     lease. Then Raft votes, and a second leader is elected while the lease is valid.
-//   - The order of requests and releases. The leader releases its voters to transfer its leadership. The transfer fails, and
-//     it gets a new lease. The release was delayed, reaches V now, and ends the grant on which the new lease rests.
+//   - The order of requests and releases. The leader releases its voters to transfer its leadership. The transfer fails, and the leader
+//     gets a new lease. Only then does the delayed release reach V and end the grant on which the new lease rests.
 //   - The startup delay. V grants a lease and restarts. It has forgotten the grant and votes for another node. So a voter
 //     behaves, after each start, as if it had just granted the longest lease that it may have granted before.
 //
-// The leader drops its lease before a change of the membership and before it transfers its leadership, and gets none until
-// that has ended (Holder.Pause). Majorities of memberships that are two changes apart need not have a voter in common, and a
-// transfer is meant to elect another node.
+// The leader drops its lease before a membership change and before a leadership transfer, and gets no new lease until the change or
+// transfer has ended (Holder.Pause). Majorities of memberships that are two changes apart need not have a voter in common, and a transfer
+// is meant to elect another node.
 package lease
 
 import (
@@ -77,13 +77,14 @@ func (r *Request) encode(op byte) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(r.Duration))
 }
 
-// Decode decodes what a Holder has sent. from is the id of the sender. release is true for a release, and false for a request.
-func Decode(from string, b []byte) (r Request, release bool, err error) {
+// Decode decodes a message that a Holder has sent. senderID identifies the sending node. release is true for a release, and false for a
+// request.
+func Decode(senderID string, b []byte) (r Request, release bool, err error) {
 	if len(b) != requestSize || b[0] > opRelease {
 		return r, false, errMalformed
 	}
 	r = Request{
-		Leader:   from,
+		Leader:   senderID,
 		Term:     binary.BigEndian.Uint64(b[1:]),
 		Sequence: binary.BigEndian.Uint64(b[9:]),
 		Duration: time.Duration(binary.BigEndian.Uint64(b[17:])),

@@ -17,9 +17,9 @@ type Voter struct {
 	warned      sync.Once // limits the warning about leases that are too long to one line
 
 	mu         sync.Mutex
-	startupEnd time.Duration // until then this node votes for nobody, because of what it may have granted before its start
+	startupEnd time.Duration // until then this node votes for nobody, because it may have granted a lease before it started
 	last       Request       // the newest request or release that was accepted
-	expires    time.Duration // when the grant of last ends
+	expires    time.Duration // when the grant to last.Leader ends
 	openVotes  int           // vote requests that were passed to Raft and are not answered yet
 }
 
@@ -31,8 +31,8 @@ func NewVoter(now func() time.Duration, maxDuration, startupDelay time.Duration,
 
 // Grant grants a lease if the rules allow it, and reports whether it did.
 //
-// currentTerm returns Raft's current term. It is called while the mutex is held. If the term changes after that, it changes
-// because of a vote, and AdmitVote has refused that vote or counted it.
+// currentTerm returns Raft's current term. It is called while the mutex is held, so no vote can slip in between the check and the grant: an
+// earlier vote has either changed the term or is still counted in openVotes, and for a later vote AdmitVote sees the grant.
 func (v *Voter) Grant(r Request, currentTerm func() uint64) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -79,7 +79,7 @@ func (v *Voter) Release(r Request) {
 }
 
 // AdmitVote reports whether Raft may see a request for a vote or a pre-vote from a candidate. If so, no lease is granted
-// until the caller has called VoteAnswered, which it has to do when Raft has answered or will never see the request.
+// until the caller calls VoteAnswered. The caller must do so once Raft has answered the request, or is certain never to see it.
 func (v *Voter) AdmitVote(candidate string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -107,7 +107,8 @@ func (v *Voter) StartupEnd() time.Duration {
 	return v.startupEnd
 }
 
-// CampaignDelay returns how long this node, whose id is self, must wait before it asks for votes, because of a grant to another node.
+// CampaignDelay returns how long this node, whose id is self, must wait before it asks for votes, because of the startup delay or a grant
+// to another node.
 func (v *Voter) CampaignDelay(self string) time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -2,8 +2,8 @@
 //
 // The libraries take a logger of the type [hclog.Logger]. [New] makes one that writes to a slog.Logger at debug level, with the
 // library's name in front of each message. Their warnings and errors are mostly about events that are normal in a cluster, and package
-// cluster has its own lines for those. A few failures of the disk are known only to the libraries. This package logs its own warning for those.
-// It also logs a notice when a leader steps down for lack of a majority.
+// cluster logs those events itself. A few disk failures are known only to the libraries, so this package logs its own warning for them. It
+// also logs a notice when a leader steps down for lack of a majority.
 package liblog
 
 import (
@@ -25,8 +25,8 @@ import (
 // repeatAfter is the minimum time before the same warning is logged again.
 const repeatAfter = time.Minute
 
-// New returns a logger for a library. Each message begins with name. Loggers that are made from it with Named, ResetNamed and
-// With share its memory of what was written lately.
+// New returns a logger for a library. Each message begins with name. Loggers derived from it with Named, ResetNamed and With share its
+// record of recent warnings, so they do not repeat each other's warnings.
 func New(to *slog.Logger, name string) hclog.Logger {
 	return &logger{to: to, name: name, recent: &recentMessages{last: map[string]time.Time{}}}
 }
@@ -159,7 +159,7 @@ func (l *logger) SetLevel(hclog.Level) {}
 
 func (l *logger) GetLevel() hclog.Level { return hclog.NoLevel }
 
-// StandardLogger returns a logger for code that knows no levels. Its lines have the level debug.
+// StandardLogger returns a logger for code that does not use log levels. Its lines are logged at debug level.
 func (l *logger) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
 	return slog.NewLogLogger(l.to.Handler(), slog.LevelDebug)
 }

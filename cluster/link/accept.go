@@ -75,8 +75,8 @@ func (l *Link) handshake(h *handshake) {
 }
 
 // logRefusal logs why an incoming connection was refused. Anyone can cause such lines and could fill the disk with them, so
-// each reason is logged at most once per second. Connections that do not even start with this protocol are not logged, nor are those that
-// arrive while this node is starting.
+// each reason is logged at most once per second. Connections that do not even start with this protocol are not logged. Neither are those
+// refused with ErrGroup, which is normal while this node is starting.
 func (l *Link) logRefusal(conn net.Conn, err error) {
 	var refusal *refusalError
 	if !errors.As(err, &refusal) || refusal.reason == ErrGroup || l.ctx.Err() != nil {

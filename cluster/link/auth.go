@@ -18,14 +18,13 @@ import (
 //  3. dialer → listener: its proof and its address
 //  4. listener → dialer: its proof and its address, or a refusal
 //
-// A proof is an HMAC-SHA256 with the cluster secret as its key, over a label for the role (dialer or listener) and all bytes of
-// messages 1 and 2, and the sender's address. It is therefore valid for one connection, one direction, one purpose and group, and one
-// pair of nodes. Replayed on another connection, or reflected to its sender, it is invalid.
+// A proof is an HMAC-SHA256 with the cluster secret as its key, over a label for the role (dialer or listener), all bytes of messages 1 and
+// 2, and the sender's address. It is therefore valid for one connection, one direction, one purpose and group, and one pair of nodes.
+// Replayed on another connection, or reflected to its sender, it is invalid.
 //
 // Two rules protect the secret and the dialer:
 //
-//   - The dialer sends its proof first. Someone who connects to a node gets no HMAC from it on which to try guesses of the
-//     secret.
+//   - The dialer sends its proof first. So an attacker who connects to a node gets no HMAC against which to test guesses of the secret.
 //   - The dialer gives up if the listener has the dialer's own node ID. So an attacker cannot relay the dialer's hello to the dialer's
 //     own listener, and use that listener's answer.
 const (
@@ -33,12 +32,12 @@ const (
 	listenerLabel = "redraft link 1: proof of the listener\x00"
 )
 
-// proof returns the proof for the role that label names. first is message 1, and second is message 2 with the sender's address.
-func proof(secret []byte, label string, first, second []byte) []byte {
+// proof returns the proof for the role that label names. msg2AndAddr is message 2 followed by the sender's address.
+func proof(secret []byte, label string, msg1, msg2AndAddr []byte) []byte {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte(label))
-	mac.Write(first)
-	mac.Write(second)
+	mac.Write(msg1)
+	mac.Write(msg2AndAddr)
 	return mac.Sum(nil)
 }
 
@@ -60,7 +59,7 @@ func (l *Link) serverHandshake(conn net.Conn) (peer, error) {
 }
 
 func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
-	theirs, first, err := readHello(conn)
+	theirs, msg1, err := readHello(conn)
 	if err != nil {
 		return peer{}, err
 	}
@@ -79,20 +78,20 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 		copy(ours.nonce[:], agreeMark)
 	}
 	rest := ours.append(nil)
-	second := binary.BigEndian.AppendUint16([]byte{byte(codeOK)}, uint16(len(rest)))
-	second = append(second, rest...)
-	if _, err := conn.Write(second); err != nil {
+	msg2 := binary.BigEndian.AppendUint16([]byte{byte(codeOK)}, uint16(len(rest)))
+	msg2 = append(msg2, rest...)
+	if _, err := conn.Write(msg2); err != nil {
 		return peer{}, err
 	}
-	var received [sha256.Size]byte
-	if _, err := io.ReadFull(conn, received[:]); err != nil {
+	var theirProof [sha256.Size]byte
+	if _, err := io.ReadFull(conn, theirProof[:]); err != nil {
 		return peer{}, err
 	}
 	theirAddr, err := readAddress(conn, &ours)
 	if err != nil {
 		return peer{}, err
 	}
-	secret, proved := l.provedSecret(received[:], first, slices.Concat(second, theirAddr))
+	secret, proved := l.provedSecret(theirProof[:], msg1, slices.Concat(msg2, theirAddr))
 	if !proved {
 		return peer{}, &refusalError{reason: ErrSecret}
 	}
@@ -107,29 +106,31 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 		return peer{}, &refusalError{reason: ErrGroup}
 	}
 	ourAddr := l.ownAddress(&ours)
-	fourth := slices.Concat([]byte{byte(codeOK)}, proof(secret, listenerLabel, first, slices.Concat(second, ourAddr)), ourAddr)
-	_, err = conn.Write(fourth)
+	msg4 := slices.Concat([]byte{byte(codeOK)}, proof(secret, listenerLabel, msg1, slices.Concat(msg2, ourAddr)), ourAddr)
+	_, err = conn.Write(msg4)
 	return dialer, err
 }
 
 // provedSecret returns the secret with which a dialer has made its proof. It returns false if this Link does not accept that secret.
-func (l *Link) provedSecret(received, first, second []byte) ([]byte, bool) {
-	proves := func(secret []byte) bool { return hmac.Equal(received, proof(secret, dialerLabel, first, second)) }
+func (l *Link) provedSecret(dialerProof, msg1, msg2AndAddr []byte) ([]byte, bool) {
+	proves := func(secret []byte) bool {
+		return hmac.Equal(dialerProof, proof(secret, dialerLabel, msg1, msg2AndAddr))
+	}
 	if fallback := l.options.FallbackSecret; len(fallback) > 0 && proves(fallback) {
 		return fallback, true
 	}
 	return l.options.Secret, proves(l.options.Secret)
 }
 
-// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's identity. Unless expected
-// is empty, the listener must have that ID. The caller closes conn on an error.
-func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p purpose, group int) (Peer, error) {
+// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's identity. Unless
+// expectedID is empty, the listener must have that ID. The caller closes conn on an error.
+func (l *Link) clientHandshake(conn net.Conn, secret []byte, expectedID string, p purpose, group int) (Peer, error) {
 	ours := l.newHello(p, uint16(group))
 	copy(ours.nonce[:], offerMark)
 	l.nonces.Store(ours.nonce, false)
 	defer l.nonces.Delete(ours.nonce)
-	first := ours.encode()
-	if _, err := conn.Write(first); err != nil {
+	msg1 := ours.encode()
+	if _, err := conn.Write(msg1); err != nil {
 		return Peer{}, err
 	}
 	if err := readCode(conn); err != nil {
@@ -139,37 +140,37 @@ func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p 
 	if _, err := io.ReadFull(conn, header[1:]); err != nil {
 		return Peer{}, err
 	}
-	theirs, second, err := readHelloBody(conn, header, int(binary.BigEndian.Uint16(header[1:])))
+	theirs, msg2, err := readHelloBody(conn, header, int(binary.BigEndian.Uint16(header[1:])))
 	if err != nil {
 		return Peer{}, err
 	}
-	if err := l.checkListener(ours, theirs, expected); err != nil {
+	if err := l.checkListener(ours, theirs, expectedID); err != nil {
 		return Peer{}, err
 	}
 	ourAddr := l.ownAddress(&theirs)
-	third := append(proof(secret, dialerLabel, first, slices.Concat(second, ourAddr)), ourAddr...)
-	if _, err := conn.Write(third); err != nil {
+	msg3 := append(proof(secret, dialerLabel, msg1, slices.Concat(msg2, ourAddr)), ourAddr...)
+	if _, err := conn.Write(msg3); err != nil {
 		return Peer{}, err
 	}
 	if err := readCode(conn); err != nil {
 		return Peer{}, err
 	}
-	var received [sha256.Size]byte
-	if _, err := io.ReadFull(conn, received[:]); err != nil {
+	var theirProof [sha256.Size]byte
+	if _, err := io.ReadFull(conn, theirProof[:]); err != nil {
 		return Peer{}, err
 	}
 	theirAddr, err := readAddress(conn, &theirs)
 	if err != nil {
 		return Peer{}, err
 	}
-	if !hmac.Equal(received[:], proof(secret, listenerLabel, first, slices.Concat(second, theirAddr))) {
+	if !hmac.Equal(theirProof[:], proof(secret, listenerLabel, msg1, slices.Concat(msg2, theirAddr))) {
 		return Peer{}, &refusalError{reason: ErrSecret, detail: "the peer could not prove that it knows it"}
 	}
 	return Peer{ID: theirs.node, Addr: theirAddr.text()}, nil
 }
 
 // checkListener returns an error if the hello of the listener shows that it is the wrong node.
-func (l *Link) checkListener(ours, theirs hello, expected string) error {
+func (l *Link) checkListener(ours, theirs hello, expectedID string) error {
 	switch {
 	case theirs.purpose != ours.purpose || theirs.group != ours.group:
 		return errProtocol
@@ -179,7 +180,7 @@ func (l *Link) checkListener(ours, theirs hello, expected string) error {
 		return &refusalError{reason: ErrSameID}
 	case differ(ours.cluster, theirs.cluster):
 		return &refusalError{reason: ErrCluster}
-	case expected != "" && expected != theirs.node:
+	case expectedID != "" && expectedID != theirs.node:
 		return &refusalError{reason: ErrWrongNode}
 	}
 	return nil
@@ -191,7 +192,7 @@ func (l *Link) hasReceived(h hello) bool {
 	return received == true
 }
 
-// differ reports whether two cluster ids are known and not equal.
+// differ reports whether two cluster ids are both known and are different.
 func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
 // newHello returns a hello of this node, with a new nonce.

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// Call sends a request to a node and returns the answer of its Options.Handle. to is the node's address, or what To has returned.
-// The caller may reuse body when Call has returned. Calls may overtake each other.
+// Call sends a request to a node and returns the answer from that node's Options.Handle. The parameter to is the node's address, or a
+// result of To. The caller may reuse body when Call has returned. Calls may overtake each other.
 //
 // The error is an *Error with one of the outcomes ErrNotSent, ErrRemote and ErrUnknown. A call whose ctx ends has the outcome ErrNotSent or
 // ErrUnknown, depending on how far it got.
@@ -39,7 +39,7 @@ func (l *Link) Call(ctx context.Context, to string, kind byte, group int, body [
 		if broken == nil {
 			return conn.await(ctx, call)
 		}
-		// The connection broke a moment ago, before it took the call. One more attempt, with a new connection.
+		// The connection broke a moment ago, before the call was queued on it. Try once more, with a new connection.
 		if retry {
 			l.recycle(call)
 			return nil, &Error{addr, ErrNotSent, broken}
@@ -58,17 +58,17 @@ func (l *Link) checkRequest(group int, body []byte) error {
 	return nil
 }
 
-// pendingCall is a call that waits for its answer. The mutex of its clientConn guards the fields. They belong to the goroutine in
-// Link.Call before enqueue, and again after done was sent or abandon has removed the call from the queue.
+// pendingCall is a call that waits for its answer. The mutex of its clientConn guards the fields. The exceptions are before enqueue, and
+// after done has been signalled or abandon has removed the call from the queue: then the fields belong to the goroutine in Link.Call.
 type pendingCall struct {
 	request    frame
 	state      callState
-	start      int64 // offset of the request's first byte in what was sent on the connection
+	start      int64 // offset of the request's first byte in the connection's outgoing byte stream
 	sentAt     time.Time
 	prev, next *pendingCall // in the queue
 
 	onDone func([]byte, error) // set by Link.Start; it receives the result instead of the fields below
-	done   chan struct{}       // of capacity 1; receives once the call has its result
+	done   chan struct{}       // has capacity 1; signalled when the call has its result
 	answer []byte
 	err    error
 }
@@ -85,8 +85,8 @@ const (
 // clientConn is the dialing end of a connection for calls. It sends requests and receives the answers.
 //
 // It has two goroutines. The reader completes calls with their answers. The writer sends the requests in the queue, as far as the
-// limits allow. Either of them, keepalive or Close may call fail, which ends both. The reader ends last, and then fails the calls
-// that are left.
+// limits allow. The reader, the writer, keepalive and Close may all call fail, which ends both goroutines. The reader waits for the writer,
+// and then fails the remaining calls.
 type clientConn struct {
 	link         *Link
 	addr         string
@@ -94,7 +94,7 @@ type clientConn struct {
 	created      time.Time
 	conn         net.Conn
 	writer       frameWriter
-	active       atomic.Bool // data has arrived, or was sent, since the last check
+	active       atomic.Bool // since the last check, data has arrived or a write of writeSize bytes has completed
 	broken       atomic.Bool // err is set
 	silentChecks int         // checks in a row without activity; used by checkAlive only
 
@@ -128,7 +128,7 @@ func (l *Link) newClientConn(to target, id string, conn net.Conn) (*clientConn, 
 	return c, nil
 }
 
-// run starts the writer, and is the reader itself.
+// run starts the writer, and then acts as the reader.
 func (c *clientConn) run() {
 	defer c.link.untrack(c)
 	defer c.failPending()
@@ -218,7 +218,7 @@ func (c *clientConn) await(ctx context.Context, call *pendingCall) ([]byte, erro
 	return answer, err
 }
 
-// abandon gives up a call and returns its outcome. It returns nil if the call has got its result in the meantime.
+// abandon gives up a call and returns its outcome. It returns nil if the call has received its result in the meantime.
 func (c *clientConn) abandon(call *pendingCall) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -269,7 +269,7 @@ func (c *clientConn) maySend() bool {
 	return len(c.inFlight) == 0 || c.inFlightBytes+c.queue.head.request.size() <= c.link.options.maxFrame
 }
 
-// complete gives an answer to its call. It returns false if no call waits for it.
+// complete passes an answer to the call that it belongs to. It returns false if no such call is in flight.
 func (c *clientConn) complete(answer frame) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -346,7 +346,7 @@ func (c *clientConn) checkAlive() {
 	}
 }
 
-// recycle returns a call that nothing refers to any more to the pool.
+// recycle returns a call to the pool. Nothing may refer to the call any more.
 func (l *Link) recycle(call *pendingCall) {
 	*call = pendingCall{done: call.done}
 	l.calls.Put(call)

@@ -2,7 +2,7 @@ package link
 
 import "context"
 
-// Connected reports whether a Call of a kind to a node would be sent without waiting for a dial.
+// Connected reports whether a Call with the given destination and kind would be sent without waiting for a dial.
 func (l *Link) Connected(to string, kind byte) bool {
 	return l.connector(target{to, l.options.Priority(kind)}).working() != nil
 }
@@ -17,8 +17,8 @@ func (c *connector) working() *clientConn {
 	return c.current
 }
 
-// Connect waits for the connection that a Call of a kind to a node would use, and dials if there is none. It is for callers that decide
-// at the last moment whether to make the call. The error has the outcome ErrNotSent.
+// Connect waits for the connection that a Call with the given destination and kind would use, and dials if there is none. It is for callers
+// that decide at the last moment whether to make the call. The error has the outcome ErrNotSent.
 func (l *Link) Connect(ctx context.Context, to string, kind byte) error {
 	if _, err := l.connector(target{to, l.options.Priority(kind)}).conn(ctx); err != nil {
 		_, addr, _ := splitTo(to)

@@ -8,7 +8,7 @@ import (
 // A Connection describes a connection for calls.
 type Connection struct {
 	Node     string // id of the peer
-	Outgoing bool   // this Link has dialed
+	Outgoing bool   // this Link dialed the connection
 	Created  time.Time
 	Queued   int // bytes of the requests or answers that wait for the writer
 }

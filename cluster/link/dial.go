@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// To returns an address for Call, and for streams, that stands for the node with the given ID at addr. If another node answers there, the
-// Link refuses it. With an empty id, any node may answer. For a plain address, Options.ExpectedID decides.
+// To returns an address that stands for the node with the given ID at addr. It can be used for calls and for streams. If another node
+// answers there, the Link refuses it. With an empty id, any node may answer. For a plain address, which does not come from To,
+// Options.ExpectedID decides which node may answer.
 func To(id, addr string) string { return id + "@" + addr }
 
-// splitTo returns the parts of an address that To has returned. named is false for a plain address.
-func splitTo(to string) (id, addr string, named bool) {
+// splitTo returns the parts of an address that To has returned. hasID is false for a plain address.
+func splitTo(to string) (id, addr string, hasID bool) {
 	i := strings.LastIndexByte(to, '@')
 	return to[:max(i, 0)], to[i+1:], i >= 0
 }
@@ -50,9 +51,9 @@ func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) 
 
 // dialWith makes one attempt of dial, with the given secret.
 func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose purpose, group int) (net.Conn, Peer, error) {
-	expected, addr, named := splitTo(to)
-	if !named {
-		expected = l.options.ExpectedID(addr)
+	expectedID, addr, hasID := splitTo(to)
+	if !hasID {
+		expectedID = l.options.ExpectedID(addr)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -74,7 +75,7 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	var remote Peer
 	err = tlsHandshake(conn)
 	if err == nil {
-		remote, err = l.clientHandshake(conn, secret, expected, purpose, group)
+		remote, err = l.clientHandshake(conn, secret, expectedID, purpose, group)
 		if err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}
@@ -94,8 +95,8 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 
 // target identifies one outgoing connection for calls.
 type target struct {
-	to       string // an address, or what To has returned
-	priority bool   // the connection for the kinds of Options.Priority
+	to       string // a plain address, or a result of To
+	priority bool   // the connection is for the kinds that Options.Priority selects
 }
 
 // connector provides the connection to one target. It dials on the first call, and again after the connection has broken.
@@ -119,7 +120,8 @@ type dialAttempt struct {
 	err  error
 }
 
-// DialAgain lets the next Call with this address dial at once, although the last dial has failed. The caller knows that the node is up.
+// DialAgain lets the next Call with this address dial at once, even if the last dial failed. It is for callers that know that the node is
+// up.
 func (l *Link) DialAgain(to string) {
 	for _, priority := range []bool{false, true} {
 		if c, ok := l.connectors.Load(target{to, priority}); ok {
@@ -176,7 +178,8 @@ func (c *connector) connOrDial() (*dialAttempt, *clientConn, error) {
 	return attempt, nil, nil
 }
 
-// dial makes the attempt. It runs on its own goroutine rather than the first caller's, whose context may end while others wait.
+// dial connects to the target, and stores the result in attempt. It runs on its own goroutine rather than the first caller's, whose context
+// may end while others wait.
 func (c *connector) dial(attempt *dialAttempt) {
 	defer close(attempt.done)
 	attempt.err = errClosed // the result after a panic

@@ -15,8 +15,8 @@ var (
 	ErrRemote = errors.New("refused by the peer")
 )
 
-// Error is the error of a call or of dialing a stream. errors.Is finds the outcome in it, and the cause, if that is an error of
-// this package or of the context.
+// Error is the error of a call or of dialing a stream. errors.Is matches both its outcome and its cause, such as an error of this package
+// or of the context.
 type Error struct {
 	Addr    string // of the peer
 	outcome error  // ErrNotSent, ErrUnknown or ErrRemote
@@ -27,7 +27,7 @@ func (e *Error) Error() string {
 	if e.outcome == ErrRemote {
 		return e.cause.Error()
 	}
-	_, addr, _ := splitTo(e.Addr) // without the id, which people do not know
+	_, addr, _ := splitTo(e.Addr) // leave out the node id, which operators would not recognize
 	return fmt.Sprintf("cluster node %s: %v: %v", addr, e.outcome, e.cause)
 }
 
@@ -38,13 +38,13 @@ func (e *Error) Unknown() bool { return e.outcome == ErrUnknown }
 
 // Reasons for one end of a connection to refuse the other.
 var (
-	// ErrSecret means that the peer has another cluster secret.
+	// ErrSecret means that the peer has a different cluster secret.
 	ErrSecret = errors.New("wrong cluster secret: " +
 		"this node and the peer need the same cluster-secret")
 	// ErrCluster means that the peer belongs to another cluster.
 	ErrCluster = errors.New("the peer belongs to another cluster: " +
 		"this node's directory holds the data of one cluster, the address given is of another")
-	// ErrVersion means that the peer uses another version of the protocol.
+	// ErrVersion means that the peer uses a different version of the protocol.
 	ErrVersion = errors.New("the peer speaks another version of the cluster protocol: " +
 		"the node with the older release needs an upgrade")
 	// ErrSameID means that the peer has this node's id: it is this node, or another with the same id.
@@ -52,9 +52,10 @@ var (
 		"or to a copy of it with the same node id: every node needs an address and an id of its own")
 	// ErrSelf is the ErrSameID for a connection that has reached this very process.
 	ErrSelf = fmt.Errorf("%w; it is this process", ErrSameID)
-	// ErrWrongNode means that the node that answers is not the one that was called.
+	// ErrWrongNode means that the node that answers is not the one that the dialer expected.
 	ErrWrongNode = errors.New("another node answers at this address")
-	// ErrGroup means that the peer does not serve the group of a stream. A node that joins or starts does not do so yet.
+	// ErrGroup means that the peer does not serve the group of a stream, which is normal while the peer is joining or starting. It is also
+	// the error if the peer does not admit this node to the group or to a session.
 	ErrGroup = errors.New("the peer does not serve this group (yet)")
 
 	errTooManyHandshakes = errors.New("too many connections to this node have not authenticated yet")

@@ -72,7 +72,7 @@ func readFrame(r *bufio.Reader, limit int) (frame, error) {
 	return f, err
 }
 
-// readBody reads size bytes. Its buffer grows with what has arrived.
+// readBody reads size bytes. The buffer grows only as data arrives.
 func readBody(r io.Reader, size int) ([]byte, error) {
 	body := make([]byte, min(size, firstAllocation))
 	for have := 0; ; {

@@ -20,8 +20,8 @@ import (
 //     thousands of addresses.
 //   - The attacker opens limit connections in that time.
 //
-// Thousands of addresses do not help against a member whose address is known because a peer has authenticated from it
-// before: the first knownAllowance connections of such an address are not counted.
+// Even thousands of addresses do not help the attacker if a peer has authenticated from the same address before: the first knownAllowance
+// connections from such an address are not counted against it.
 type handshakes struct {
 	limit int
 
@@ -33,7 +33,8 @@ type handshakes struct {
 	bySize  sourceHeap              // the same sources; the first one is the next to lose a connection
 }
 
-// knownAllowance is more than the number of connections that one node opens to another at the same time.
+// knownAllowance is how many connections from a known address are not counted against it. It exceeds the number of connections that one
+// node opens to another at the same time.
 const knownAllowance = 16
 
 // handshake is an incoming connection whose peer has not authenticated yet.
@@ -53,7 +54,7 @@ type source struct {
 }
 
 // MaxHandshakes returns the limit on incoming connections whose peers have not authenticated yet. It is 2048, or an eighth of the
-// files that this process may open, if that is less. Each connection takes up to 50 KB of memory.
+// files that this process may open if that is less, but at least 16. Each connection takes up to 50 KB of memory.
 func MaxHandshakes() int {
 	const maxLimit, minLimit = 2048, 16
 	var files syscall.Rlimit
@@ -133,8 +134,8 @@ func (hs *handshakes) count() int {
 
 func (s *source) oldest() *handshake { return s.handshakes.Front().Value.(*handshake) }
 
-// sourceHeap implements heap.Interface. The source with the most connections comes first, and ties go to the source with the oldest
-// connection.
+// sourceHeap implements heap.Interface. The source with the most connections beyond its allowance comes first, and ties go to the source
+// with the oldest connection.
 type sourceHeap []*source
 
 func (h sourceHeap) Len() int { return len(h) }

@@ -11,7 +11,7 @@ const (
 	magic           = "rdft"
 	protocolVersion = 1
 
-	maxHelloSize    = 1024 // of a hello with its header
+	maxHelloSize    = 1024 // in bytes, including the header
 	maxClusterID    = 64
 	maxNodeID       = 255
 	maxGroup        = 1<<16 - 1
@@ -23,7 +23,7 @@ const (
 type purpose byte
 
 const (
-	purposeRaft    purpose = 1 // a byte stream for the Raft of one group
+	purposeRaft    purpose = 1 // a byte stream for one group's Raft transport
 	purposeCalls   purpose = 2 // calls of all groups
 	purposeSession purpose = 3 // a byte stream for a relayed session
 )
@@ -148,11 +148,11 @@ func codeOf(err error) (replyCode, bool) {
 	return 0, false
 }
 
-// errorOf returns the error for a refusal that was received.
-func errorOf(code replyCode, second byte) error {
+// errorOf returns the error for a refusal that was received. peerVersion is the refusal's second byte.
+func errorOf(code replyCode, peerVersion byte) error {
 	switch code {
 	case codeVersion:
-		return versionError(second)
+		return versionError(peerVersion)
 	case codeCluster:
 		return &refusalError{reason: ErrCluster}
 	case codeSecret:

@@ -10,15 +10,16 @@
 //
 // Each node has one Link: a TCP listener for everything, and the connections that it has dialed.
 //
-//   - For calls there are at most two outgoing connections to each address, one for the kinds in Options.Priority and one for all
-//     other kinds. The first call dials, and all calls share the connection. If it breaks, the next call dials again.
-//     Requests go from the dialer to the listener only, so two nodes that call each other have a connection in each direction.
+//   - For calls there are at most two outgoing connections to each destination (a plain address, or a result of To): one for the kinds that
+//     Options.Priority selects, and one for all other kinds. The first call dials, and all calls share the connection. If it breaks, the
+//     next call dials again. Requests go from the dialer to the listener only, so two nodes that call each other have a connection in each
+//     direction.
 //   - For Raft each stream is a connection. Raft's transport dials them and reuses idle ones.
 //   - For sessions each stream is a connection, too. The caller reuses them.
 //
-// Every connection starts with a handshake: first TLS, if configured, and then one in which both ends prove that they know the
-// cluster secret (auth.go). Before that nothing else is read from a connection, and the number of such connections is
-// limited (handshakes.go).
+// Every connection starts with a handshake: first TLS, if configured, and then an exchange in which both ends prove that they know the
+// cluster secret (auth.go). Until that has succeeded, nothing else is read from the connection. The number of unauthenticated connections
+// is limited (handshakes.go).
 //
 // # Calls
 //
@@ -29,17 +30,17 @@
 //   - ErrUnknown: the connection broke or the context ended after the request was sent. The peer may have acted on it.
 //
 // Calls on one connection run in parallel, and their answers come in any order. When 1024 requests of a connection wait for
-// their answers, or together have the size of the largest frame, further calls wait until they can be sent.
+// their answers, or their total size reaches the maximum frame size, further calls wait until they can be sent.
 //
 // # Goroutines
 //
-// Close ends all of them and waits.
+// Close ends all of the following goroutines, and waits for them.
 //
 //   - accept accepts connections.
 //   - keepalive checks all connections for calls twice a second: it sends pings, and closes connections on which nothing arrives.
-//   - For each incoming connection, handshake authenticates the peer. It then passes a stream to Raft and ends, or goes
-//     on as the reader of a connection for calls, which has a writer and a goroutine for each request being handled.
-//     For the stream of a session it runs Options.HandleSession.
+//   - For each incoming connection, handshake authenticates the peer. It then passes a stream to Raft and ends, or goes on as the reader of
+//     a connection for calls. Such a connection also has a writer, and a goroutine for each request being handled. For the stream of a
+//     session it runs Options.HandleSession.
 //   - For each outgoing connection for calls, one goroutine dials and ends; then there are a reader and a writer.
 package link
 

@@ -18,7 +18,7 @@ type tcpNetwork struct {
 	net.Dialer
 }
 
-// tcpKeepAlive has the kernel detect a dead peer within about 15 s. Streams for Raft have no pings of their own.
+// tcpKeepAlive returns settings with which the kernel detects a dead peer within about 15 s. Streams for Raft have no pings of their own.
 func tcpKeepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: 6 * time.Second, Interval: 3 * time.Second, Count: 3}
 }

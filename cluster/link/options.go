@@ -12,7 +12,7 @@ const (
 	// defaultMaxFrame is the largest frame in bytes, unless Options.maxFrame is set.
 	defaultMaxFrame = 64 << 20
 	// maxInFlight is the number of requests on one connection that may wait for their answers. Both ends must agree on it:
-	// the dialer holds further requests back, so the listener never has to stop reading, and answers a ping however slow its
+	// the dialer holds further requests back, so the listener never has to stop reading, and can answer a ping no matter how slow its
 	// handlers are.
 	maxInFlight = 1024
 )
@@ -39,22 +39,23 @@ type Options struct {
 	// goroutine and owns body. ctx ends with the connection or the Link; Handle must then return, because Close waits for it.
 	// If Handle returns an error, the peer gets its text as an ErrRemote.
 	Handle func(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error)
-	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer is not authenticated yet. It must return soon.
+	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer is not authenticated yet. OnHello must return
+	// quickly.
 	OnHello func(from net.Addr, clusterID, nodeID string)
-	// HandleSession serves a stream that another node has opened with DialSession; from is its ID. The stream is closed when it returns.
-	// Close closes the stream, and waits for it to return. nil refuses all such streams.
+	// HandleSession serves a stream that another node has opened with DialSession; from is that node's ID. The stream is closed when
+	// HandleSession returns. Link.Close closes the stream, and waits for HandleSession to return. nil refuses all such streams.
 	HandleSession func(from string, conn net.Conn)
 	// AdmitSession reports whether an authenticated node may open such a stream. nil admits all.
 	AdmitSession func(from string) bool
 	// ExpectedID returns the id of the node that should be listening at an address, or "" if unknown. If another node answers
-	// there, the Link refuses it: what a node acknowledges must not count for the one whose address it has taken over.
-	// nil means "".
+	// there, the Link refuses it: if a node has taken over another node's address, its acknowledgements must not be credited to that other
+	// node. nil means "".
 	ExpectedID func(addr string) string
 	// Priority reports whether calls of a kind use the priority connection to their node. It should be true for small, urgent
 	// calls, which then never wait behind large frames or slow handlers. nil means that no kind does.
 	Priority func(kind byte) bool
-	// TLS returns the configurations for incoming and for outgoing connections. It is called for each new connection. Without
-	// it, or where it returns nil, connections do not use TLS.
+	// TLS returns the configurations for incoming and for outgoing connections. It is called for each new connection. If TLS is nil, or the
+	// configuration for a direction is nil, those connections do not use TLS.
 	TLS func() (listen, dial *tls.Config)
 	// WrapConn, if not nil, replaces each new TCP connection before it is used.
 	WrapConn func(net.Conn) net.Conn
@@ -62,8 +63,8 @@ type Options struct {
 	Network Network
 	// Dial, if not nil, replaces the dialer of Network. Tests use it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Fatal gets a panic on one of the Link's goroutines, for example in a handler. Then the Link disconnects, so the outcome of the call
-	// is unknown to the peer. If it is nil, the panic is not recovered.
+	// Fatal is called if one of the Link's goroutines panics, for example in a handler. Then the Link disconnects, so the outcome of the
+	// call is unknown to the peer. If Fatal is nil, the panic is not recovered.
 	Fatal func(error)
 	// Log receives what operators should know. nil discards it.
 	Log *slog.Logger
@@ -78,7 +79,7 @@ type Options struct {
 // timeouts are the intervals and time limits of a Link. Tests shorten them.
 type timeouts struct {
 	handshake  time.Duration // TLS handshake and authentication of a connection
-	dial       time.Duration // all of dialing a connection for calls, the handshake included
+	dial       time.Duration // the whole dial of a connection for calls, including the handshake
 	check      time.Duration // interval at which the connections for calls are checked for silence
 	ping       time.Duration // an outgoing connection is closed if a ping is not answered within this time
 	idle       time.Duration // an incoming connection for calls is closed if nothing arrives for this time
@@ -94,7 +95,7 @@ func defaultTimeouts() timeouts {
 		ping:       3 * time.Second,
 		idle:       10 * time.Second,
 		minBackoff: 50 * time.Millisecond,
-		maxBackoff: 250 * time.Millisecond, // well below the time for which a new node listens for a leader
+		maxBackoff: 250 * time.Millisecond, // well below the time that a new node waits to be contacted before it creates a cluster
 	}
 }
 

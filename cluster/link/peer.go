@@ -7,10 +7,11 @@ import (
 	"io"
 )
 
-// Peer is the authenticated process at the other end of a connection. Copies of a directory have the same ID, but different addresses.
+// Peer is the authenticated process at the other end of a connection. Nodes that run on copies of the same data directory have the same ID,
+// but different addresses.
 type Peer struct {
 	ID string
-	// Addr is its Options.Advertise. It is empty if the peer runs a version that does not send it.
+	// Addr is the peer's Options.Advertise. It is empty if the peer runs a version that does not send it.
 	Addr string
 }
 
@@ -23,7 +24,7 @@ func Caller(ctx context.Context) Peer {
 	return caller
 }
 
-// Earlier versions reject a hello with further fields. So a dialer offers to exchange addresses by beginning its nonce with a mark, and
+// Earlier versions reject a hello with extra fields. So a dialer offers to exchange addresses by beginning its nonce with a mark, and
 // the listener agrees in the same way. The other 24 bytes of a nonce are random. The proofs cover the marks and the addresses.
 const (
 	offerMark = "address?"
@@ -38,17 +39,17 @@ func (h *hello) hasMark(mark string) bool { return bytes.HasPrefix(h.nonce[:], [
 // addressField is an address as the handshake sends it: its length in two bytes, and its text. It is nil if no addresses are exchanged.
 type addressField []byte
 
-// ownAddress returns the field that this node sends. listener is the hello of the listener.
-func (l *Link) ownAddress(listener *hello) addressField {
-	if !listener.hasMark(agreeMark) {
+// ownAddress returns the field that this node sends, or nil if the listener has not agreed to exchange addresses.
+func (l *Link) ownAddress(listenerHello *hello) addressField {
+	if !listenerHello.hasMark(agreeMark) {
 		return nil
 	}
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(l.address))), l.address...)
 }
 
-// readAddress reads the field that the peer sends. listener is the hello of the listener.
-func readAddress(r io.Reader, listener *hello) (addressField, error) {
-	if !listener.hasMark(agreeMark) {
+// readAddress reads the field that the peer sends. It reads nothing if the listener has not agreed to exchange addresses.
+func readAddress(r io.Reader, listenerHello *hello) (addressField, error) {
+	if !listenerHello.hasMark(agreeMark) {
 		return nil, nil
 	}
 	field := make([]byte, 2)

@@ -2,8 +2,8 @@ package link
 
 import "time"
 
-// RoundTrip returns the time of the fastest recent call to a node, among the kinds of Options.Priority. That is the delay of the network,
-// without queues and handlers. It returns 0 if there is no connection, or no call was answered on it.
+// RoundTrip returns the duration of the fastest recent call on the priority connection to a node. That approximates the network's delay,
+// without time spent in queues and handlers. It returns 0 if there is no connection, or no call was answered on it.
 func (l *Link) RoundTrip(to string) time.Duration {
 	c := l.connector(target{to, true}).working()
 	if c == nil {
@@ -23,7 +23,7 @@ type recentMinimum struct {
 	current, previous time.Duration
 }
 
-// add records a time that was measured at now.
+// add records the measurement d. now is the current time.
 func (m *recentMinimum) add(d time.Duration, now time.Time) {
 	switch {
 	case m.began.IsZero():

@@ -16,8 +16,8 @@ import (
 //
 // It has a reader, which is the goroutine that authenticated the peer, a writer, and a goroutine for each request that is being
 // handled. A slot is taken for each request until its answer has been encoded. There are as many slots as a well-behaved peer
-// needs; from a peer that sends more, nothing is read until a slot is free. Either goroutine, keepalive or Close may call fail,
-// which closes the connection and cancels the handlers. The reader waits for all of them.
+// needs; if a peer sends more requests, the reader waits until a slot is free. The reader, the writer, keepalive and Close may all call
+// fail, which closes the connection and cancels the handlers. The reader waits for the writer and the handlers.
 type serverConn struct {
 	link         *Link
 	from         string // node id of the peer
@@ -27,7 +27,7 @@ type serverConn struct {
 	ctx          context.Context // of the handlers
 	cancel       context.CancelFunc
 	slots        chan struct{}
-	active       atomic.Bool // data has arrived, or was sent, since the last check
+	active       atomic.Bool // since the last check, data has arrived or a write of writeSize bytes has completed
 	silentChecks int         // checks in a row without activity; used by checkAlive only
 
 	encoding []frame // answers taken by the writer and not yet encoded; only the writer uses this and spare
@@ -55,7 +55,7 @@ func (l *Link) serve(conn net.Conn, from Peer) {
 	defer running.Wait()
 	defer s.fail()
 	running.Go(panics.Guard(s.link.fatal, func() {
-		_ = s.writer.run() // the peer notices that the connection ends
+		_ = s.writer.run() // ignore the error: the peer notices when the connection is closed
 		s.fail()
 	}))
 	err := s.read(&running)
@@ -130,7 +130,7 @@ func (s *serverConn) fill(dst []byte) []byte {
 	return dst
 }
 
-// takeAnswers moves the waiting answers to encoding, and appends the answer to a ping to dst.
+// takeAnswers moves the waiting answers to s.encoding. If a ping is unanswered, it appends the pong to dst.
 func (s *serverConn) takeAnswers(dst []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 )
 
 // DialSession opens a byte stream to Options.HandleSession of the node at addr, which may be a result of To. ctx limits only the dial.
-// The caller closes the stream; Link.Close does so too. Every error is an ErrNotSent. A node of an earlier version closes the connection
-// during the handshake, and one that does not admit this node refuses it with ErrGroup.
+// The caller closes the stream; Link.Close does so too. Every error is an ErrNotSent. A peer whose version does not support sessions closes
+// the connection during the handshake. A peer that does not admit this node refuses the connection with ErrGroup.
 func (l *Link) DialSession(ctx context.Context, addr string) (net.Conn, error) {
 	conn, _, err := l.dial(ctx, addr, purposeSession, 0)
 	if err != nil {

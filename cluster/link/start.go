@@ -9,7 +9,8 @@ type Started struct {
 // Start begins a Call for which no goroutine waits. It neither blocks nor dials. If there is no connection (see Connect), or an argument
 // is invalid, it sends nothing and returns false. Otherwise the caller must call End, and may reuse body after that.
 //
-// done gets the results of Call, at most once. It runs under a lock of the connection, so it must neither block nor call the Link.
+// The callback done gets the results that Call would return, at most once. It runs under a lock of the connection, so it must neither block
+// nor call the Link.
 func (l *Link) Start(to string, kind byte, group int, body []byte, done func(answer []byte, err error)) (Started, bool) {
 	conn := l.connector(target{to, l.options.Priority(kind)}).working()
 	if conn == nil || l.checkRequest(group, body) != nil {

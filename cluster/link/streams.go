@@ -30,14 +30,14 @@ type streamLayer struct {
 var _ raft.StreamLayer = (*streamLayer)(nil)
 
 // Streams opens the stream layer of a group. A node that dials a stream for a group without a layer is refused. Each group has one
-// stream layer at a time: opening another closes the first. After Link.Close, the new layer is closed already.
+// stream layer at a time: opening another closes the first. After Link.Close, Streams returns a layer that is already closed.
 func (l *Link) Streams(group int) raft.StreamLayer {
 	return l.GuardedStreams(group, func(Peer, bool) bool { return true })
 }
 
 // GuardedStreams is like Streams, but a stream carries data only while admits accepts its peer. admits is called before each write and
-// after each read, and must not wait. For an outgoing stream, the peer's address is the one that was dialed. The function of group 0
-// also decides who may open a session.
+// after each read, and must not wait. For an outgoing stream, the peer's address is the one that was dialed. Group 0's admits function also
+// decides who may open a session.
 func (l *Link) GuardedStreams(group int, admits func(p Peer, incoming bool) bool) raft.StreamLayer {
 	s := &streamLayer{
 		link:     l,

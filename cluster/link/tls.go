@@ -24,7 +24,8 @@ const maxUnauthenticated = 32 << 10
 
 var errUnauthenticated = fmt.Errorf("the peer has sent %d bytes and not authenticated itself", maxUnauthenticated)
 
-// limitedConn is the socket of an incoming TLS connection. Only the goroutine that reads from the connection uses left.
+// limitedConn is the socket of an incoming TLS connection. It enforces maxUnauthenticated. Only the goroutine that reads from the
+// connection uses the field left.
 type limitedConn struct {
 	net.Conn
 	left int // number of bytes that may still be read; negative for no limit
@@ -81,7 +82,7 @@ func tlsHandshake(conn net.Conn) error {
 	case errors.As(err, &notTLS) && string(notTLS.RecordHeader[:len(magic)]) == magic:
 		return &refusalError{reason: errNoTLS}
 	case errors.As(err, &notTLS), errors.As(err, &netErr) && netErr.Timeout():
-		return err // not from another node, so it is not logged
+		return err // the peer is not a node, so return a plain error, which logRefusal ignores
 	}
 	return &refusalError{reason: errTLS, detail: err.Error()}
 }

@@ -35,7 +35,7 @@ func (c *conn) CloseWrite() error { return c.wrap("close", c.out.change(&c.out.w
 // Close closes both directions. The other end can still read what was written.
 func (c *conn) Close() error {
 	c.forget()
-	_ = c.out.change(&c.out.writer, c.out.closeWriter) // the other direction has the same error
+	_ = c.out.change(&c.out.writer, c.out.closeWriter) // ignore the error: closing the other direction returns the same one
 	return c.wrap("close", c.in.change(&c.in.reader, c.in.closeReader))
 }
 
@@ -91,7 +91,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return c.wrap("set", c.out.change(&c.out.writer, func() { c.out.writer.deadline = t }))
 }
 
-// wrap returns an error in the form that package net gives it.
+// wrap wraps err in a *net.OpError, as package net does.
 func (c *conn) wrap(op string, err error) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		return err

@@ -15,7 +15,7 @@ type Fault struct {
 	// OnlyReplies restricts the fault to connections that the receiver has dialed.
 	OnlyReplies bool
 
-	// Cut drops every packet. Dials and data are sent again at intervals that double, so they arrive some time after the fault has
+	// Cut drops every packet. Dials and data are retransmitted at doubling intervals, so they arrive some time after the fault has
 	// ended, even if the sender has closed the connection by then.
 	Cut bool
 	// MaxWrite is like Cut, but only for writes of more than this many bytes, and for the data after them, as on a path with a small MTU. 0
@@ -23,7 +23,7 @@ type Fault struct {
 	MaxWrite int
 	// Stall holds data back. It arrives as soon as the fault ends. Dials succeed.
 	Stall bool
-	// Refuse makes dials between the two hosts fail at once. Open connections go on; see Network.Reset.
+	// Refuse makes dials between the two hosts fail at once. Open connections are not affected; see Network.Reset.
 	Refuse bool
 
 	// Delay is added to the latency of each write, and so is a random duration of up to Jitter.
@@ -34,7 +34,7 @@ type Fault struct {
 	Damage string
 }
 
-// Inject begins a fault, which lasts until end is called. It affects open connections too. Faults that overlap add up.
+// Inject begins a fault, which lasts until the returned function is called. It affects open connections too. Faults that overlap add up.
 func (n *Network) Inject(f Fault) (end func()) {
 	n.changeFaults(func() { n.faults = append(n.faults, &f) })
 	return func() {
@@ -49,7 +49,7 @@ func (n *Network) Reset(host string) {
 	}
 }
 
-// Abandon closes the connections between a host and other hosts at that host's end, and does not tell the other end. That end gets an
+// Abandon closes the connections between a host and other hosts at that host's end, and does not tell the other end. The other end gets an
 // error when it writes, or otherwise EOF after keepAliveTime.
 func (n *Network) Abandon(host string) {
 	for _, c := range n.connsOf(host) {
@@ -57,7 +57,7 @@ func (n *Network) Abandon(host string) {
 	}
 }
 
-// connsOf returns a host's ends of its connections with other hosts.
+// connsOf returns a host's ends of its connections with named hosts, including itself.
 func (n *Network) connsOf(host string) (conns []*conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -86,15 +86,16 @@ func (n *Network) applyFaults(c *conn) {
 	c.resetIfAbandoned()
 }
 
-// between returns the sum of the faults from one host to another. reply says that the receiver has dialed. The caller holds mu.
-func (n *Network) between(from, to string, reply bool) (sum Fault) {
+// between returns the sum of the faults from one host to another. isReply is true if the receiver dialed the connection. The caller holds
+// mu.
+func (n *Network) between(from, to string, isReply bool) (sum Fault) {
 	if from == "" || to == "" || from == to {
 		return sum
 	}
 	for _, f := range n.faults {
 		isFrom := f.From == "" || f.From == from
 		isTo := f.To == "" || f.To == to
-		if isFrom && isTo && (reply || !f.OnlyReplies) {
+		if isFrom && isTo && (isReply || !f.OnlyReplies) {
 			sum.add(f)
 		}
 	}
@@ -125,10 +126,10 @@ func lowerLimit(a, b int) int {
 // drops reports whether a write of the given size is lost, and has to be sent again.
 func (f *Fault) drops(size int) bool { return f.Cut || (f.MaxWrite > 0 && size > f.MaxWrite) }
 
-// holds reports whether a write of the given size cannot arrive.
+// holds reports whether the fault keeps a write of the given size from arriving.
 func (f *Fault) holds(size int) bool { return f.Stall || f.drops(size) }
 
-// drawDelay returns the time that the fault adds to a write.
+// drawDelay returns the delay that the fault adds to a write, including random jitter.
 func (f *Fault) drawDelay() time.Duration {
 	if f.Jitter <= 0 {
 		return f.Delay

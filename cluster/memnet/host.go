@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Host is a process on a named machine. A Fault finds its connections by that name. It may listen at any address. Its methods may
-// be called from any goroutine.
+// Host is a process on a named machine. A Fault selects the host's connections by that name. A Host may listen at any address. Its methods
+// may be called from any goroutine.
 type Host struct {
 	network *Network
 	name    string

@@ -39,7 +39,7 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// remove frees the address. It reports false if that was done before.
+// remove frees the address. It returns false if the listener was already removed.
 func (l *listener) remove() bool {
 	n := l.host.network
 	n.mu.Lock()

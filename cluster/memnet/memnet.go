@@ -5,8 +5,8 @@
 //
 // A test that injects faults gives each node a [Host], and calls [Network.Inject] with the names of hosts.
 //
-// The package blocks only in ways that testing/synctest sees, so time passes in a bubble while a goroutine waits for the network. A
-// Network that is used in a bubble must not be used outside of it.
+// The package blocks only in ways that testing/synctest sees, so simulated time in a synctest bubble advances while a goroutine waits for
+// the network. A Network that is used in a bubble must not be used outside of it.
 package memnet
 
 import (

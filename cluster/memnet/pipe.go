@@ -25,12 +25,12 @@ type pipe struct {
 	arrived        int          // how many bytes of buffer may be read
 	inTransit      []segment    // the rest of buffer, oldest first
 	writing        bool         // a write is under way; others wait, so that their data does not get mixed up
-	busyUntil      time.Time    // when a link with a limited rate has sent what was written
+	busyUntil      time.Time    // when a rate-limited link will have sent everything written so far
 	finished       bool         // nothing more can be written
 	ended          bool         // the end of the data has arrived
 	wasReset       bool
 	abandoned      bool // the reader has vanished
-	unanswered     bool // data was written since then
+	unanswered     bool // data was written after the reader vanished
 }
 
 // end is the reader or the writer of a pipe.
@@ -107,7 +107,7 @@ func (p *pipe) deliver() {
 	}
 }
 
-// setFault replaces the fault. What the old one has dropped arrives with the next retransmission.
+// setFault replaces the fault. Data that the old fault dropped arrives with the next retransmission.
 func (p *pipe) setFault(f Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,7 +131,7 @@ func (p *pipe) write(b []byte) (written int, err error) {
 	if text := p.fault.Damage; text != "" {
 		b = withFlippedBit(b, text)
 	}
-	for p.writing { // the other write has the same deadline
+	for p.writing { // no timer is needed: the write in progress has the same deadline
 		p.changed.Wait()
 	}
 	p.writing = true
@@ -158,9 +158,9 @@ func (p *pipe) write(b []byte) (written int, err error) {
 	}
 }
 
-// withFlippedBit returns b, or a copy of it in which the first occurrence of a text is damaged.
-func withFlippedBit(b []byte, text string) []byte {
-	at := bytes.Index(b, []byte(text))
+// withFlippedBit returns b, or a copy of it in which one bit of the first occurrence of pattern is flipped.
+func withFlippedBit(b []byte, pattern string) []byte {
+	at := bytes.Index(b, []byte(pattern))
 	if at < 0 {
 		return b
 	}
@@ -218,7 +218,7 @@ func (p *pipe) wake() {
 	p.changed.Broadcast()
 }
 
-// change calls f with mu held on behalf of an end, unless that end is closed.
+// change calls f with mu held, and wakes all waiters. If e is closed, it returns net.ErrClosed instead.
 func (p *pipe) change(e *end, f func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -240,7 +240,8 @@ func (p *pipe) finishAfter(delay time.Duration) {
 	}
 }
 
-// refuseWrites makes the next write fail, as after TCP's reset. The writer cannot learn of that while its packets are dropped.
+// refuseWrites makes the next write fail, as after a TCP reset. It does nothing during a Cut fault, because the writer cannot learn of the
+// reset while its packets are dropped.
 func (p *pipe) refuseWrites() { p.finished = p.finished || !p.fault.Cut }
 
 func (p *pipe) closeWriter() {
@@ -263,7 +264,7 @@ func (p *pipe) discard() {
 	p.inTransit = nil
 }
 
-// abandonWriter drops the data that has not arrived. The reader finds out by its keep-alive probes.
+// abandonWriter drops the data that has not arrived. The reader gets EOF after keepAliveTime, as if its keep-alive probes had failed.
 func (p *pipe) abandonWriter() {
 	p.deliver()
 	p.buffer.Truncate(p.arrived)

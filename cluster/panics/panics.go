@@ -53,11 +53,11 @@ func Guard(fatal func(error), f func()) func() {
 	}
 }
 
-// Reply returns a function that sends the result of f. If f panics, it sends failure instead, and the panic continues.
-func Reply[T any](to chan<- T, failure T, f func() T) func() {
+// Reply returns a function that calls f and sends the result on ch. If f panics, it sends failure instead, and the panic continues.
+func Reply[T any](ch chan<- T, failure T, f func() T) func() {
 	return func() {
 		result := failure
-		defer func() { to <- result }()
+		defer func() { ch <- result }()
 		result = f()
 	}
 }

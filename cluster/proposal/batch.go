@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// batchState says who may touch the sinks of a batch. It only moves forward.
+// batchState says who may touch the sinks of a batch. A sink is where the machine writes the reply to an item. It only moves forward.
 type batchState int
 
 const (
@@ -29,12 +29,12 @@ type Batch struct {
 	sinks     []any // one per item; nil where the session no longer waits
 	size      int   // the total size of the items, in bytes
 	starts    []int // the index of the first item of each proposal
-	abandoned []int // the elements of starts whose session no longer waits
+	abandoned []int // the values in starts whose proposals no session waits for any more
 	sequence  uint64
 	created   time.Time
 	state     batchState
 	overlaps  bool        // other entries may be sent while this one is in flight
-	firstOf   *Leadership // the leadership whose first entry this is, or nil
+	firstOf   *Leadership // if this is the first entry of a leadership, that leadership; otherwise nil
 	// leadership is the leadership in which the proposals were made. They are refused if it ends before the batch is sent.
 	leadership *Leadership
 	sources    []entry.Source // the requests of other nodes among the proposals
@@ -54,14 +54,14 @@ type Batch struct {
 
 // rest records the fate of the items of a batch whose entry was applied.
 type rest struct {
-	// applied is the number of items that were applied. If the entry ended in the middle of a proposal, remainder carries the
-	// rest of that proposal: the items from applied up to remainderEnd. following carries the proposals after it. Either may
-	// be nil.
+	// applied is the number of items that were applied. If the entry ended in the middle of a proposal, the batch in the field remainder
+	// carries the rest of that proposal, items[applied:remainderEnd]. The batch in the field following carries the later proposals. Either
+	// batch may be nil.
 	applied      int
 	remainderEnd int
 	remainder    *Batch
 	following    *Batch
-	moved        map[int]int // for the first item of a proposal, its index in following
+	moved        map[int]int // index of a proposal's first item in this batch → its index in the following batch
 }
 
 func newBatch(l *Leadership) *Batch {

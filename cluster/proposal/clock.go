@@ -9,15 +9,16 @@ import (
 // Clocks is the time according to the wall clocks of the cluster's nodes. All times are since the epoch. Any goroutine may call the
 // methods, and they do not wait.
 type Clocks interface {
-	// Nearest returns t if it may be the present time. Otherwise it returns the nearest time that may be.
+	// Nearest returns t if it is within the range that the clocks allow for the current time. Otherwise it returns the nearest time in that
+	// range.
 	Nearest(t time.Duration) time.Duration
-	// SkipTo returns a time to which the timestamps may jump while nothing has a deadline, or 0.
+	// SkipTo returns a time to which the timestamps may jump while nothing in the machine is set to expire, or 0 if they may not jump.
 	SkipTo() time.Duration
 }
 
-// clock makes the timestamps of a leader's entries. It starts at a base, follows the computer's monotonic clock, and slews towards the time
-// of Clocks by at most a tenth of the time that passes. So setting the wall clocks forward or back neither expires keys at once nor delays
-// their expiry.
+// clock makes the timestamps of a leader's entries. It starts at a given timestamp, follows the computer's monotonic clock, and slews
+// towards the time of Clocks by at most a tenth of the time that passes. So setting the wall clocks forward or back neither expires keys at
+// once nor delays their expiry.
 type clock struct {
 	now     time.Duration // the last timestamp, as time since the epoch
 	elapsed time.Duration // the monotonic time of that timestamp, since the clock was started

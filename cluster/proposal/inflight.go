@@ -14,7 +14,7 @@ import (
 //	the entry comes out of the log (Take)                          applied, or whatever the applier says (Finish, Fail)
 //	Raft refuses the entry before it has an index                  not applied
 //	leadership is lost before the entry is committed               in doubt: another leader may still commit it
-//	  then: the log goes on beyond its index with another entry    not applied
+//	  then: another entry is committed at its index or later       not applied
 //	  then: a snapshot replaces that part of the log               unknown
 //	Timeout passes (Expire)                                        unknown
 
@@ -54,8 +54,8 @@ func (p *Proposer) logAdvancedLocked(index uint64) {
 	}
 }
 
-// SnapshotRestored tells the Proposer that a snapshot has replaced the log up to index. Nobody can tell whether entries in that
-// part were applied.
+// SnapshotRestored tells the Proposer that a snapshot has replaced the log up to index. Nobody can tell whether the batches in doubt in
+// that part of the log were applied.
 func (p *Proposer) SnapshotRestored(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,8 +90,8 @@ func (p *Proposer) leadershipLost(b *Batch, index uint64) {
 
 // Expire ends batches and queued proposals that have waited too long. It must be called often.
 //
-// The first entry of a term expires only if it is in doubt. No session waits for it, but the leadership would never be ready
-// without it, and after a start it may take long: the whole log is applied before it.
+// The first entry of a term expires only if it is in doubt. No session waits for it, but the leadership would never be ready without it.
+// After the node starts, that entry may take a long time, because the whole log is applied before it.
 func (p *Proposer) Expire(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +139,7 @@ func (p *Proposer) finishLocked(b *Batch, index uint64, err error) {
 	}
 }
 
-// Fail ends a batch that the applier has taken, and did not apply, with an error.
+// Fail ends a batch with an error. It is for a batch that the applier has taken but not applied.
 func (p *Proposer) Fail(b *Batch, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

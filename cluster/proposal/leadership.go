@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
 )
 
-// Leadership is one uninterrupted period in which this node leads a Raft group, according to Raft's notices.
+// Leadership is one uninterrupted period in which this node leads a Raft group, according to Raft's leadership notifications.
 //
 // It is ready when the first entry of its term has been applied on this node. Before that, neither the machine nor the commit
 // index is known to cover what earlier leaders acknowledged, and the term is not known for certain. So no read is answered
@@ -40,14 +40,15 @@ type Reading struct {
 // Now returns the current timestamp: the reading's timestamp plus the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
-// Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it slews towards the time of clocks.
+// Continued returns the timestamp that a leader would assign now if r were its last timestamp. Unlike Now, it slews towards the time that
+// the given Clocks report.
 func (r *Reading) Continued(clocks Clocks) int64 {
 	c := newClock(r.Timestamp)
 	elapsed := time.Since(r.At)
 	return c.next(elapsed, clocks.Nearest(c.unadjusted(elapsed)))
 }
 
-// BeginLeadership returns a leadership that begins now. Its timestamps slew towards the time of clocks.
+// BeginLeadership returns a leadership that begins now. Its timestamps slew towards the time that the given Clocks report.
 func BeginLeadership(clocks Clocks) *Leadership {
 	return &Leadership{clocks: clocks, electedAt: time.Now(), ready: make(chan struct{}), ended: make(chan struct{})}
 }
@@ -97,7 +98,7 @@ func (l *Leadership) nextTimestamp() int64 {
 }
 
 // catchUp moves the clock forward to timestamp, if that is ahead of it. For example, an item sets the machine's clock when slots arrive
-// from a group whose clock is later. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
+// from a group whose clock is ahead. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
 func (l *Leadership) catchUp(timestamp int64) {
 	if l.clock == nil || timestamp <= l.clock.now.Milliseconds() {
 		return
@@ -135,7 +136,7 @@ func (l *Leadership) Now() int64 {
 	return 0
 }
 
-// Offset returns by how much the timestamp of an entry would now be ahead of the time of Clocks; negative if it would be behind.
+// Offset returns how far the current timestamp is ahead of the time of Clocks. The result is negative if the timestamp is behind.
 func (l *Leadership) Offset() time.Duration {
 	now := time.Duration(l.Now()) * time.Millisecond
 	if now == 0 {
@@ -144,38 +145,38 @@ func (l *Leadership) Offset() time.Duration {
 	return now - l.clocks.Nearest(now)
 }
 
-// recordInterval is the longest time between two entries of a log that is ahead of the wall clocks, in ms. After a restart of all nodes,
-// its last entry has to show that it is ahead.
+// recordInterval is the longest time in ms between two entries while the log's time is ahead of the wall clocks. Such a log needs regular
+// entries, because after a restart of all nodes its last entry has to show that it is ahead.
 const recordInterval = 500
 
-// nextEntry returns when the log needs an entry even if nobody proposes one, or 0 for never. due is when the machine wants one, or 0.
-// last is the time of the last entry. All are timestamps.
-func (l *Leadership) nextEntry(due, last int64) int64 {
-	record := last + recordInterval
-	if (due == 0 || record < due) && l.Offset() > smallOffset {
+// nextEntry returns when the log needs an entry even if nobody proposes one, or 0 for never. machineDue is when the machine needs an entry,
+// or 0. lastEntryAt is the time of the last entry. All three are timestamps.
+func (l *Leadership) nextEntry(machineDue, lastEntryAt int64) int64 {
+	record := lastEntryAt + recordInterval
+	if (machineDue == 0 || record < machineDue) && l.Offset() > smallOffset {
 		return record
 	}
-	return due
+	return machineDue
 }
 
-// tickInterval is the time in ms before a tick that changed nothing is repeated.
+// tickInterval is the time in ms before a tick (an empty entry; see tickDue) is repeated if it has not changed the due time.
 const tickInterval = 10
 
-// tickDue reports whether an empty entry is due, so that the machine's clock moves on although nobody writes. due is when the
-// machine wants one, as a timestamp, or 0. If none is due, wait is how long until one may be. Only the proposer's goroutine
-// calls it.
-func (l *Leadership) tickDue(due int64) (isDue bool, wait time.Duration) {
-	if due == 0 {
+// tickDue reports whether an empty entry is due, so that the machine's clock advances even if nobody writes. dueAt is the timestamp at
+// which an entry is needed, or 0 for never. If no entry is due, wait is how long to sleep before asking again. Only the proposer's
+// goroutine calls it.
+func (l *Leadership) tickDue(dueAt int64) (isDue bool, wait time.Duration) {
+	if dueAt == 0 {
 		return false, time.Hour
 	}
 	timestamp := l.Now()
-	ms := due - timestamp
-	if due == l.lastTick.due {
+	ms := dueAt - timestamp
+	if dueAt == l.lastTick.due {
 		ms = max(ms, l.lastTick.at+tickInterval-timestamp)
 	}
 	if ms > 0 {
 		return false, time.Duration(min(ms, time.Hour.Milliseconds())) * time.Millisecond
 	}
-	l.lastTick.due, l.lastTick.at = due, timestamp
+	l.lastTick.due, l.lastTick.at = dueAt, timestamp
 	return true, 0
 }

@@ -24,8 +24,8 @@ type Pending struct {
 // Propose adds items to the log. It returns the index of their entry when they have been applied on this node. sinks[i] is
 // handed to the machine with item i; sinks may be shorter than items.
 //
-// The items must not be changed until Propose returns, and never if it returns an UnknownError. No sink is used after Propose
-// has returned.
+// The items must not be changed until Propose returns, and must never be changed if it returns an UnknownError. No sink is used after
+// Propose has returned.
 func (p *Proposer) Propose(ctx context.Context, items [][]byte, sinks []any) (uint64, error) {
 	w := p.start(requestOf(ctx), items, sinks, nil)
 	return w.Wait(ctx)
@@ -33,8 +33,9 @@ func (p *Proposer) Propose(ctx context.Context, items [][]byte, sinks []any) (ui
 
 // Start is the first half of Propose, and Pending.Wait is the second. Start does not block.
 //
-// ready is called when Wait has the outcome, or has to wait for a remainder or for disk space. It may be nil. It runs on any goroutine,
-// possibly under the Proposer's mutex, so it must neither block nor call the Proposer.
+// The callback ready tells the caller to call Wait: either the outcome is known, or Wait has to wait for disk space or for items that were
+// proposed again (remainder.go). ready may be nil. It runs on any goroutine, possibly under the Proposer's mutex, so it must neither block
+// nor call the Proposer.
 func (p *Proposer) Start(items [][]byte, sinks []any, ready func()) Pending {
 	return p.start(nil, items, sinks, ready)
 }
@@ -55,7 +56,7 @@ func (p *Proposer) start(r *incoming, items [][]byte, sinks []any, ready func())
 	return w
 }
 
-// Wait returns the results of Propose. It calls ctx.Done only if the outcome is still open.
+// Wait returns the results of Propose. It calls ctx.Done only if the outcome is not known yet.
 func (w *Pending) Wait(ctx context.Context) (uint64, error) {
 	p := w.proposer
 	if errors.Is(w.err, ErrDisksFull) {

@@ -3,7 +3,7 @@
 // # From a proposal to an entry
 //
 //  1. Propose adds items to the last Batch in the queue: the next entry of the log. Then the session waits for the batch.
-//     With Start, it is called back instead.
+//     With Start, the session gets a callback instead.
 //  2. The Proposer's goroutine, Run, takes the first batch from the queue when the entry before it has been applied, or earlier if
 //     the round trip is long (window.go). It adds the leader's clock and a random seed, and hands the entry to Raft. Nobody else
 //     calls raft.Apply.
@@ -48,7 +48,7 @@ type Group interface {
 	BeginTerm(l *Leadership) (items [][]byte, err error)
 	// Apply is raft.Apply.
 	Apply(data []byte, timeout time.Duration) raft.ApplyFuture
-	// NamesTerms reports whether all nodes understand entries that have a Term.
+	// NamesTerms reports whether all nodes understand entries in which entry.Head.Term is set.
 	NamesTerms() bool
 	// Due returns the timestamp, in ms, at which the machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64
@@ -65,18 +65,18 @@ type Space interface {
 	// HasRoom reports whether there is room for a proposal of size bytes in addition to the queued bytes of other proposals. It must
 	// not block.
 	HasRoom(queued, size int, items [][]byte) bool
-	// Wait waits for a change after HasRoom has returned false. since is when the proposal was first made. It returns false if
-	// the proposal is to be refused, or done is closed.
-	Wait(since time.Time, items [][]byte, done <-chan struct{}) bool
+	// Wait waits for a change after HasRoom has returned false. proposedAt is when the proposal was first made. Wait returns false if the
+	// proposal should be refused, or if the channel done is closed.
+	Wait(proposedAt time.Time, items [][]byte, done <-chan struct{}) bool
 	// Proposed is called with the size of each entry before it is handed to Raft.
 	Proposed(size int)
 }
 
-// Options are the limits of a Proposer. All are required.
+// Options configure a Proposer. All fields except RefuseInDoubt are required.
 type Options struct {
 	// NodeID is the id of this node.
 	NodeID string
-	// MaxItemBytes bounds the items of one proposal taken together, and QueueBytes what waits to be sent.
+	// MaxItemBytes limits the total size of one proposal's items. QueueBytes limits the total size of the proposals that wait to be sent.
 	MaxItemBytes, QueueBytes int
 	// ElectionTimeout is Raft's election timeout.
 	ElectionTimeout time.Duration
@@ -93,7 +93,7 @@ type Proposer struct {
 	space       Space
 	options     Options
 	origin      uint64 // this node, as entries name it
-	incarnation uint64 // drawn at each start, so that entries from before it are not mistaken for new ones
+	incarnation uint64 // random for each start, so that entries from an earlier run are not mistaken for new ones
 	requests    Requests
 	wake        chan struct{}
 
@@ -105,8 +105,8 @@ type Proposer struct {
 	applying      bool              // the applier has taken a batch, and has not finished it
 	lastSequence  uint64            // of the last batch that was sent
 	logIndex      uint64            // the last index that came out of the log
-	snapshotIndex uint64            // the last index that came with a snapshot instead
-	received      receivedInTerm    // the requests of other nodes that were taken
+	snapshotIndex uint64            // the last index that a restored snapshot covers
+	received      receivedInTerm    // the requests of other nodes that were taken or refused
 	idle          bool              // Run sleeps until it is woken
 	delay         batchDelay
 	window        window
@@ -238,12 +238,12 @@ func (p *Proposer) timerFired() {
 func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool) {
 	l = p.group.Leadership()
 	busy := p.isBusy()
-	tick, alone, sleep := p.keepTime(l, busy)
+	tick, sendAlone, sleep := p.keepTime(l, busy)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	leadershipChanged := l != p.group.Leadership()
 	allAnswered := busy && p.window.entries == 0
-	if leadershipChanged || allAnswered { // the notice came while Run was awake, so make it loop again without sleeping
+	if leadershipChanged || allAnswered { // the wake-up came while Run was awake and was lost, so loop again without sleeping
 		p.idle = true
 		return nil, nil, 0, true
 	}
@@ -252,7 +252,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	switch {
 	case p.closed:
 		return nil, nil, 0, false
-	case l == nil || (alone && p.window.entries > 0): // nothing may be sent now
+	case l == nil || (sendAlone && p.window.entries > 0): // nothing may be sent now
 	case !l.firstSent.Load():
 		l.firstSent.Store(true)
 		b = newBatch(l)
@@ -271,38 +271,39 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	p.lastSequence++
 	b.sequence = p.lastSequence
 	b.state = sent
-	b.overlaps = !alone && p.window.roundTrip > 0
+	b.overlaps = !sendAlone && p.window.roundTrip > 0
 	p.inFlight[b.sequence] = b
 	p.window.sent(b.size, now)
 	return b, l, 0, true
 }
 
-// keepTime advances the clock of leadership l, which may be nil. tick reports that an empty entry is due; otherwise sleep is how long until
-// one may be. alone reports that the next entry must be the only one in flight, because the term is not known yet, or the clock is waiting
-// to skip forward. busy is the result of isBusy.
-func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, alone bool, sleep time.Duration) {
+// keepTime advances the clock of leadership l, which may be nil. tick reports that an empty entry is due; otherwise sleep is how long to
+// wait before asking again. sendAlone reports that the next entry must be the only one in flight, because the term is not known yet, or the
+// clock is waiting to skip forward. busy is the result of isBusy.
+func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, sendAlone bool, sleep time.Duration) {
 	if l == nil || !l.firstSent.Load() {
 		return false, true, forever
 	}
-	alone = l.Term() == 0
+	sendAlone = l.Term() == 0
 	l.advanceIfIdle()
 	l.catchUp(p.group.Clock())
 	if to := l.skipTarget(); to != 0 {
-		// Skip only if nothing has a deadline, which would pass early. An entry that is not applied yet may set one.
+		// Skip only if nothing has an expiry time, because the skip would make it expire early. An entry that is not applied yet may set an
+		// expiry time.
 		if p.allApplied(l) && p.group.Due() == 0 {
 			l.catchUp(to)
 		}
-		alone = true
+		sendAlone = true
 	}
-	if busy { // the entries in flight move the machine's clock
-		return false, alone, forever
+	if busy { // no tick is needed: the entries in flight advance the machine's clock
+		return false, sendAlone, forever
 	}
 	recorded := p.group.Clock()
 	if !p.space.HasRoom(0, 0, nil) {
 		recorded = l.Now() // postpone an entry that would only record the time, or it would fill the disks
 	}
 	tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), recorded))
-	return tick, alone, sleep
+	return tick, sendAlone, sleep
 }
 
 // dequeueLocked removes the first batch from the queue. If it is too early to send it, it returns nil and how long to wait.

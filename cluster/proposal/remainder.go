@@ -7,8 +7,8 @@ import (
 	"sort"
 )
 
-// The machine may end an entry early, because its items cost too much together. Every node ends it at the same item. The rest was certainly
-// not applied, so the node that proposed the entry proposes the rest again, with the same sinks:
+// The machine may end an entry early, because its items cost too much together. Every node cuts the entry at the same item. The rest was
+// certainly not applied, so the node that proposed the entry proposes the rest again, with the same sinks:
 //
 //   - The rest of the proposal that was cut in two goes to the end of the queue. So a long pipeline of expensive
 //     commands does not hold everybody else up.
@@ -51,7 +51,7 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 	p.finishLocked(b, index, nil)
 }
 
-// requeueFollowingLocked puts the proposals of b of which no item was applied at the front of the queue.
+// requeueFollowingLocked puts the proposals of b that come wholly after the cut at the front of the queue.
 func (p *Proposer) requeueFollowingLocked(b *Batch) {
 	following := newBatch(b.leadership)
 	overtaken := b.sequence != p.lastSequence
@@ -72,16 +72,16 @@ func (p *Proposer) requeueFollowingLocked(b *Batch) {
 	}
 }
 
-// wait waits for the outcome of a proposal: count items, the first of which is at index at in b. It returns the index of the
-// entry that applied the last of them.
-func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, error) {
+// wait waits for the outcome of a proposal: the items b.items[start:start+count]. It returns the index of the entry in which the last of
+// them was applied.
+func (p *Proposer) wait(ctx context.Context, b *Batch, start, count int) (uint64, error) {
 	partlyApplied := false
 	for {
 		if !b.isFinished() {
 			select {
 			case <-b.done:
 			case <-ctx.Done():
-				if p.abandon(b, at, count) {
+				if p.abandon(b, start, count) {
 					return 0, &UnknownError{context.Cause(ctx)}
 				}
 				<-b.done
@@ -90,15 +90,15 @@ func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, e
 		switch {
 		case b.err != nil && partlyApplied:
 			return 0, &UnknownError{fmt.Errorf("%w: %v", errPartlyApplied, b.err)} // b.err applies only to the remainder
-		case b.err != nil || count == 0 || at+count <= b.applied: // a proposal without items only waits for the entry
+		case b.err != nil || count == 0 || start+count <= b.applied: // a proposal without items only waits for the entry
 			return b.index, b.err
-		case at >= b.remainderEnd:
-			b, at = b.following, b.moved[at]
+		case start >= b.remainderEnd:
+			b, start = b.following, b.moved[start]
 		default:
-			done := max(0, b.applied-at) // how many of this proposal's items were applied
+			done := max(0, b.applied-start) // how many of this proposal's items were applied
 			partlyApplied = partlyApplied || done > 0
 			count -= done
-			at = max(0, at-b.applied)
+			start = max(0, start-b.applied)
 			b = b.remainder
 		}
 	}
@@ -119,26 +119,27 @@ func (p *Proposer) abandon(b *Batch, at, count int) bool {
 	return true
 }
 
-// addFrom adds a proposal of another batch, or its rest: the items from begin up to end. It returns the new index of the first one.
-func (b *Batch) addFrom(from *Batch, begin, end int) int {
-	items := from.items[begin:end]
-	at := b.add(items, from.sinks[begin:end], totalSize(items))
+// addFrom adds src.items[begin:end] to b. These items are a proposal, or the rest of a proposal. It returns the index in b of the first of
+// them.
+func (b *Batch) addFrom(src *Batch, begin, end int) int {
+	items := src.items[begin:end]
+	at := b.add(items, src.sinks[begin:end], totalSize(items))
 	// The sources are in the order of their items, and a proposal has at most one.
-	i := sort.Search(len(from.sources), func(i int) bool { return from.sources[i].First+from.sources[i].Count > begin })
-	if i < len(from.sources) && from.sources[i].First < end {
-		s := from.sources[i]
+	i := sort.Search(len(src.sources), func(i int) bool { return src.sources[i].First+src.sources[i].Count > begin })
+	if i < len(src.sources) && src.sources[i].First < end {
+		s := src.sources[i]
 		s.Offset += begin - s.First
 		s.First = at
 		s.Count = end - begin
 		b.sources = append(b.sources, s)
 	}
-	if slices.Contains(from.abandoned, begin) {
+	if slices.Contains(src.abandoned, begin) {
 		b.abandoned = append(b.abandoned, at)
 	}
 	return at
 }
 
-// totalSize returns the number of bytes of items.
+// totalSize returns the total size of the items in bytes.
 func totalSize(items [][]byte) int {
 	size := 0
 	for _, item := range items {

@@ -11,12 +11,13 @@ import (
 )
 
 // A Request is a group of items that a session of this node forwards to the leader. Normally the leader's answer has the outcome. Without
-// an answer, this node learns it from its own log:
+// an answer, this node learns the outcome from its own log:
 //
 //   - Applied: an entry names the request (entry.Source). When this node applies it, the machine writes the replies to the sinks.
-//   - Not applied: this node has applied an entry of a later term, and the items have not come. They never will, because a request is for
-//     the leader of one term, and its items have no effect in another (entry.Head.Term). The session may send them again.
-//   - Unknown: a snapshot has replaced a part of the log that may have had the items.
+//   - Not applied: this node has applied an entry of a later term, and the items have not appeared in the log. They will never be applied,
+//     because a request is for the leader of one term, and its items have no effect in any other term (entry.Head.Term). The session may
+//     send them again.
+//   - Unknown: a snapshot has replaced a part of the log that may have contained the items.
 
 // RequestID identifies a request to the leader of a term.
 type RequestID struct {
@@ -27,8 +28,8 @@ type RequestID struct {
 
 type requestKey struct{}
 
-// WithRequest returns a context with which Propose proposes the items of a request. They must be all of its items, in order. taken is
-// set before the items are in the queue; nobody may read it before Propose returns.
+// WithRequest returns a context with which Propose proposes the items of a request. The caller must propose all of the request's items, in
+// order. *taken is set to true when the leader accepts the request, before the items are queued; nobody may read it before Propose returns.
 func WithRequest(ctx context.Context, id RequestID, taken *bool) context.Context {
 	return context.WithValue(ctx, requestKey{}, &incoming{id, taken})
 }
@@ -44,7 +45,7 @@ func requestOf(ctx context.Context) *incoming {
 	return r
 }
 
-// errRepeated is the error for a request that this leader has already taken, or that is too old to tell.
+// errRepeated is the error for a request that this leader has already taken (accepted), or that is so old that the leader cannot tell.
 var errRepeated error = &UnknownError{errors.New("the request was received before")}
 
 // received remembers which requests of one incarnation of a node a leader has taken or refused.
@@ -56,8 +57,8 @@ type received struct {
 }
 
 const (
-	// receivedKept is how many numbers are remembered. Older requests are refused, so it has to be more than a node sends within the
-	// time that a request may spend in transit.
+	// receivedKept is how many numbers are remembered. Older requests are refused, so it must exceed the number of requests that a node
+	// sends within the time that a request may spend in transit.
 	receivedKept = 1 << 18
 	// incarnationsKept is the number of incarnations whose requests a leader remembers. Beyond that, it forgets the incarnation that has
 	// been silent for longest.
@@ -90,7 +91,7 @@ func (r *received) wasRefused(number uint64) bool {
 	return ok && r.refused[word]&bit != 0
 }
 
-// find returns where the bits of a number are. ok is false if it is too old.
+// find returns the position of a request number in the two bitmaps. ok is false if the number is too old.
 func (r *received) find(number uint64) (word int, bit uint64, ok bool) {
 	switch {
 	case number+receivedKept <= r.newest:
@@ -115,7 +116,7 @@ type receivedInTerm struct {
 	from []*received // the most recent sender first
 }
 
-// of returns what is remembered of an incarnation in a term, or nil if the term is over.
+// of returns the record for the sender's incarnation in the term of id, and creates it if necessary. It returns nil if that term is over.
 func (t *receivedInTerm) of(id RequestID) *received {
 	if id.Term < t.term {
 		return nil
@@ -135,7 +136,7 @@ func (t *receivedInTerm) of(id RequestID) *received {
 }
 
 // take records that a request is taken. It returns ErrBusy if the request was refused before: no copy of it is ever taken, so the sender
-// may send the items as a new request. It returns errRepeated if the request was taken before, or that is unknown.
+// may send the items as a new request. It returns errRepeated if the request was taken before, or if the leader cannot tell.
 func (t *receivedInTerm) take(id RequestID) error {
 	r := t.of(id)
 	switch {
@@ -150,7 +151,8 @@ func (t *receivedInTerm) take(id RequestID) error {
 	}
 }
 
-// Refuse makes sure that no copy of a request is taken any more. It returns false if one was taken already, or that is unknown.
+// Refuse makes sure that no copy of a request is taken from now on. It returns false if a copy was already taken, or if the leader cannot
+// tell.
 func (p *Proposer) Refuse(id RequestID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -189,13 +191,13 @@ type Request struct {
 
 // Begin returns a new request to the leader of a term. It may be sent several times, but only to that leader. The machine may write to the
 // sinks, one for each item, until End returns.
-func (l *Requests) Begin(term uint64, items int, sinks []any) (*Request, RequestID) {
+func (l *Requests) Begin(term uint64, itemCount int, sinks []any) (*Request, RequestID) {
 	r := new(Request)
-	return r, l.Start(r, term, items, sinks, nil)
+	return r, l.Start(r, term, itemCount, sinks, nil)
 }
 
-// Start begins a request in r, which is new or has ended; see Begin. Unless ready is nil, it is called whenever Outcome may know more. It
-// runs under the mutex of the Requests, so it must neither block nor call their methods.
+// Start begins a request in r, which is new or has ended; see Begin. Unless ready is nil, it is called whenever the result of Outcome may
+// have changed. It runs under the mutex of the Requests, so it must neither block nor call their methods.
 func (l *Requests) Start(r *Request, term uint64, items int, sinks []any, ready func()) RequestID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -213,13 +215,13 @@ type Outcome int
 
 // The outcomes of a request.
 const (
-	Open       Outcome = iota // its items may still come
+	Open       Outcome = iota // its items may still appear in the log
 	Applied                   // they were applied on this node, and the sinks have the replies
 	NotApplied                // they were not applied, and never will be
 	Unknown                   // nobody can tell
 )
 
-// Outcome returns what this node knows. changed is closed when it may know more.
+// Outcome returns what this node knows about the request. The channel changed is closed when that may have changed.
 func (r *Request) Outcome() (o Outcome, index uint64, changed <-chan struct{}) {
 	l := r.all
 	l.mu.Lock()
@@ -238,7 +240,7 @@ func (r *Request) outcome() Outcome {
 	case r.applying:
 	case r.applied == r.items:
 		return Applied
-	case r.ended: // its items may have come since
+	case r.ended: // stays Open: its items may have been applied after it stopped following the log
 	case r.missed || (termIsOver && r.applied > 0):
 		return Unknown
 	case termIsOver:
@@ -301,8 +303,8 @@ func (l *Requests) of(s entry.Source) *Request {
 	return nil
 }
 
-// Applied records that this node has applied an entry. applied is the number of its items that were applied, counted from the first.
-func (l *Requests) Applied(sources []entry.Source, index, term uint64, applied int) {
+// Applied records that this node has applied an entry. appliedCount is how many of the entry's items were applied, counted from the first.
+func (l *Requests) Applied(sources []entry.Source, index, term uint64, appliedCount int) {
 	if len(sources) == 0 && term == l.term.Load() {
 		return
 	}
@@ -311,7 +313,7 @@ func (l *Requests) Applied(sources []entry.Source, index, term uint64, applied i
 	for _, s := range sources {
 		if r := l.of(s); r != nil {
 			r.applying = false
-			r.applied += max(0, min(s.Count, applied-s.First))
+			r.applied += max(0, min(s.Count, appliedCount-s.First))
 			r.index = index
 			r.notify()
 		}
@@ -324,7 +326,7 @@ func (l *Requests) Applied(sources []entry.Source, index, term uint64, applied i
 	}
 }
 
-// Restored records that a snapshot has replaced the log up to an entry of a term.
+// Restored records that a snapshot has replaced the log up to an entry of the given term.
 func (l *Requests) Restored(term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

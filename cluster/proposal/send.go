@@ -67,8 +67,8 @@ func (p *Proposer) beginTerm(b *Batch, l *Leadership) bool {
 	return true
 }
 
-// await waits for Raft's answer to an entry, and decides the outcome if the entry was not applied. If it was, the applier has
-// decided already.
+// await waits for Raft's answer to an entry, and decides the outcome if the entry was not applied. If the entry was applied, the applier
+// has already decided the outcome.
 func (p *Proposer) await(b *Batch, future raft.ApplyFuture) {
 	err := future.Error()
 	switch {
@@ -79,7 +79,7 @@ func (p *Proposer) await(b *Batch, future raft.ApplyFuture) {
 			b.firstOf.firstSent.Store(false) // send it again if this node still leads
 		}
 		p.finish(b, p.refusal(err))
-		// Raft may refuse everything until its notice of the lost leadership has arrived here.
+		// Raft may refuse everything until its notification of the lost leadership arrives, so pause to avoid a busy loop.
 		time.Sleep(time.Millisecond)
 	case errors.Is(err, raft.ErrLeadershipLost) && future.Index() > 0:
 		p.leadershipLost(b, future.Index())

@@ -5,14 +5,15 @@ import "time"
 // maxEntriesInFlight is the largest number of entries that wait for Raft's answer.
 const maxEntriesInFlight = 8
 
-// forever is a wait that only an event ends.
+// forever is the sleep time for a wait that an event, not the timer, is expected to end.
 const forever = time.Hour
 
 // window decides when an entry may follow others that Raft has not answered yet. That needs a long round trip, and three more conditions:
 //
 //   - The entries are spread over the round trip. Otherwise the first few proposals would fill the window, and the rest would wait.
-//   - They are at least as far apart as the disks and the machine need for one. Otherwise they would queue up there.
-//   - Together they are no larger than one full entry. So a node's report of its free disk space misses no more bytes than with one entry.
+//   - They are spaced by at least the time that the disks and the machine need for one entry. Otherwise they would queue up there.
+//   - Together they are no larger than one full entry. So a node's report of its free disk space is no further out of date than with a
+//     single entry in flight.
 type window struct {
 	roundTrip time.Duration // 0: one entry at a time
 	entries   int           // the number of entries that Raft has not answered
@@ -21,7 +22,8 @@ type window struct {
 	took      time.Duration // the moving average of the time until Raft's answer
 }
 
-// SetRoundTrip lets the Proposer send several entries within the round trip d to a majority. With 0, the default, it sends one at a time.
+// SetRoundTrip lets the Proposer have several entries in flight. d is the round-trip time to a majority. With 0, the default, it sends one
+// at a time.
 func (p *Proposer) SetRoundTrip(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

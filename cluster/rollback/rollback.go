@@ -12,10 +12,10 @@
 //  2. If a node learns that it was once further ahead than it is now, it has lost data. It notes that in node.json and stops. The
 //     next start recovers it, as after any other loss of data.
 //  3. After its start, a node exchanges positions with another node before the first vote passes between the two, in either
-//     direction. In the example, C knows B's position and tells it before they vote.
+//     direction. In the example, C knows B's earlier position, and reports it to B before they vote.
 //
-// So a node waits only for the node that it votes with. An old copy is not noticed if it is newer than what the others know,
-// or if nobody knows anything: positions are kept in memory, and are lost when a node stops.
+// So a vote waits only for an exchange between the candidate and the voter. An old copy goes unnoticed if it is at least as recent as the
+// position that the others remember, or if no node remembers a position: positions are kept in memory, and are lost when a node stops.
 package rollback
 
 import (
@@ -36,7 +36,7 @@ type Group interface {
 	// Members returns the ids of the members.
 	Members() []string
 	// Exchange sends this node's positions to the node at addr, and returns that node's answer: what its Detector.Receive has
-	// returned. The error is ErrOldVersion if that node runs a version that knows no positions.
+	// returned. The error is ErrOldVersion if that node's version does not support positions.
 	Exchange(ctx context.Context, addr string, positions []byte) (answer []byte, err error)
 	// Lost stops this node, and makes the next start recover it. storesCreated is the State.StoresCreated that another node
 	// remembers.
@@ -52,7 +52,7 @@ type State struct {
 	// StoresCreated is when its stores were created, in ns since the epoch. With new stores, its position may legitimately be lower than
 	// before.
 	StoresCreated int64
-	// Addr is its cluster address, or empty until a leader has confirmed that.
+	// Addr is its cluster address, or empty until a leader has confirmed the address.
 	Addr string
 }
 
@@ -68,7 +68,7 @@ type position struct {
 // Detector has the newest known position of each node, and notices when this node has fallen behind its own earlier position. Its methods
 // may be called from any goroutine.
 type Detector struct {
-	// IgnoreLoss switches on a seeded bug, in builds with the tag seededbug: this node never notices that it has lost something.
+	// IgnoreLoss switches on a seeded bug, in builds with the tag seededbug: this node never notices that it has lost data.
 	IgnoreLoss bool
 
 	id    string // of this node
@@ -91,7 +91,7 @@ func (d *Detector) Exchanged(id string) bool {
 	return d.exchanged[id]
 }
 
-// Remembers reports whether this node knows that another one has applied the entry at index. Tests wait for this before they
+// Remembers reports whether this node knows that the node with the given ID has applied the entry at index. Tests wait for this before they
 // start the other node with an old copy of its directory.
 func (d *Detector) Remembers(id string, index uint64) bool {
 	d.mu.Lock()
@@ -100,7 +100,7 @@ func (d *Detector) Remembers(id string, index uint64) bool {
 	return ok && known.Applied >= index
 }
 
-// Exchange exchanges positions with a member. It returns false if the member does not answer, or if this node has lost something.
+// Exchange exchanges positions with a member. It returns false if the member does not answer, or if this node has lost data.
 func (d *Detector) Exchange(ctx context.Context, id, addr string) bool {
 	answer, err := d.group.Exchange(ctx, addr, d.encode())
 	if errors.Is(err, ErrOldVersion) {
@@ -122,7 +122,7 @@ func (d *Detector) Receive(from string, positions []byte) (answer []byte, err er
 	return d.encode(), nil
 }
 
-// encode returns the positions of the members that this node knows, its own included.
+// encode returns the JSON encoding of all members' positions that this node knows, including its own.
 func (d *Detector) encode() []byte {
 	own := d.group.State()
 	members := d.group.Members()
@@ -139,7 +139,7 @@ func (d *Detector) encode() []byte {
 	return b
 }
 
-// add adds the positions that another node has sent. If they show that this node has lost something, it stops the node and returns false.
+// add adds the positions that another node has sent. If they show that this node has lost data, it stops the node and returns false.
 func (d *Detector) add(from string, positions []byte) (bool, error) {
 	var others []position
 	if err := json.Unmarshal(positions, &others); err != nil {
@@ -167,7 +167,7 @@ func (d *Detector) lostSince(was position) string {
 	switch {
 	case d.IgnoreLoss || was.StoresCreated < now.StoresCreated:
 		return ""
-	case was.StoresCreated > now.StoresCreated && elsewhere: // a successor's position: keep the data, and stop when fenced
+	case was.StoresCreated > now.StoresCreated && elsewhere: // this node was replaced: keep its data, and let fencing stop it
 		return ""
 	case was.StoresCreated > now.StoresCreated:
 		return "a log that was begun later than the one it has"
@@ -177,7 +177,8 @@ func (d *Detector) lostSince(was position) string {
 	return ""
 }
 
-// merge adds positions from another node. Of two positions of a node, the higher one counts.
+// merge adds positions from another node. If a node's position is already known, the one with the newer stores wins. For the same stores,
+// the higher index and the higher term are kept.
 func (d *Detector) merge(others []position) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,18 +10,18 @@ import (
 // asyncWrites lets a leader append commands to its log before they are on its disk, so that the disks of the followers write at the same
 // time as the leader's and not after it (Ongaro, Consensus: Bridging Theory and Practice, 10.2.1).
 //
-// hashicorp/raft counts the leader's own disk when StoreLogs returns. If StoreLogs returns earlier, the library may regard an
-// entry as committed that is on one disk fewer than a majority. As long as this process lives that does no harm: the node votes
-// and replicates as one that has the entry. But nothing that outlives the process may rely on it. So:
+// hashicorp/raft counts the leader's own disk towards the majority as soon as StoreLogs returns. If StoreLogs returns before the write is
+// done, the library may regard an entry as committed while it is still one disk short of a majority. As long as this process lives that
+// does no harm: the node votes and replicates as if the entry were on its disk. But nothing that outlives the process may rely on the
+// entry. So:
 //
-//   - The machine applies only entries that are on this disk (Log.WaitDurable). Thus nothing else is answered, read or put in a
-//     snapshot.
+//   - The machine applies only entries that are on this disk (Log.WaitDurable). So no other entry affects a reply, a read or a snapshot.
 //   - No follower is told that an entry is committed until it is on this disk, so no follower applies it earlier either. The transport
 //     enforces that.
-//   - A node that has lost leadership sees only entries that are on its disk (Log.GetLog). A follower looks into its log
-//     before it says that it has an entry which it was sent before.
-//   - Only commands are written asynchronously: the library acts at once upon a membership that it regards as committed.
-//   - At most one write is under way. Whatever else is done to the log waits for it.
+//   - A node that has lost leadership sees only entries that are on its disk (Log.GetLog). This matters because a follower that is sent an
+//     entry again acknowledges it without a write if it finds the entry in its log.
+//   - Only commands are written asynchronously: the library acts on a membership change as soon as it regards the change as committed.
+//   - At most one write is under way. Other operations on the log wait for it.
 //
 // An asynchronous write that fails stops the node, like any other failed write.
 type asyncWrites struct {

@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
 
-// boltLogBucket is the bucket in which raft-boltdb keeps entries, by their index in big-endian.
+// boltLogBucket is the bucket in which raft-boltdb keeps entries, keyed by their big-endian index.
 const boltLogBucket = "logs"
 
 // openBoltLog opens a log of the kind boltdb.
@@ -71,8 +71,8 @@ func openBoltLogReadOnly(path string) (*readOnlyBoltLog, error) {
 	return &readOnlyBoltLog{BoltStore: store, file: file}, nil
 }
 
-// Close unlocks the file and closes it. bbolt only closes a read-only file. That leaves it locked while a child process, between fork
-// and exec, has a copy of the descriptor.
+// Close unlocks the file and closes it. bbolt closes a read-only file without unlocking it. That leaves the file locked while a child
+// process, between fork and exec, has a copy of the descriptor.
 func (l *readOnlyBoltLog) Close() error {
 	return errors.Join(syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN), l.BoltStore.Close())
 }
@@ -117,8 +117,8 @@ func checkBoltLog(path string, ignoreDamage bool) (log wal.Extent, err error) {
 }
 
 // openDamagedBoltLog opens a log of the kind boltdb for reading, and returns its last index. The log is nil if there is no file. It is also
-// nil if the file's structure is damaged, because the library would crash on it. In that case why describes the damage.
-func openDamagedBoltLog(path string) (log *readOnlyBoltLog, last uint64, why string, err error) {
+// nil if the file's structure is damaged, because bbolt would crash on it. In that case damageText describes the damage.
+func openDamagedBoltLog(path string) (log *readOnlyBoltLog, last uint64, damageText string, err error) {
 	_, err = boltfile.Read(path, func(bucket string, key, _ []byte) error {
 		if bucket == boltLogBucket && len(key) == 8 {
 			last = binary.BigEndian.Uint64(key)

@@ -12,7 +12,7 @@ const (
 	maxCachedBytes = 8 << 20
 )
 
-// entryCache keeps the newest entries of the log in memory. The zero value is an empty one.
+// entryCache keeps the newest entries of the log in memory. The zero value is an empty cache.
 type entryCache struct {
 	mu    sync.RWMutex
 	slots [maxCached]*raft.Log // entry i is in slot i modulo maxCached
@@ -54,8 +54,8 @@ func (c *entryCache) add(entries []*raft.Log) {
 	}
 }
 
-// trim removes all entries but the newest if none was added since the last call. Anyone who still needs an old entry reads it from disk.
-// The newest entry is needed for each message between the nodes.
+// trim removes all entries except the newest, unless an entry was added since the last call. Anyone who still needs an old entry reads it
+// from disk. The newest entry is needed for each message between the nodes.
 func (c *entryCache) trim() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,12 +67,12 @@ func (c *entryCache) trim() {
 	c.added = false
 }
 
-// remove removes the entries from first to last, inclusive.
-func (c *entryCache) remove(first, last uint64) {
+// remove removes the entries from firstIndex to lastIndex, inclusive.
+func (c *entryCache) remove(firstIndex, lastIndex uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for slot, e := range c.slots {
-		if e != nil && e.Index >= first && e.Index <= last {
+		if e != nil && e.Index >= firstIndex && e.Index <= lastIndex {
 			c.clear(uint64(slot))
 		}
 	}

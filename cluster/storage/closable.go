@@ -11,9 +11,10 @@ import (
 )
 
 // closable is a Backend that may be closed while other goroutines use it. Close waits for calls that have begun, and later calls fail.
-// raft-wal alone may panic in a call that overlaps Close.
+// Without this wrapper, raft-wal may panic in a call that overlaps Close.
 //
-// Writes and Close take turns before they reach a sync.RWMutex, which would stop simulated time while a write waits for the disk.
+// Writes and Close lock the field writing before they lock mu. Otherwise Close could wait on the sync.RWMutex while a write waits for the
+// disk, and such a wait stops the simulated time of testing/synctest.
 type closable struct {
 	writing waitlock.Mutex
 	mu      sync.RWMutex
@@ -56,7 +57,7 @@ func (c *closable) LastIndex() (index uint64, err error) {
 }
 
 // GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. Close waits for reads, so
-// a closed file can only mean that the entry was removed. It is not a disk failure.
+// fs.ErrClosed from the backend can only mean that the entry was removed. It is not a disk failure.
 func (c *closable) GetLog(index uint64, e *raft.Log) error {
 	return c.use(func(b Backend) error {
 		if err := b.GetLog(index, e); !errors.Is(err, fs.ErrClosed) {

@@ -53,7 +53,8 @@ func (o *Options) findDamage(dir string) error {
 	if err != nil && !o.BugIgnoreSnapshotDamage {
 		return err
 	}
-	// The file with the term is made before the log, and the log before there is a term.
+	// stable.db is created before the log, and the log before the node takes part in an election. So a log without stable.db, or a term
+	// without a log, means that a file was lost.
 	newest := max(snapshotTerm, log.Term)
 	switch {
 	case !hasTerm && (hasLog || newest > 0):

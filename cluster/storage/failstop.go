@@ -9,9 +9,10 @@ import (
 var errWriteFailed = errors.New("a write to this disk has failed before")
 
 // failStop guards the writes of a store. After a write has failed it refuses all others, and reports the failure, which stops the node.
-// That may take a moment. Until then the library, which tries again, must not be told that an entry after a lost one is on disk.
+// That may take a moment. Meanwhile hashicorp/raft keeps writing, and must not be told that an entry is on disk when an earlier entry was
+// lost.
 //
-// It also knows for how long a write has been hanging. Housekeeping asks for that, and stops the node if it is too long.
+// failStop also tracks how long each write has been running. Housekeeping checks that, and stops the node if a write hangs for too long.
 type failStop struct {
 	fatal func(error)
 
@@ -25,14 +26,15 @@ func newFailStop(fatal func(error)) *failStop {
 	return &failStop{fatal: fatal, writes: map[uint64]time.Time{}}
 }
 
-// write calls do, unless an earlier write has failed. It does not report do's error: the caller passes that to fail, with a description.
-func (s *failStop) write(do func() error) error {
+// write calls op, unless an earlier write has failed. It returns op's error without stopping the node: the caller adds a description, and
+// passes the error to fail.
+func (s *failStop) write(op func() error) error {
 	number, err := s.begin()
 	if err != nil {
 		return err
 	}
 	defer s.end(number)
-	return do()
+	return op()
 }
 
 func (s *failStop) begin() (uint64, error) {

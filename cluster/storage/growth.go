@@ -7,7 +7,7 @@ import "github.com/hashicorp/raft"
 const reportsPerSegment = 4
 
 // A growthReporter calls Options.Grown for a log without segments, so that the node measures its disk. If the node measured only
-// once a second, fast writes could use up the reserve before it noticed that other files have filled the disk.
+// once a second, fast writes could use up the reserve of free disk space before it noticed that other files have filled the disk.
 //
 // Only the goroutine that writes the log uses it. The zero value reports nothing.
 type growthReporter struct {

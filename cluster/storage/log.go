@@ -29,7 +29,7 @@ type Backend interface {
 
 // Log is the log of a group. It implements raft.LogStore, between raft and the log on disk:
 //
-//   - A write that fails stops the node, see failStop: the library would only step down and try again.
+//   - A write that fails stops the node, see failStop. On its own, hashicorp/raft (the library) would only step down and try again.
 //   - An entry over maxEntry is refused.
 //   - An entry that cannot be read from the disk stops the node, see GetLog.
 //   - Recent entries are kept in memory: the library reads each entry back once for every follower, and once more to apply
@@ -53,7 +53,7 @@ type Log struct {
 	stored    func(took time.Duration)
 	growth    growthReporter
 
-	newestSnapshot func() snapshots.Info // nil: an empty log takes any entry
+	newestSnapshot func() snapshots.Info // if nil, an empty log accepts an entry with any index
 
 	ignoreDamage, keepUnconnected bool // see Options
 }
@@ -121,15 +121,15 @@ func (l *Log) open(o *Options) error {
 	return nil
 }
 
-// IsMonotonic tells raft to empty the log after installing a snapshot. raft-wal allows no gaps, and what any backend would
-// keep from before the snapshot may not be what the other nodes have there.
+// IsMonotonic tells raft to empty the log after installing a snapshot. raft-wal allows no gaps, and with either backend, entries kept from
+// before the snapshot might differ from those of the other nodes.
 func (l *Log) IsMonotonic() bool { return true }
 
 // GetLog reads an entry. The entry's bytes are shared and must not be changed.
 //
 // An entry that cannot be read, or has a wrong checksum, stops the node, and the next start finds the damage. Until then GetLog returns a
-// command without bytes, which is neither applied nor sent; see entry.IsUnreadable. An error would make the library panic. Entries in
-// memory are not verified: they were checked when they came from the leader, or were made here.
+// command without data, which is neither applied nor sent; see entry.IsUnreadable. Returning an error would make the library panic. Entries
+// in memory are not verified: they were checked when they came from the leader, or were made here.
 func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if index > l.async.durable.Load() {
 		if l.async.leads() && l.cache.get(index, e) {
@@ -230,11 +230,11 @@ func (l *Log) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// delete removes the entries in the range from..to. first is the log's first index.
-func (l *Log) delete(first, from, to uint64) error {
+// delete removes the entries in the range from..to. firstIndex is the index of the log's first entry.
+func (l *Log) delete(firstIndex, from, to uint64) error {
 	if to >= l.async.durable.Load() {
 		last := from - 1
-		if from <= first {
+		if from <= firstIndex {
 			last = 0 // nothing is left
 		}
 		if err := l.reached.retreat(last); err != nil {
@@ -252,7 +252,7 @@ func (l *Log) Close() error {
 	return l.backend.Close()
 }
 
-// unreadableEntry stops a node whose disk has damaged an entry.
+// unreadableEntry is the error that stops a node when an entry on its disk is damaged.
 type unreadableEntry struct {
 	index uint64
 	why   error

@@ -6,16 +6,17 @@ import (
 
 // A node that installs a snapshot from the leader goes through these steps, and may be killed between any two of them:
 //
-//  1. The snapshot is written to a directory with another name. What a crash leaves of it is removed at the next start.
-//  2. It gets its name, and is complete. The log still ends before it, or has other entries there.
-//  3. The machine loads it.
+//  1. The snapshot is written to a directory with a temporary name. After a crash, that directory is removed at the next start.
+//  2. The directory is renamed, which completes the snapshot. The log still ends before the snapshot's index, or has a different entry at
+//     that index.
+//  3. The machine loads the snapshot.
 //  4. The log is emptied, in one transaction of the backend.
 //
-// After a crash between 2 and 4 the library would start with a log that does not connect with the snapshot, and would then refuse the entry
-// after the snapshot. So a Log takes step 4, if necessary, when it is opened.
+// After a crash between steps 2 and 4, hashicorp/raft would start with a log that does not connect with the snapshot, and would then refuse
+// the entry after the snapshot. So a Log takes step 4, if necessary, when it is opened.
 
-// matchSnapshot empties a log that does not connect with the newest snapshot: one that ends before it, or has another entry
-// at its index. All that such a log holds is either in the snapshot or was never committed.
+// matchSnapshot empties a log that does not connect with the newest snapshot: one that ends before the snapshot's index, or has a different
+// entry at that index. Everything in such a log is either in the snapshot or was never committed.
 func (l *Log) matchSnapshot() error {
 	if l.newestSnapshot == nil || l.keepUnconnected {
 		return nil
@@ -45,7 +46,7 @@ func (l *Log) matchSnapshot() error {
 }
 
 // checkConnects returns an error if the log is empty and the entry at index does not follow the newest snapshot. Such an
-// entry can come with a message that raft takes only after it has installed that snapshot. The leader sends the right ones
+// entry can come with a delayed message that raft processes only after it has installed that snapshot. The leader sends the correct entries
 // next.
 func (l *Log) checkConnects(index uint64) error {
 	if l.newestSnapshot == nil || index == l.newestSnapshot().Index+1 {

@@ -17,19 +17,20 @@ import (
 // copyBytes is how many bytes of entries Preserve copies at once, and the size of the segments that it copies them to.
 const copyBytes = 1 << 20
 
-// Preserve keeps the committed entries from first to last in another stores directory, dir, where OpenReader finds them. A later call for
-// the same directory has to continue where this one ends.
+// Preserve keeps the committed entries from firstIndex to lastIndex in another stores directory, dir, where OpenReader finds them. A later
+// call for the same directory has to continue where this one ends.
 //
-// A log of the kind WAL only makes hard links. The other kind copies the entries, and gives up when proceed returns an error.
-func (l *Log) Preserve(dir string, first, last uint64, proceed func() error) (err error) {
+// For a WAL log, Preserve only creates hard links. For a BoltDB log, it copies the entries in batches, calls proceed before it writes each
+// batch, and gives up if proceed returns an error.
+func (l *Log) Preserve(dir string, firstIndex, lastIndex uint64, proceed func() error) (err error) {
 	dir = filepath.Join(dir, logDir)
 	if err := l.disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	if l.kind == BoltDB {
-		err = l.copyEntries(dir, first, last, proceed)
+		err = l.copyEntries(dir, firstIndex, lastIndex, proceed)
 	} else {
-		err = wal.LinkOn(l.disk, l.dir, dir, first, last)
+		err = wal.LinkOn(l.disk, l.dir, dir, firstIndex, lastIndex)
 	}
 	if err != nil {
 		return err

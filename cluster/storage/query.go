@@ -30,7 +30,8 @@ func (l *Log) ReadCommitted(index uint64, e *raft.Log) error {
 	return readEntry(l.backend, index, e, false)
 }
 
-// WaitDurable waits until the entry at index, which was stored, is on disk, and returns false if the write failed.
+// WaitDurable waits until the entry at index is on disk, and returns false if the write failed. The entry must have been passed to
+// StoreLogs.
 func (l *Log) WaitDurable(index uint64) bool {
 	if l.async.durable.Load() < index {
 		l.async.wait()
@@ -66,7 +67,7 @@ func (l *Log) HasEntry(index, term uint64) (bool, error) {
 	return err == nil && e.Term == term, err
 }
 
-// LastCommand returns the newest command in the log, and false if there is none. It reads the log backwards, skipping the library's own
+// LastCommand returns the newest command in the log, and false if there is none. It reads the log backwards, skipping hashicorp/raft's own
 // entries.
 func (l *Log) LastCommand() (e raft.Log, ok bool, err error) {
 	first, err := l.FirstIndex()
@@ -110,5 +111,6 @@ func (l *Log) Size() int64 {
 // Hanging returns how long the oldest write under way has taken, 0 if there is none.
 func (l *Log) Hanging() time.Duration { return l.guard.hanging() }
 
-// TrimCache removes all entries from memory if none was stored since the last call. Housekeeping calls it every second.
+// TrimCache removes all entries except the newest from memory, unless an entry was stored since the last call. Housekeeping calls it every
+// second.
 func (l *Log) TrimCache() { l.cache.trim() }

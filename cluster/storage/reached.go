@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// reachedFile has 8 bytes of index and their checksum, both little-endian.
+	// reachedFile holds an 8-byte index followed by its checksum, both little-endian.
 	reachedFile = "reached"
 	// reachedInterval is the shortest time between two writes of the file.
 	reachedInterval = time.Second
@@ -26,27 +26,27 @@ const (
 // reachedMark records on disk how far the log has reached. Entries missing at the end of a log look like a batch that a crash has torn; the
 // mark proves that they existed, unless they were written in the last second.
 //
-// An index is on disk before it is noted, and the mark is lowered before the log is. So the log never ends before the mark,
-// whenever a crash comes. A reachedMark without a file, such as the zero value, does nothing.
+// An index is on disk before it is noted, and the mark is lowered before the log is truncated. So the log never ends before the mark, no
+// matter when a crash happens. A reachedMark without a file, such as the zero value, does nothing.
 type reachedMark struct {
-	index atomic.Uint64 // the last one noted
-	timed atomic.Bool   // a timer will write it
-	fatal func(error)   // gets a panic of that timer
+	index atomic.Uint64 // the last index that was noted
+	timed atomic.Bool   // a timer is pending that will write the index
+	fatal func(error)   // called if that timer's function panics
 
 	mu      sync.Mutex    // guards the rest
 	file    fileutil.File // nil: there is no mark
 	written uint64
 }
 
-// openReached opens the mark of the log in dir, whose last entry is last. If there is no room for a new mark, the log works without one.
-func openReached(disk fileutil.Disk, dir string, last uint64) (*reachedMark, error) {
+// openReached opens the mark of the log in dir, which ends at lastIndex. If there is no room for a new mark, the log works without one.
+func openReached(disk fileutil.Disk, dir string, lastIndex uint64) (*reachedMark, error) {
 	path := filepath.Join(dir, reachedFile)
 	file, err := disk.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	r := &reachedMark{file: file, written: ^uint64(0)}
-	r.index.Store(last)
+	r.index.Store(lastIndex)
 	if err := r.write(); err != nil {
 		_ = file.Close()
 		return &reachedMark{}, disk.Remove(path)
@@ -54,8 +54,8 @@ func openReached(disk fileutil.Disk, dir string, last uint64) (*reachedMark, err
 	return r, disk.Sync(dir)
 }
 
-// note notes an index that is on disk. It does not wait for the mark to be written. If that fails, the old mark stays, and is still
-// correct.
+// note records that the entry at index is on disk. It does not wait for the mark to be written. If that write fails, the old mark stays,
+// and is still correct.
 func (r *reachedMark) note(index uint64) {
 	r.index.Store(index)
 	if r.timed.CompareAndSwap(false, true) {
@@ -91,7 +91,7 @@ func (r *reachedMark) write() error {
 	return nil
 }
 
-// close writes the mark a last time.
+// close writes the mark one last time, and closes the file.
 func (r *reachedMark) close() {
 	_ = r.write() // if this fails, the old mark is still correct
 	r.mu.Lock()
@@ -102,7 +102,7 @@ func (r *reachedMark) close() {
 	}
 }
 
-// readReached returns how far the log in dir is known to have reached: 0 if there is no mark, or if it is damaged itself.
+// readReached returns how far the log in dir is known to have reached: 0 if there is no mark, or if the mark itself is damaged.
 func readReached(dir string) (uint64, error) {
 	b, err := os.ReadFile(filepath.Join(dir, reachedFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EIO) {

@@ -22,8 +22,8 @@ type Salvaged struct {
 	Snapshot uint64 // index of the snapshot; 0: there is none
 	Last     uint64 // index of the last entry, in the log or in the snapshot; 0: nothing can be read
 	Term     uint64 // at least the term of every entry
-	Reached  uint64 // the highest index that the stores are known to have had; the entries after Last up to here are lost
-	Why      string // what is wrong with the entry after Last; empty: none is known to be missing
+	Reached  uint64 // the highest index that the stores are known to have had; entries after Last up to this index are lost
+	Why      string // what is wrong with the entry after Last; empty if no entry is known to be missing
 
 	options     Options
 	log         entry.Reader // nil: there is none
@@ -59,9 +59,9 @@ func Salvage(srcDir, dstDir string, o Options) (*Salvaged, error) {
 	return s, nil
 }
 
-// logConflicts reports whether the entries at the snapshot's index and at the next one share a term that is not the snapshot's. Then
-// they and all later ones were never committed; see Log.matchSnapshot. One entry alone is not proof: its term may be damaged, or it
-// may be left over in the file of a removed segment.
+// logConflicts reports whether the entries at the snapshot's index and at the next one have the same term, and that term differs from the
+// snapshot's. Then they and all later ones were never committed; see Log.matchSnapshot. One entry alone is not proof: its term may be
+// damaged, or it may be left over in the file of a removed segment.
 func (s *Salvaged) logConflicts() bool {
 	if s.log == nil || s.Snapshot == 0 {
 		return false
@@ -142,7 +142,7 @@ func (s *Salvaged) StoreLog(*raft.Log) error { return errReadOnly }
 // StoreLogs returns an error.
 func (s *Salvaged) StoreLogs([]*raft.Log) error { return errReadOnly }
 
-// DeleteRange does nothing. The library calls it when it has made a snapshot of everything, and the log is not used after that.
+// DeleteRange does nothing. hashicorp/raft calls it after taking a snapshot of all entries, and the log is not used after that.
 func (s *Salvaged) DeleteRange(_, _ uint64) error { return nil }
 
 // Close closes the files.
