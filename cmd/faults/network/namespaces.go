@@ -22,13 +22,13 @@ import (
 type Namespaces struct {
 	bridge *thread
 	nodes  map[string]*thread
-	hosts  map[string]string  // addresses by ids
+	hosts  map[string]string  // the IP address of each node, by ID
 	inside *os.File           // the namespace of the bridge
-	losses map[[2]string]Loss // by the ids of the sender and the receiver
+	losses map[[2]string]Loss // by the IDs of the sender and the receiver
 }
 
-// NewNamespaces connects nodes with the given ids. rate limits what a node sends, and what it receives, in the syntax of tc
-// ("10mbit"); empty means no limit. Without root, the error is os.ErrPermission.
+// NewNamespaces connects nodes with the given IDs. rate limits what a node sends, and what it receives, in the syntax of tc ("10mbit");
+// empty means no limit. Without root, the error is os.ErrPermission.
 func NewNamespaces(ids []string, rate string) (*Namespaces, error) {
 	n := &Namespaces{nodes: map[string]*thread{}, hosts: map[string]string{}, losses: map[[2]string]Loss{}}
 	if err := n.setUp(ids, rate); err != nil {
@@ -53,7 +53,7 @@ link set bridge up
 )
 
 // sendBuffer holds the minimum, initial and maximum size of a connection's send buffer in the kernel, in bytes. The usual initial size is
-// 16 KB. This buffer has room for a snapshot, like the buffer of a connection that has been busy for a while.
+// 16 KB. This initial size has room for a snapshot, like the buffer of a connection that has been busy for a while.
 const sendBuffer = "4096 1048576 4194304"
 
 func (n *Namespaces) setUp(ids []string, rate string) error {
@@ -152,11 +152,11 @@ func (n *Namespaces) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return conn, err
 }
 
-// Drop drops packets from each node of from to each node of to, in this direction, until the next Drop
-// for these nodes.
-func (n *Namespaces) Drop(from, to []string, loss Loss) error {
-	for _, a := range from {
-		for _, b := range to {
+// Drop drops packets on the link from each of senders to each of receivers, in that direction only. The loss lasts until Heal, or until the
+// next Drop for the same link.
+func (n *Namespaces) Drop(senders, receivers []string, loss Loss) error {
+	for _, a := range senders {
+		for _, b := range receivers {
 			n.losses[[2]string{a, b}] = loss
 		}
 	}

@@ -23,7 +23,7 @@ import (
 type Proxy struct {
 	mu        sync.Mutex
 	changed   chan struct{}          // closed and replaced when a link changes, or a connection ends
-	links     map[[2]string]Link     // by the ids of the sender and the receiver
+	links     map[[2]string]Link     // by the IDs of the sender and the receiver
 	conns     map[*relay]bool        // the open connections
 	listeners []net.Listener         // one for each node
 	closed    bool                   // Close was called
@@ -35,7 +35,7 @@ type Proxy struct {
 // Link describes how bytes travel from one node to another. The zero Link forwards them at once.
 type Link struct {
 	Cut     bool
-	CutLong int           // hold back the stream from the first piece of more than this many bytes; 0 for no limit
+	CutLong int           // like Cut, once a piece (one read by the proxy) has more than this many bytes; 0 for no limit
 	Delay   time.Duration // the delay of each piece
 }
 
@@ -79,8 +79,8 @@ func NewProxy(backend func(to string) string) *Proxy {
 		backend: backend, starter: newThread()}
 }
 
-// Listen accepts connections to a node at an address, until Close.
-func (n *Proxy) Listen(addr, to string) error {
+// Listen accepts connections at addr, and forwards them to the node with the given ID, until Close is called.
+func (n *Proxy) Listen(addr, id string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (n *Proxy) Listen(addr, to string) error {
 			if err != nil {
 				return
 			}
-			n.running.Go(func() { n.serve(conn, to) })
+			n.running.Go(func() { n.serve(conn, id) })
 		}
 	})
 	return nil
@@ -124,23 +124,23 @@ func (n *Proxy) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// Drop has the same effect on the connections from each node of from to each node of to as the loss of packets: it holds bytes
-// back, or delays them.
-func (n *Proxy) Drop(from, to []string, loss Loss) error {
+// Drop imitates packet loss on the link from each of senders to each of receivers. Total loss holds bytes back, and partial loss delays
+// them.
+func (n *Proxy) Drop(senders, receivers []string, loss Loss) error {
 	l := Link{Delay: time.Duration(loss.Percent) * 5 * time.Millisecond}
 	if loss.Percent == 100 {
 		l = Link{Cut: loss.LongerThan == 0, CutLong: loss.LongerThan}
 	}
-	n.Set(from, to, l)
+	n.Set(senders, receivers, l)
 	return nil
 }
 
-// Set changes the links from each node of from to each node of to, in this direction.
-func (n *Proxy) Set(from, to []string, l Link) {
+// Set changes the link from each of senders to each of receivers, in that direction only.
+func (n *Proxy) Set(senders, receivers []string, l Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, a := range from {
-		for _, b := range to {
+	for _, a := range senders {
+		for _, b := range receivers {
 			n.links[[2]string{a, b}] = l
 		}
 	}
@@ -156,7 +156,7 @@ func (n *Proxy) Heal() error {
 	return nil
 }
 
-// Reset closes both ends of the connections from and to nodes.
+// Reset closes both ends of all connections to and from the given nodes.
 func (n *Proxy) Reset(nodes []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -167,8 +167,8 @@ func (n *Proxy) Reset(nodes []string) {
 	}
 }
 
-// CloseDialerSide closes the dialer's end of the connections from and to nodes. The other end does not notice: there the connections stay
-// open, and silent.
+// CloseDialerSide closes the dialer's end of all connections to and from the given nodes. The other end does not notice: it sees a
+// connection that stays open, but silent.
 func (n *Proxy) CloseDialerSide(nodes []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -317,8 +317,8 @@ func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 	}
 }
 
-// readHello reads the first message of a connection between nodes, and the dialer's node id in it. docs/internals/formats/link.md describes
-// its layout.
+// readHello reads the first message of a connection between nodes, and returns it with the dialer's node ID. docs/internals/formats/link.md
+// describes the message's layout.
 func readHello(conn net.Conn) (hello []byte, from string, err error) {
 	const head = 4 + 1 + 2 // magic, version, and the length of the rest
 	hello = make([]byte, head)

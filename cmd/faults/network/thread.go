@@ -9,13 +9,13 @@ import (
 )
 
 // thread is a thread of this process that runs only the functions passed to do. Any process that it starts is killed when the thread ends,
-// so no such process outlives the current one.
+// so no child outlives this process.
 type thread struct {
 	calls chan func()
 	id    int // the operating system's thread ID
 }
 
-// newThread starts a thread. It may be moved to another namespace, because nothing else ever runs on it.
+// newThread starts a thread. The caller may move the thread to another namespace, because nothing else ever runs on it.
 func newThread() *thread {
 	t := &thread{calls: make(chan func())}
 	started := make(chan struct{})

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// Client sends commands to a node in RESP2. It shares no code with the program, so that a bug in one cannot hide a
-// bug in the other.
+// Client sends commands to a node in RESP2. It shares no code with redraft itself, so that a bug in one cannot hide a bug in the other.
 type Client struct {
 	conn net.Conn
 	in   *bufio.Reader

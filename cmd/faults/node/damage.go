@@ -18,7 +18,7 @@ type Damage struct {
 	do     func(*Node, *rand.Rand) (string, error)
 }
 
-// Damages returns all types of damage. Silent damage needs a Copy that was made earlier.
+// Damages returns all types of damage. Silent damage needs an earlier call to Node.Copy.
 func Damages() []Damage {
 	return []Damage{
 		{Name: "a sector of zeros", do: (*Node).zeroSector},
@@ -71,8 +71,8 @@ func (n *Node) pickFile(rnd *rand.Rand) (extent, error) {
 // sector is the unit in which disks lose data.
 const sector = 512
 
-// pickSector chooses a random file and a sector in it. It spares the end of the log: damage there looks like the last write
-// before a crash, which was not acknowledged.
+// pickSector chooses a random file and a sector in it. It spares the last quarter of the file, because damage at the end of the log looks
+// like an unacknowledged write that a crash has torn.
 func (n *Node) pickSector(rnd *rand.Rand) (e extent, at int64, err error) {
 	e, err = n.pickFile(rnd)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 // filler is the name of the file that takes up the free space of a disk.
 const filler = "filler"
 
-// MountDisk mounts a tmpfs at the data directory, so that the node has its own disk. options are those of mount. Without root,
-// the error is os.ErrPermission.
+// MountDisk mounts a tmpfs at the data directory, so that the node has its own disk. options holds the mount options. Without root, the
+// error is os.ErrPermission.
 func (n *Node) MountDisk(options string) error {
 	if err := mountMemory(n.Dir, options); err != nil {
 		return err
@@ -48,20 +48,20 @@ func (n *Node) Unmount() error {
 	return failed
 }
 
-// FillDisk fills the node's disk until only leave bytes are free.
-func (n *Node) FillDisk(leave int64) error {
+// FillDisk fills the node's disk until only freeBytes remain.
+func (n *Node) FillDisk(freeBytes int64) error {
 	var space syscall.Statfs_t
 	if err := syscall.Statfs(n.Dir, &space); err != nil {
 		return err
 	}
-	minFreeBlocks := uint64(leave) / uint64(space.Bsize)
+	minFreeBlocks := uint64(freeBytes) / uint64(space.Bsize)
 	f, err := os.OpenFile(filepath.Join(n.Dir, filler), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
 	piece := make([]byte, 64<<10)
-	for err == nil && (leave == 0 || space.Bfree > minFreeBlocks) {
+	for err == nil && (freeBytes == 0 || space.Bfree > minFreeBlocks) {
 		_, err = f.Write(piece)
 		if err == nil {
 			err = syscall.Statfs(n.Dir, &space)
@@ -73,7 +73,8 @@ func (n *Node) FillDisk(leave int64) error {
 	return nil
 }
 
-// FreeDisk frees the space that FillDisk took. It empties the file first, because a child process that is just starting may have it open.
+// FreeDisk frees the space that FillDisk took. It empties the file first, because removing it frees no space while it is open, and a child
+// process that is just starting may have it open.
 func (n *Node) FreeDisk() error {
 	path := filepath.Join(n.Dir, filler)
 	if err := cmp.Or(os.Truncate(path, 0), os.Remove(path)); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -91,8 +92,8 @@ func (n *Node) Empty() error {
 	return err
 }
 
-// Save copies the data directory and the log of a node that has stopped to a directory. The copies are sparse files, because a log has many
-// zeros.
+// Save copies a stopped node's data directory and log file into dir. The copies are sparse files, because segments of the Raft log contain
+// many zeros.
 func (n *Node) Save(dir string) error {
 	for _, path := range []string{n.Dir, n.Log} {
 		if out, err := exec.Command("cp", "-R", "--sparse=always", path, dir).CombinedOutput(); err != nil {

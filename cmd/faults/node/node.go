@@ -14,13 +14,12 @@ import (
 	"time"
 )
 
-// Node is one member of a cluster: a process, its data directory, and its log. Only one goroutine
-// may use it.
+// Node is one member of a cluster: a process, its data directory, and its log file. Only one goroutine may use it.
 type Node struct {
 	ID   string
 	Bin  string   // path of the program
 	Args []string // takes effect at the next start
-	Env  []string // more variables of its environment, as NAME=value
+	Env  []string // additional environment variables, as NAME=value
 	Addr string   // where it listens for clients
 	Raft string   // where it listens for other nodes
 	Dir  string   // data directory
@@ -29,14 +28,14 @@ type Node struct {
 	Launch func(*exec.Cmd) error // starts its process
 	Dialer Dialer                // connects its clients
 
-	MayFail bool // it may exit by itself now, for example because its disk is full
+	MayFail bool // the node is allowed to exit by itself, for example because its disk is full
 
-	mounts   []string // directories where something was mounted for it
-	image    string   // its disk, if that is a block device
+	mounts   []string // the mount points that Unmount has to remove
+	image    string   // the image file behind the node's block device; see MountBlockDisk
 	failures []error  // errors of the exits that were not allowed
 
 	frozen bool // stopped by Suspend
-	killed bool // ended by Kill or Dump, or its exit is in failures
+	killed bool // ended by Kill or Dump, or its exit has already been recorded in failures
 	cmd    *exec.Cmd
 	done   chan struct{} // closed when the process has exited
 	err    error         // how it exited
@@ -72,7 +71,7 @@ func (n *Node) Start() error {
 	return nil
 }
 
-// PID returns the process id of the last start.
+// PID returns the ID of the most recently started process.
 func (n *Node) PID() int { return n.cmd.Process.Pid }
 
 // Ended reports whether the process is not running, for whatever reason.
@@ -96,10 +95,10 @@ func (n *Node) noteFailure() {
 	}
 }
 
-// LastLogged returns the last line of the log that contains text, without its line break, or an empty string.
-func (n *Node) LastLogged(text string) string {
+// LastLogged returns the last line of the log that contains substr, without its line break. It returns "" if there is no such line.
+func (n *Node) LastLogged(substr string) string {
 	log, err := os.ReadFile(n.Log)
-	at := bytes.LastIndex(log, []byte(text))
+	at := bytes.LastIndex(log, []byte(substr))
 	if err != nil || at < 0 {
 		return ""
 	}
@@ -123,7 +122,7 @@ func (n *Node) Failure() error {
 	return errors.Join(n.failures...)
 }
 
-// Answers reports whether the process runs and is not frozen.
+// Answers reports whether the process is running and is not suspended.
 func (n *Node) Answers() bool { return !n.frozen && !n.Ended() }
 
 // Kill kills the process and waits for it to exit. Data that it has passed to the operating system survives.
@@ -176,8 +175,8 @@ func (n *Node) SetClock(offset time.Duration) error {
 	return os.Rename(n.clockFile()+".new", n.clockFile())
 }
 
-// AwaitLog waits until the node logs a line that contains text. It returns false if that does not happen within the timeout.
-func (n *Node) AwaitLog(text string, timeout time.Duration) bool {
+// AwaitLog waits until the node logs a line that contains substr. It returns false if that does not happen within the timeout.
+func (n *Node) AwaitLog(substr string, timeout time.Duration) bool {
 	log, err := os.Open(n.Log)
 	if err != nil {
 		return false
@@ -189,7 +188,7 @@ func (n *Node) AwaitLog(text string, timeout time.Duration) bool {
 	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(200 * time.Microsecond) {
 		size, _ := log.Read(piece)
 		line = append(line, piece[:size]...)
-		if bytes.Contains(line, []byte(text)) {
+		if bytes.Contains(line, []byte(substr)) {
 			return true
 		}
 		line = line[bytes.LastIndexByte(line, '\n')+1:]

@@ -59,16 +59,16 @@ func (n *Node) mountImage() error {
 	return nil
 }
 
-// ext4Shutdown is Linux's EXT4_IOC_SHUTDOWN. Its flag withoutLog keeps even the file system's journal from being written.
+// ext4Shutdown is Linux's EXT4_IOC_SHUTDOWN. With the flag withoutLog, it does not even flush the file system's journal.
 const (
 	ext4Shutdown = 0x8004587d
 	withoutLog   = 2
 )
 
-// LosePower stops the node as a power failure would: only what the node has synced is certain to be on its disk. Of its unsynced
-// overwrites, some sectors survive, chosen by rnd. It needs MountBlockDisk.
+// LosePower stops the node as a power failure would: only what the node has synced is certain to be on its disk. Where the node has
+// overwritten data without syncing, rnd chooses which of the new sectors survive. LosePower needs MountBlockDisk.
 func (n *Node) LosePower(rnd *rand.Rand) error {
-	n.Suspend() // it must not notice that its disk goes away
+	n.Suspend() // the node must not notice that its disk goes away
 	if !n.Ended() {
 		suspend.Await(n.cmd.Process.Pid)
 	}
@@ -119,8 +119,8 @@ func (n *Node) readAll() (map[string][]byte, error) {
 	return files, err
 }
 
-// writeSomeSectors writes about half of the sectors in which data differs from a file. It neither creates a missing file nor
-// extends a shorter one.
+// writeSomeSectors compares data with the file at path, and writes about half of the sectors that differ. It neither creates a missing file
+// nor extends a shorter one.
 func writeSomeSectors(path string, data []byte, rnd *rand.Rand) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, os.ErrNotExist) {

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// The names of the nodes that clients are connected to. Only the clients of thisNode have waiters.
+// The names of the nodes that clients are connected to. Only the waiters of thisNode are registered with the machine.
 const (
 	thisNode  = "here"
 	otherNode = "there"
@@ -15,7 +15,7 @@ const (
 // clients are the clients of a node that the machine keeps track of between entries.
 type clients struct {
 	watcher watch.Watcher
-	watched []byte // the result of Vouch, for a transaction that is not proposed yet
+	watched []byte // the watched keys from Machine.Vouch, for a transaction that has not been proposed yet
 	waiters []*fsm.Waiter
 	// tails has at most one client for each stream, because the machine wakes the clients of one stream in no particular order.
 	tails map[string]*fsm.Tail
@@ -44,7 +44,7 @@ func (n *node) watch() {
 	}
 }
 
-// block applies a command that may wait. If many clients wait, the oldest gives up.
+// block applies a blocking command for a new client. If there are then more than six such clients, the oldest gives up.
 func (n *node) block() {
 	c := n.expand(n.oneOf(
 		"BLPOP|BRPOP <queue> <queue> 0|0.3|5",

@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command/usage"
 )
 
-// key returns one of the few keys for a group of commands. It nearly always has the current tag, and a value of the right type.
+// key returns one of the few keys for a command group, such as "list". The key nearly always has the current hash tag, and a value of the
+// type that the group's commands expect.
 func (w *world) key(group string) string {
 	switch {
 	case group == "generic" || group == "server" || w.oneIn(50):
@@ -120,7 +121,7 @@ func (w *world) indexName() string {
 	return w.oneOf("hashes", "hashes", "documents", "vectors", "alias")
 }
 
-// document returns a JSON document with the given number of objects. The paths of moduleArgument match parts of it.
+// document returns a JSON document with the given number of objects. The paths that moduleArgument returns match parts of it.
 func document(objects int) string {
 	return fmt.Sprintf(`{"list":[%s1]}`, strings.Repeat(`{"n":2,"on":true,"text":"two"},`, objects))
 }

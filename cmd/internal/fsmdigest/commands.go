@@ -35,7 +35,7 @@ type invocation struct {
 	args [][]byte // the command's name first
 }
 
-// item returns the plain item of the invocation in database 0.
+// item encodes the invocation as a log item for database 0, without any wrapper.
 func (c invocation) item() []byte { return logitem.Append(nil, 0, c.args) }
 
 // A generator makes random commands that a node's feature level allows. It takes most of them from the command table, so new commands are
@@ -78,7 +78,7 @@ func (g *generator) readOrWrite() invocation {
 	return g.write()
 }
 
-// choose returns one of specs with random arguments. In one of templateOnceIn calls on average, it expands one of the templates instead.
+// choose returns one of specs with random arguments. Once in templateOnceIn calls on average, it expands one of the templates instead.
 func (g *generator) choose(specs []*command.Spec, templates []string, templateOnceIn int) invocation {
 	n := g.node
 	for {
@@ -95,7 +95,7 @@ func (g *generator) choose(specs []*command.Spec, templates []string, templateOn
 	}
 }
 
-// allows reports whether the feature level in force has a command, and accepts its number of arguments.
+// allows reports whether the command exists at the current feature level, and takes that number of arguments.
 func (g *generator) allows(c invocation) bool {
 	m := g.node.machine
 	return m.Introduced(c.spec) && m.Accepts(c.spec, len(c.args))

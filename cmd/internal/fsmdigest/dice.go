@@ -10,7 +10,7 @@ func newDice(seed, episode uint64) dice { return dice{rand.New(rand.NewPCG(seed,
 // oneIn returns true once in n calls, on average.
 func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
 
-// oneOf returns a random word.
+// oneOf returns one of words at random.
 func (d dice) oneOf(words ...string) string { return pick(d, words) }
 
 // pick returns a random element of a list, which must not be empty.

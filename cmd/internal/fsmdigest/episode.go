@@ -15,7 +15,7 @@ import (
 //  3. It follows a source server, if the level allows that, and then runs on its own again.
 //  4. It is sharded over three groups, between which slots move, if the level allows that.
 //
-// A few episodes are upgraded in phase 4 instead, so that the new level reaches the groups at different times.
+// A few episodes reach their final feature level only in phase 4, so that the groups get that level at different times.
 type episode struct {
 	*world
 	level   uint64
@@ -119,9 +119,10 @@ func (e *episode) activities() []activity {
 	}
 }
 
-// runUntil runs random activities until a percentage of the episode's entries has been applied.
-func (e *episode) runUntil(percent int, further ...activity) {
-	activities := append(e.activities(), further...)
+// runUntil runs random activities until the given percentage of the episode's entries has been applied. It chooses from e.activities and
+// phaseActivities.
+func (e *episode) runUntil(percent int, phaseActivities ...activity) {
+	activities := append(e.activities(), phaseActivities...)
 	entries := e.recorder.entries
 	end := entries.first + (entries.last-entries.first)*percent/100
 	for e.recorder.entry < end {
@@ -131,7 +132,7 @@ func (e *episode) runUntil(percent int, further ...activity) {
 	}
 }
 
-// owner returns the node that owns the keys with the current tag. Now and then it returns another, as an outdated cluster map would.
+// owner returns the node that owns the keys with the current tag. Now and then it returns a random node, as an outdated cluster map would.
 func (e *episode) owner() *node {
 	for _, n := range e.nodes {
 		if n.machine.Ownership().Serves(slotOf(e.tag), false) && !e.oneIn(30) {
@@ -148,7 +149,7 @@ func (e *episode) shard() {
 	for group := 1; group <= 2; group++ {
 		root.propose(changeMap(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", group), Founder: 1}}))
 		n := newNode(e.world, group)
-		n.propose(fsm.Arrive(fsm.Attempt{To: group, Number: 1, Slots: slotsOf(e.tag)})) // too early
+		n.propose(fsm.Arrive(fsm.Attempt{To: group, Number: 1, Slots: slotsOf(e.tag)})) // too early: the group lacks the shared state
 		n.copySharedState(root)
 		e.nodes = append(e.nodes, n)
 	}

@@ -12,7 +12,7 @@ import (
 // hooks records the calls that a machine makes to its node. It implements fsm.Tracker, fsm.ReadMemory and changefeed.Sink.
 type hooks struct{ node *node }
 
-// install sets the hooks of the node's machine. It leaves some out at random, because the machine takes other paths without them.
+// install sets the hooks of the node's machine. It leaves some out at random, because the machine takes different code paths without them.
 func (h hooks) install() {
 	n, m := h.node, h.node.machine
 	fsm.ChangeFeedOf(m).SetSink(h)
@@ -121,7 +121,7 @@ func (h hooks) SkipFrom(offset uint64) { h.node.record(topicFeed, "skip", offset
 
 func (h hooks) Sync() { h.node.record(topicFeed, "sync") }
 
-// encodeOrigin returns the bytes of an origin, which may be nil.
+// encodeOrigin returns the encoding of o, or nil if o is nil.
 func encodeOrigin(o *logitem.Origin) []byte {
 	if o == nil {
 		return nil
@@ -129,7 +129,7 @@ func encodeOrigin(o *logitem.Origin) []byte {
 	return o.Append(nil)
 }
 
-// nameOf returns the name of a command, which may be nil.
+// nameOf returns the full name of a command, or "" if spec is nil.
 func nameOf(spec *command.Spec) string {
 	if spec == nil {
 		return ""

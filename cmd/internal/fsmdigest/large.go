@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// This file has the rare activities with many keys or large values, for which the machine has separate paths.
+// This file has the rare activities with many keys or large values, for which the machine has separate code paths.
 
 // writeManyKeys adds so many hashes that indexing, expiring or dropping them takes several entries. They all expire at the same time.
 func (n *node) writeManyKeys() {
@@ -42,7 +42,7 @@ func largeScenarios() [][]string {
 	}
 }
 
-// useLargeValue runs one of the largeScenarios. Its keys expire soon, because they would slow down snapshots.
+// useLargeValue runs one of the largeScenarios. It gives the keys a short TTL, because they would otherwise slow down snapshots.
 func (n *node) useLargeValue() {
 	keys := strings.NewReplacer("KEY", "{"+n.tag+"}large:0", "OTHER", "{"+n.tag+"}large:1")
 	n.propose(n.expand(keys.Replace("DEL KEY OTHER")).item())
@@ -70,7 +70,8 @@ func (n *node) useLargeValue() {
 	n.propose(n.expand(keys.Replace("PEXPIRE OTHER 500")).item())
 }
 
-// readMuch runs a read that takes so much work that it continues on a view. The read runs alone, in a script, or in a transaction.
+// readMuch runs a read that takes so much work that the machine continues it on a view of the data, outside the lock. The read runs alone,
+// in a script, or in a transaction.
 func (n *node) readMuch() {
 	key := fmt.Sprintf("{%s}large", n.tag)
 	n.propose(n.expand("SETRANGE " + key + " 2300 x").item())

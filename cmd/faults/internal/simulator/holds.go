@@ -7,7 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// holds implements inject.Holds. It holds a mover by blocking the call that logs the mover's next step. Any goroutine may use it.
+// holds implements inject.Holds. A mover is the goroutine that moves slots to another group. To hold a mover before a step, holds blocks
+// the call that logs the step. Any goroutine may use a holds value.
 type holds struct {
 	mu    sync.Mutex
 	armed map[string]*hold // by step
@@ -44,7 +45,7 @@ func (h *holds) Release(step string) error {
 	return nil
 }
 
-// pass blocks until a mover may take a step, or alive is done.
+// pass blocks the first mover that reaches an armed step, until the step is released or alive is done. Other movers pass at once.
 func (h *holds) pass(alive context.Context, step string, mover *inject.HeldMover) {
 	h.mu.Lock()
 	armed := h.armed[step]

@@ -11,13 +11,13 @@ import (
 // links implements testbed.Links with the in-memory network.
 type links struct {
 	network *memnet.Network
-	ends    map[[2]string]func() // functions that end the faults, by sender and receiver
+	ends    map[[2]string]func() // the function that ends each link's fault, by sender and receiver
 }
 
 // replace sets the fault of the links from one set of nodes to another, replacing their earlier faults.
-func (l *links) replace(from, to []string, f memnet.Fault) {
-	for _, sender := range from {
-		for _, receiver := range to {
+func (l *links) replace(senders, receivers []string, f memnet.Fault) {
+	for _, sender := range senders {
+		for _, receiver := range receivers {
 			f.From, f.To = sender, receiver
 			link := [2]string{sender, receiver}
 			earlier := l.ends[link]
@@ -29,18 +29,19 @@ func (l *links) replace(from, to []string, f memnet.Fault) {
 	}
 }
 
-// Drop simulates partial packet loss by the delays that it would cause. Total loss cuts the link, or only its long writes.
-func (l *links) Drop(from, to []string, loss network.Loss) error {
+// Drop simulates partial packet loss by the delays that it would cause. Total loss cuts the link, or blocks only the long writes if
+// loss.LongerThan is set.
+func (l *links) Drop(senders, receivers []string, loss network.Loss) error {
 	f := memnet.Fault{Jitter: time.Duration(loss.Percent) * 8 * time.Millisecond}
 	if loss.Percent == 100 {
 		f = memnet.Fault{Cut: loss.LongerThan == 0, MaxWrite: loss.LongerThan}
 	}
-	l.replace(from, to, f)
+	l.replace(senders, receivers, f)
 	return nil
 }
 
-func (l *links) Set(from, to []string, link network.Link) {
-	l.replace(from, to, memnet.Fault{Stall: link.Cut, MaxWrite: link.CutLong, Delay: link.Delay})
+func (l *links) Set(senders, receivers []string, link network.Link) {
+	l.replace(senders, receivers, memnet.Fault{Stall: link.Cut, MaxWrite: link.CutLong, Delay: link.Delay})
 }
 
 func (l *links) Heal() error {

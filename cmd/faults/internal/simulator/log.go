@@ -18,8 +18,9 @@ const (
 	stepMessage      = "a step of a slot move begins"
 )
 
-// logHandler writes the log of a process to the file of its machine. The log is also how the simulator looks into a node: lines spring traps,
-// hold movers and count as rare paths. So the code under test needs no hooks for that.
+// logHandler writes the log of a process to the file of its machine. The log is also how the simulator looks into a node: a log line can
+// spring a trap (traps.go), hold a mover (holds.go), or show that a rare code path was reached (paths.go). The code under test therefore
+// needs no hooks for these purposes.
 type logHandler struct {
 	slog.Handler
 	process *process
@@ -60,7 +61,7 @@ func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
 		return err
 	}
 	m.world.paths.addLine(h.group, r.Message)
-	_ = m.traps.spring(p, event{logged: r.Message}) // a line cannot fail
+	_ = m.traps.spring(p, event{logged: r.Message}) // ignore the error: a trap can only make a disk operation fail
 	if r.Message == stepMessage {
 		h.beforeStep(r)
 	}
@@ -82,7 +83,7 @@ func (m *machine) judge(r slog.Record) string {
 	return ""
 }
 
-// attribute returns the value of an attribute of a line, or the zero value.
+// attribute returns the value of a log record's attribute, or the zero value if the record lacks the key.
 func attribute(r slog.Record, key string) (value slog.Value) {
 	for a := range r.Attrs {
 		if a.Key == key {
@@ -92,7 +93,7 @@ func attribute(r slog.Record, key string) (value slog.Value) {
 	return value
 }
 
-// beforeStep records the step of a move that a log line announces, and blocks if the mover is to be held there.
+// beforeStep handles the log line that announces a step of a slot move. It records the step, and blocks if the mover is to be held there.
 func (h logHandler) beforeStep(r slog.Record) {
 	w := h.process.machine.world
 	mover := &inject.HeldMover{Node: h.process.machine.node, Group: h.group, To: int(attribute(r, "to").Int64()),

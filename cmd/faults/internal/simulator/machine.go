@@ -24,7 +24,7 @@ type machine struct {
 	world *world
 	name  string // the host name, which is also the ID of its node, unless the node is a clone
 	node  *testbed.Node
-	files *node.Node // for the methods that only read or change files; it has no process
+	files *node.Node // used only to read or change files and to send commands; it never starts a process
 	root  string     // the root of the disk
 	disk  *simdisk.Disk
 	log   *os.File
@@ -35,9 +35,9 @@ type machine struct {
 
 	process *process // the latest process; nil before the first start
 	resume  func()   // ends Suspend; nil if the machine is not suspended
-	powerOn func()   // ends the silence of a machine without power; nil if it has power
+	powerOn func()   // reconnects the machine to the network after LosePower; nil if it has power
 	mayExit bool
-	harmed  atomic.Bool // it may have lost data that it had acknowledged
+	harmed  atomic.Bool // the node may have lost acknowledged data, so it may report loss or damage
 
 	mu       sync.Mutex
 	failures error
@@ -47,10 +47,10 @@ type machine struct {
 type nodeSettings struct {
 	settings map[string]string // parameters
 	join     string
-	creates  bool   // it creates the cluster, so it ignores join at its first start
-	level    uint64 // the newest feature level that it knows
-	restore  string // see node.Options
-	apart    bool   // it is not part of the cluster
+	creates  bool   // the node creates the cluster, so it ignores join at its first start
+	level    uint64 // the newest feature level that the node supports
+	restore  string // the path of an RDB file from which the node creates a cluster, as with --restore
+	apart    bool   // the node is not part of the cluster under test
 }
 
 // timing describes a machine's clocks and the speed of its disk.
@@ -60,7 +60,7 @@ type timing struct {
 	drift     float64       // the fraction by which the lease clock runs fast
 	syncTime  time.Duration
 	slowSync  atomic.Int64 // a duration that is added to each sync
-	noisySync atomic.Int64 // the same, set by the noise
+	noisySync atomic.Int64 // like slowSync, but set by makeNoise
 }
 
 func machineOf(n *testbed.Node) *machine { return n.Machine.(*machine) }
@@ -87,7 +87,7 @@ func (w *world) newMachine(name string) (m *machine, err error) {
 }
 
 func (m *machine) Start() (err error) {
-	m.Kill() // a node that has exited may not have been noticed yet
+	m.Kill() // also records the exit of a node that has stopped by itself
 	m.Resume()
 	if m.powerOn != nil {
 		m.powerOn()
@@ -163,7 +163,7 @@ func (m *machine) Failure() error {
 // exitReason returns the error with which the latest node exited, as text.
 func (m *machine) exitReason() string { return fmt.Sprint(m.process.err) }
 
-// LosePower kills the node, unless it has already exited, and drops or tears what it has not synced.
+// LosePower kills the node, unless it has already exited, and drops or tears the writes that it has not synced.
 func (m *machine) LosePower(rnd *rand.Rand) error {
 	if m.powerOn == nil {
 		m.powerOn = m.world.injectBothWays(m.name, memnet.Fault{Cut: true})
@@ -177,8 +177,8 @@ func (m *machine) LosePower(rnd *rand.Rand) error {
 	return errors.Join(err, m.changeFiles(m.forgetLocks))
 }
 
-// forgetLocks removes the lock files. A lock is valid until its machine reboots, and a simulated power failure does not reboot the real
-// machine.
+// forgetLocks removes the lock files. They would otherwise stay valid, because a lock lasts until its machine reboots, and a simulated
+// power failure does not reboot the real machine.
 func (m *machine) forgetLocks() error {
 	return filepath.WalkDir(m.root, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Base(path) == "LOCK" {
@@ -188,8 +188,8 @@ func (m *machine) forgetLocks() error {
 	})
 }
 
-func (m *machine) FillDisk(leave int64) error {
-	m.disk.Fill(leave)
+func (m *machine) FillDisk(freeBytes int64) error {
+	m.disk.Fill(freeBytes)
 	return nil
 }
 
@@ -198,7 +198,8 @@ func (m *machine) FreeDisk() error {
 	return nil
 }
 
-// changeFiles lets an operator change the files of a machine whose node has stopped, and syncs them.
+// changeFiles calls change, which modifies the machine's files directly, as an operator would. The changes then count as synced. The node
+// must have stopped.
 func (m *machine) changeFiles(change func() error) error {
 	changeErr := change()
 	return errors.Join(changeErr, m.disk.Rescan())
@@ -223,10 +224,10 @@ func (m *machine) Renew() error {
 	return m.changeFiles(m.files.Empty)
 }
 
-func (m *machine) LogFile() string               { return m.files.Log }
-func (m *machine) LastLogged(text string) string { return m.files.LastLogged(text) }
-func (m *machine) CheckLog() error               { return m.files.CheckLog() }
+func (m *machine) LogFile() string                 { return m.files.Log }
+func (m *machine) LastLogged(substr string) string { return m.files.LastLogged(substr) }
+func (m *machine) CheckLog() error                 { return m.files.CheckLog() }
 
-func (m *machine) AwaitLog(text string, timeout time.Duration) bool {
-	return m.await(&trap{matches: func(e event) bool { return strings.Contains(e.logged, text) }}, timeout)
+func (m *machine) AwaitLog(substr string, timeout time.Duration) bool {
+	return m.await(&trap{matches: func(e event) bool { return strings.Contains(e.logged, substr) }}, timeout)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// upgrade restarts one node after the other with the newest feature level. Then the level of the cluster has to rise.
+// upgrade restarts the nodes one by one with support for the newest feature level, and checks that the cluster then raises its level.
 func (w *world) upgrade(i *inject.Injector) {
 	for _, n := range i.Others(nil) {
 		stopped := i.Stop(n)
@@ -35,8 +35,8 @@ func (w *world) upgrade(i *inject.Injector) {
 	}))
 }
 
-// visit lets a new node join, disturbs the larger cluster, and lets the node leave again. In a sharded cluster it gets groups and slots
-// during its stay, and is drained.
+// visit lets a new node join, disturbs the larger cluster, and lets the node leave again. In a sharded cluster, the new node gets groups
+// and slots during its stay, and is drained before it leaves.
 func (w *world) visit(i *inject.Injector) {
 	m, err := w.newMember(fmt.Sprint("g", len(w.machines)))
 	if err != nil {
@@ -67,8 +67,8 @@ func (w *world) visit(i *inject.Injector) {
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
 }
 
-// removeMember retries RAFT REMOVE until it succeeds. An attempt whose reply was lost may have removed the member, so the next attempt may
-// not find it.
+// removeMember retries RAFT REMOVE until it succeeds. An attempt whose reply was lost may have removed the member, so "no node with this
+// id" counts as success after such an attempt.
 func (w *world) removeMember(id string) error {
 	mayBeRemoved := false
 	return testbed.AwaitFor(testbed.SettleTimeout, 200*time.Millisecond, id+" cannot be removed", func() error {
@@ -83,7 +83,7 @@ func (w *world) removeMember(id string) error {
 	})
 }
 
-// changeAddresses restarts one node or all of them with other cluster ports, sometimes after a power failure. Often another fault strikes
+// changeAddresses restarts one node or all of them with new cluster ports, sometimes after a power failure. Often another fault strikes
 // before the nodes have found each other.
 func (w *world) changeAddresses(i *inject.Injector) {
 	moving := i.Minority()[:1]

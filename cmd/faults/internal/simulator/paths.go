@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
 )
 
-// This file counts rare code paths. A simulator that no longer reached them would still pass, so a long batch fails if any path was never
-// reached.
+// This file counts rare code paths. If a change kept the simulator from reaching them, its runs would still pass. To catch that, a long
+// batch of runs fails if any path was never reached.
 
 // The paths that the simulator detects itself, without a node's log.
 const (
@@ -82,7 +82,7 @@ type paths struct {
 	lastStep map[int]time.Time // the time of the last step of a move from or to each group
 }
 
-// moveWindow is how long after the beginning of a step a move counts as under way.
+// moveWindow is how long a slot move counts as under way after one of its steps has begun.
 const moveWindow = 500 * time.Millisecond
 
 func (p *paths) add(name string) {
@@ -94,7 +94,7 @@ func (p *paths) add(name string) {
 	p.counts[name]++
 }
 
-// addLine counts the paths that a line in the log of a group shows.
+// addLine counts the paths that a log message reveals. group is the group that the message is about.
 func (p *paths) addLine(group int, message string) {
 	for _, logged := range loggedPaths {
 		if strings.HasPrefix(message, logged.message) {
@@ -135,7 +135,8 @@ func (p *paths) addLosses(l simdisk.Losses) {
 	}
 }
 
-// all returns the counts, including the injector's. It leaves out the paths that were not reached.
+// all returns how often each path was reached, including the paths that the injector has counted in t. It leaves out the paths that were
+// not reached.
 func (p *paths) all(t inject.Tally) map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

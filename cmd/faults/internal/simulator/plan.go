@@ -22,9 +22,9 @@ type Plan struct {
 
 	Nodes       int
 	Sharded     bool
-	Reshape     bool // the cluster starts with one group, and is sharded, drained and gathered amid the faults
+	Reshape     bool // the cluster starts with one group, and is sharded, drained and gathered (unsharded) during the faults
 	ClusterMode bool // every second node redirects its clients
-	WAN         bool // the nodes are far apart, and have the profile wan
+	WAN         bool // the nodes are far apart, and run with the profile "wan"
 	Level       uint64
 	Settings    map[string]string // parameters of every node
 	Backups     bool              // the nodes write backups and an archive
@@ -60,8 +60,8 @@ func (c chooser) chance(percent int) bool { return c.IntN(100) < percent }
 // pick returns one of the given values. A value that is given twice is twice as likely.
 func pick[T any](c chooser, values ...T) T { return values[c.IntN(len(values))] }
 
-// chooserFor returns the random choices for one purpose. They are independent of all others, so a new workload or fault changes only the
-// plans that get it.
+// chooserFor returns the random choices for one purpose. They are independent of the choices for other purposes, so adding a workload or
+// fault to a table changes only the plans that choose it.
 func (p *Plan) chooserFor(purpose string) chooser {
 	return chooser{rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, p.Seed, " ", purpose))))}
 }
@@ -83,7 +83,7 @@ func (p *Plan) chooseCluster(c chooser) {
 	p.ClusterMode = p.Sharded && c.chance(25)
 	p.WAN = c.chance(8)
 	p.Level = fsm.NewestLevel
-	if c.chance(12) { // the levels of the releases
+	if c.chance(12) { // start at the feature level of an earlier release
 		p.Level = pick[uint64](c, fsm.LevelGroups, fsm.LevelOnce, fsm.LevelOnce)
 	}
 	p.Latency = pick(c, 100*time.Microsecond, 500*time.Microsecond, 2*time.Millisecond)
@@ -99,7 +99,7 @@ func (p *Plan) chooseSettings(c chooser) {
 		"log-store":        pick(c, "wal", "wal", "wal", "boltdb"),
 		"snapshot-entries": pick(c, "30", "100", "100", "300", "1000", onRequest),
 	}
-	p.Capacity = 192 << 20 // so that the segments of the log, which each start reads, are small
+	p.Capacity = 192 << 20 // a small disk gets small log segments, which a node reads at every start
 	if c.chance(70) {
 		p.Settings["repl-backlog-size"] = smallBacklog
 	}
@@ -116,7 +116,7 @@ func (p *Plan) chooseSettings(c chooser) {
 }
 
 const (
-	onRequest    = "1000000" // as snapshot-entries: more entries than a run has
+	onRequest    = "1000000" // a value for snapshot-entries that no run reaches, so the count never triggers a snapshot
 	smallBacklog = "16kb"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// process is a node from its start to its end.
+// process is one run of a node, from its start until it exits.
 //
-// Goroutines cannot be killed, so kill first cuts the node off from the network, the disk and the log, and then asks it to stop. Nothing
-// that it does on its way out has any effect.
+// Goroutines cannot be killed, so kill first cuts the node off from the network, the disk and its log file, and then asks it to stop.
+// Nothing that it does on its way out has any effect.
 type process struct {
 	machine *machine
 	host    *memnet.Host
@@ -29,7 +29,7 @@ type process struct {
 	done      chan struct{} // closed when all goroutines of the node have exited, and err and wasKilled are set
 	err       error
 	wasKilled bool
-	noted     bool // the machine has seen that it has exited
+	noted     bool // machine.noteExit has handled the exit
 }
 
 // startProcess starts a node, and does not wait for it.
@@ -81,7 +81,8 @@ func (p *process) options() (node.Options, error) {
 func (p *process) run(o node.Options) error {
 	starting, abort := context.WithCancel(context.Background())
 	defer abort()
-	// A kill aborts the start. Later it must not cancel this context, because the node would then shut down gracefully, which takes time.
+	// A kill during the start aborts it by cancelling the context. A later kill must not cancel the context, because the node would then
+	// shut down gracefully, which takes time.
 	stopAborting := context.AfterFunc(p.alive, abort)
 	n, err := node.Start(starting, o)
 	stopAborting()
@@ -109,7 +110,7 @@ func (p *process) ended() bool {
 	}
 }
 
-// sleep pauses a goroutine of the node, unless the node is killed.
+// sleep pauses a goroutine of the node. It returns early if the node is killed.
 func (p *process) sleep(d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -133,8 +134,8 @@ func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
 }
 
 // takesTime reports whether an operation lets simulated time pass. That is true of the syncs of entries, votes, snapshots and node.json.
-// Other operations are instant, because their callers, some inside libraries, hold a sync.Mutex. The clock would stop as soon as another
-// goroutine waited for that mutex.
+// Other operations are instant, because their callers, some inside libraries, hold a sync.Mutex. If they slept, simulated time would stand
+// still as soon as another goroutine waited for that mutex.
 func takesTime(op simdisk.Op, path string) bool {
 	switch filepath.Base(path) {
 	case "log.db", "stable.db":

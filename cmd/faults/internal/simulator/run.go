@@ -33,8 +33,8 @@ func (r Result) Failed() bool { return len(r.Violations) > 0 || len(r.Errors) > 
 
 // Run plays a plan, with its files in dir. If the run fails, or keepEvidence is set, it saves the evidence there (scenario.Run.Save).
 //
-// A node that panics outside of its own guards, leaks a goroutine, or stops the clock crashes the process, so a batch gives each run its
-// own process.
+// The whole process crashes if a node has an unrecovered panic, leaks a goroutine, or keeps simulated time from advancing. A batch
+// therefore gives each run its own process.
 func Run(t *testing.T, p *Plan, dir string, keepEvidence bool) (Result, error) {
 	var w *world
 	var r *scenario.Run
@@ -110,8 +110,8 @@ func tick(ticks *atomic.Int64) (stop func()) {
 // stuckAfter is how much real time may pass while simulated time stands still.
 const stuckAfter = 2 * time.Minute
 
-// watch aborts the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a
-// sync.Mutex whose holder waits for time.
+// watch starts a watchdog, which runs until stop is called and aborts the process if simulated time stands still. Time stands still if a
+// goroutine spins, or waits for a sync.Mutex whose holder is sleeping.
 func watch(ticks *atomic.Int64) (stop func()) {
 	done := make(chan struct{})
 	go func() {

@@ -53,7 +53,7 @@ func (s *Summary) Paths() string {
 	return b.String()
 }
 
-// Totals describes, in one line, a batch that took the given time.
+// Totals returns a one-line summary of the batch. took is how long the batch ran.
 func (s *Summary) Totals(took time.Duration) string {
 	runs := float64(s.Runs)
 	return fmt.Sprintf("%d runs, %d failed, in %v: %.0f runs an hour. On average %.0f acknowledged operations, %.1f faults, "+

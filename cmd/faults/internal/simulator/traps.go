@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
 )
 
-// An event is something that a node is about to do to its disk, or a line that it has just logged.
+// An event is a disk operation that a node is about to perform, or a line that it has just logged.
 type event struct {
-	op     simdisk.Op // empty for a line
+	op     simdisk.Op // empty for a log line
 	path   string     // relative to the root of the disk
-	logged string     // the message of a line
+	logged string     // the message of a log line
 }
 
 func (e event) String() string {
@@ -23,11 +23,11 @@ func (e event) String() string {
 	return string(e.op) + " " + e.path
 }
 
-// A trap waits for one event of a node. It lets a fault begin between two steps that no simulated time separates.
+// A trap waits for one event of a node. It lets a fault begin between two steps of the node, even if no simulated time passes between them.
 type trap struct {
 	matches func(event) bool
 	skip    int // how many matching events pass before it springs
-	// act is called on the node's goroutine, before the operation. Its error makes the operation fail. It may be nil.
+	// act is called on the node's goroutine, before the operation. If it returns an error, the operation fails. act may be nil.
 	act func(*process, event) error
 
 	sprung chan struct{}
@@ -82,7 +82,7 @@ func (ts *traps) take(e event) *trap {
 	return nil
 }
 
-// await sets a trap, calls each of provoke, and waits until the trap has sprung. After the timeout, it gives up and returns false.
+// await sets a trap, calls the provoke functions, and waits until the trap has sprung. After the timeout, it gives up and returns false.
 func (m *machine) await(t *trap, timeout time.Duration, provoke ...func()) bool {
 	remove := m.traps.add(t)
 	defer remove()

@@ -10,12 +10,12 @@ import (
 // A workloadKind is a workload that a plan may switch on.
 type workloadKind struct {
 	name    string
-	percent int              // the share of suitable plans that get it
-	fits    func(*Plan) bool // nil if every plan fits; it can see which of the table's earlier workloads the plan has
+	percent int              // the percentage of suitable plans that get the workload
+	fits    func(*Plan) bool // nil if every plan fits; it may depend on the workloads that come earlier in the table
 	create  func(*world) (workload.Workload, error)
 }
 
-// workloads returns the table of workloads, in the order that workload.Options asks for.
+// workloads returns the table of workloads, in the order that workload.Options requires: the feed first, and moves last.
 func workloads() []workloadKind {
 	isRecent := func(p *Plan) bool { return p.Level >= fsm.LevelOnce }
 	return []workloadKind{
@@ -38,7 +38,7 @@ func workloads() []workloadKind {
 	}
 }
 
-// plain is the workloadKind.create function for a workload without settings.
+// plain returns the workloadKind.create function for a workload without settings.
 func plain(w workload.Workload) func(*world) (workload.Workload, error) {
 	return func(*world) (workload.Workload, error) { return w, nil }
 }
@@ -58,7 +58,7 @@ func (w *world) newWorkloads() (list []workload.Workload, err error) {
 	return list, nil
 }
 
-// newFeed returns the feed. A single node stands in for the redis-server.
+// newFeed returns the workload for the change feed. Its target is a separate single-node cluster, which stands in for a redis-server.
 func (w *world) newFeed() (workload.Workload, error) {
 	target, err := w.startApart("mirror", "")
 	if err != nil {

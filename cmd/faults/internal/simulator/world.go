@@ -25,7 +25,7 @@ type world struct {
 	testbed.Cluster
 	plan *Plan
 	dir  string     // for the files of all machines
-	rand *rand.Rand // for what is chosen while the world is built
+	rand *rand.Rand // for the random choices that are made while the world is built
 
 	network  *memnet.Network
 	dial     node.Dialer // for clients
@@ -34,7 +34,7 @@ type world struct {
 	paths    paths
 
 	wrongClocks *inject.WrongClocks // nil unless the plan has minorityClocks
-	feed        *workload.Feed      // nil unless the plan has it
+	feed        *workload.Feed      // nil unless the plan has the feed workload
 }
 
 // newWorld returns a world without machines.
@@ -85,7 +85,7 @@ func addressesBesides(nodes []*testbed.Node, except *testbed.Node) string {
 	return strings.Join(list, ",")
 }
 
-// newMember returns a machine with the settings of the plan. Its node is not started, and not in the cluster's list.
+// newMember returns a machine with the settings of the plan. It neither starts the machine's node nor adds it to w.Nodes.
 func (w *world) newMember(name string) (*machine, error) {
 	m, err := w.newMachine(name)
 	if err != nil {
@@ -114,7 +114,8 @@ func (w *world) newMember(name string) (*machine, error) {
 	return m, nil
 }
 
-// startApart starts a single-node cluster that no fault reaches. It loads the RDB file at restore, unless that is empty.
+// startApart starts a single-node cluster that no fault reaches. If restore is not empty, it is the path of an RDB file that the node
+// loads.
 func (w *world) startApart(name, restore string) (*machine, error) {
 	m, err := w.newMachine(name)
 	if err != nil {

@@ -9,17 +9,19 @@ import (
 )
 
 const (
-	// Timeout is how long a cluster without faults may take for anything but moves.
+	// Timeout is how long a cluster without faults may take for any operation other than slot moves.
 	Timeout = 30 * time.Second
-	// SettleTimeout is how long the groups of a cluster may take to become complete, or to finish their moves.
+	// SettleTimeout is how long the groups of a cluster may take to become complete (see Cluster.Copies), or to finish their moves.
 	SettleTimeout = 3 * Timeout
 )
 
-// Await waits until f returns nil. After Timeout, the error says which condition was not met, and why.
-func Await(what string, f func() error) error { return AwaitFor(Timeout, 20*time.Millisecond, what, f) }
+// Await waits until f returns nil. After Timeout, it gives up and returns the last error of f, prefixed with description.
+func Await(description string, f func() error) error {
+	return AwaitFor(Timeout, 20*time.Millisecond, description, f)
+}
 
 // AwaitFor is like Await, but with a timeout, and a pause between the calls of f. It gives up at once if f returns node.ErrEnded.
-func AwaitFor(timeout, pause time.Duration, what string, f func() error) error {
+func AwaitFor(timeout, pause time.Duration, description string, f func() error) error {
 	deadline := time.Now().Add(timeout)
 	for {
 		err := f()
@@ -27,7 +29,7 @@ func AwaitFor(timeout, pause time.Duration, what string, f func() error) error {
 			return nil
 		}
 		if time.Now().After(deadline) || errors.Is(err, node.ErrEnded) {
-			return fmt.Errorf("%s: %w", what, err)
+			return fmt.Errorf("%s: %w", description, err)
 		}
 		time.Sleep(pause)
 	}

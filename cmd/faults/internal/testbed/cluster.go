@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Cluster is a cluster whose machines and network a test controls. Only one goroutine at a time may use it. Clients copy Nodes when they
-// start, and only connect to them.
+// Cluster is a cluster whose machines and network a test controls. Only one goroutine at a time may use it. Clients take a copy of Nodes
+// when they start, and use the nodes only to open connections.
 type Cluster struct {
-	Nodes   []*Node // the first one does not redirect
+	Nodes   []*Node // the first node is never in cluster mode, so it does not redirect clients
 	Network Network
-	Spread  bool // it may have several groups
+	Spread  bool // the cluster may be sharded
 	Journal Journal
 }
 
 // ErrNoLeader means that no node knows a leader of group 0.
 var ErrNoLeader = errors.New("nobody leads")
 
-// Start starts all nodes for the first time, and waits until each is a voter.
+// Start starts all nodes for the first time, and waits until they are ready and have become voters (see AwaitVoters).
 func (c *Cluster) Start() error {
 	for _, n := range c.Nodes {
 		if err := n.Start(); err != nil {
@@ -36,12 +36,12 @@ func (c *Cluster) Start() error {
 	return c.AwaitVoters()
 }
 
-// Node returns the node with an ID, or nil.
+// Node returns the node with the given ID, or nil.
 func (c *Cluster) Node(id string) *Node {
 	return c.find(func(n *Node) bool { return n.ID == id })
 }
 
-// Named returns the node that announces an address to clients, or nil.
+// Named returns the node that announces addr to clients, or nil.
 func (c *Cluster) Named(addr string) *Node {
 	return c.find(func(n *Node) bool { return n.Announced == addr })
 }
@@ -75,9 +75,9 @@ func (c *Cluster) Leader() *Node {
 	return leader
 }
 
-// AskLeader sends a command to the leader, and retries it until it succeeds.
-func (c *Cluster) AskLeader(what string, words ...string) (answer any, err error) {
-	err = Await(what, func() (err error) {
+// AskLeader sends a command to the leader, and retries it until it succeeds or Timeout has passed. An error begins with description.
+func (c *Cluster) AskLeader(description string, words ...string) (answer any, err error) {
+	err = Await(description, func() (err error) {
 		leader := c.Leader()
 		if leader == nil {
 			return ErrNoLeader
@@ -88,7 +88,7 @@ func (c *Cluster) AskLeader(what string, words ...string) (answer any, err error
 	return answer, err
 }
 
-// Ask sends a command to the first node, and retries it until it succeeds. A read is linearizable.
+// Ask sends a command to the first node, and retries it until it succeeds or Timeout has passed. Reads are linearizable.
 func (c *Cluster) Ask(words ...string) (answer any, err error) {
 	err = Await(fmt.Sprintf("%.100q", strings.Join(words, " ")), func() error {
 		conn, err := c.Nodes[0].Connect(Timeout)

@@ -14,7 +14,7 @@ type Digests struct {
 	State             string // empty if the node runs an earlier version, or has received the entry as part of a snapshot
 }
 
-// ParseDigests finds the digests of a group in INFO raft.
+// ParseDigests extracts a group's digests from info, the reply to INFO raft from the node with the given ID.
 func ParseDigests(id, info string, group int) Digests {
 	field := func(name string) string {
 		_, rest, _ := strings.Cut(info, "\n"+name+":")
@@ -54,7 +54,8 @@ func CompareDigests(group int, copies []Digests) error {
 	return nil
 }
 
-// Agree compares the data and the whole replicated state of the nodes: all members of a group compute digests at the same entry.
+// Agree returns an error unless the members of each group have the same data and replicated state. It makes them compute digests at the
+// same entry, and compares the digests.
 func (c *Cluster) Agree() error {
 	answer, err := c.AskLeader("a digest", "RAFT", "DIGEST")
 	if err != nil {

@@ -36,13 +36,13 @@ func ParseGroups(answer any, err error) ([]Group, error) {
 	return groups, err
 }
 
-// TextField returns a field of a reply that is a string, or an empty string.
+// TextField returns the named field of a reply, or "" if the field is missing or is not a string.
 func TextField(answer any, name string) string {
 	text, _ := node.Field(answer, name).(string)
 	return text
 }
 
-// TextsField returns the elements of a field that is an array, sorted.
+// TextsField returns the elements of the named array field of a reply, as sorted strings.
 func TextsField(answer any, name string) (texts []string) {
 	list, _ := node.Field(answer, name).([]any)
 	for _, element := range list {
@@ -52,16 +52,16 @@ func TextsField(answer any, name string) (texts []string) {
 	return texts
 }
 
-// GroupCopy is a member's copy of a group, according to the group's own state.
+// GroupCopy is a member's copy of a group, as described by the group's own state rather than by the cluster map.
 type GroupCopy struct {
 	Node    string // the member's ID
 	Voters  []string
 	Owned   SlotRanges
-	Moving  string         // the copy's state of an unfinished attempt; empty if there is none
+	Moving  string         // describes an unfinished slot move; empty if there is none
 	Digests map[int]string // digests of the slots that have keys, whether they are owned or not
 }
 
-// ReadCopy asks a node for its copy of a group. The copy has everything that was acknowledged before.
+// ReadCopy asks a node for its copy of a group. The copy includes every write that was acknowledged before the call.
 func ReadCopy(n *Node, number int, withDigests bool) (GroupCopy, error) {
 	words := []string{"DEBUG", "GROUP", strconv.Itoa(number)}
 	if withDigests {
@@ -87,7 +87,7 @@ func ReadCopy(n *Node, number int, withDigests bool) (GroupCopy, error) {
 	return c, err
 }
 
-// Groups returns the groups in the map of the leader of group 0.
+// Groups returns the groups in the cluster map, as the leader of group 0 reports them.
 func (c *Cluster) Groups() ([]Group, error) {
 	leader := c.Leader()
 	if leader == nil {
@@ -96,8 +96,9 @@ func (c *Cluster) Groups() ([]Group, error) {
 	return ParseGroups(leader.Ask(time.Second, "RAFT", "GROUPS"))
 }
 
-// Copies returns the groups, and for each the copies of all its members. It returns an error unless the groups are complete: each member
-// has caught up and votes, and no node is leaving.
+// Copies returns the groups, and the copies that the members of each group hold. It returns an error unless the groups are complete: each
+// group has all its members, they have caught up, and none is leaving. All members must be voters, except that group 0 needs no more than
+// maxVoters voters.
 func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 	groups, err := c.Groups()
 	if err != nil {
@@ -137,7 +138,8 @@ const (
 	maxVoters = 5 // voters of group 0 in a sharded cluster
 )
 
-// AwaitComplete waits until each node has a home group, and the groups are complete. Then any one node may lose its data.
+// AwaitComplete waits until each node has a home group, and the groups are complete. After that, the cluster can survive the loss of any
+// one node's data.
 func (c *Cluster) AwaitComplete() error {
 	return AwaitFor(SettleTimeout, 100*time.Millisecond, "the groups do not become complete", func() error {
 		groups, _, err := c.Copies(false)

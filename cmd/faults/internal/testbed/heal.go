@@ -36,7 +36,7 @@ func (c *Cluster) Heal() error {
 }
 
 // Recover waits until all nodes are members that have caught up. Unless the cluster is sharded, it also waits until they are voters. It
-// undoes what an operator has done to the membership. No fault may be active.
+// undoes any removals and demotions that the test has requested. No fault may be active.
 func (c *Cluster) Recover() error {
 	if err := c.readmit(); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (c *Cluster) Recover() error {
 	return c.AwaitVoters()
 }
 
-// AwaitVoters waits until every node is a voter. In a sharded cluster, it waits for at most maxVoters voters.
+// AwaitVoters waits until every node is a voter. In a sharded cluster, maxVoters voters are enough.
 func (c *Cluster) AwaitVoters() error {
 	want := len(c.Nodes)
 	if c.Spread {
@@ -81,8 +81,9 @@ func (c *Cluster) AwaitVoters() error {
 	})
 }
 
-// readmit re-adds the nodes that an operator has removed; a removal may have taken effect even though its acknowledgement was lost. No
-// fault may be active. A successful write after reading the list of members shows that the removal is committed.
+// readmit re-adds the nodes that the test has removed. No fault may be active. A removal may have taken effect even though its
+// acknowledgement was lost, so readmit asks the leader for the list of members. It then sends a write, whose success shows that the list is
+// committed.
 func (c *Cluster) readmit() error {
 	var members []any
 	err := Await("the membership", func() error {

@@ -1,5 +1,5 @@
-// Package testbed is a cluster under test, as its operator sees it: nodes that can be started, stopped and harmed, a network that can be
-// disturbed, and commands that show whether the cluster has recovered.
+// Package testbed represents a cluster under test as its operator sees it: nodes that can be started, stopped and harmed, a network that
+// can be disturbed, and commands that show whether the cluster has recovered.
 //
 // It does not know how nodes run. Package faults implements [Machine] and [Network] with processes, and package simulator with nodes in
 // simulated time.
@@ -32,25 +32,25 @@ type Machine interface {
 	Failure() error
 
 	LosePower(*rand.Rand) error
-	FillDisk(leave int64) error
+	FillDisk(freeBytes int64) error
 	FreeDisk() error
 	Copy() error
 	Damage(node.Damage, *rand.Rand) (where string, err error)
-	// Renew empties the directory of a node that has stopped. A node that runs an older version is upgraded, because the cluster may have
-	// raised its feature level without the node.
+	// Renew empties the directory of a node that has stopped. If the node runs an older version, Renew also upgrades it, because the
+	// cluster may have raised its feature level while the node was not a member.
 	Renew() error
 
 	// LogFile returns the path of the node's log.
 	LogFile() string
-	AwaitLog(text string, timeout time.Duration) bool
-	LastLogged(text string) string
+	AwaitLog(substr string, timeout time.Duration) bool
+	LastLogged(substr string) string
 	CheckLog() error
 }
 
 // Network connects the nodes, which it knows by their IDs. Its faults do not affect clients.
 type Network interface {
-	// Drop loses packets from each node of from to each node of to. It replaces the earlier fault of these links.
-	Drop(from, to []string, loss network.Loss) error
+	// Drop drops packets on the link from each of senders to each of receivers. It replaces any earlier fault on these links.
+	Drop(senders, receivers []string, loss network.Loss) error
 	// Heal ends the faults of all links.
 	Heal() error
 }
@@ -59,7 +59,7 @@ type Network interface {
 // break the connections of clients.
 type Links interface {
 	Network
-	Set(from, to []string, l network.Link)
+	Set(senders, receivers []string, l network.Link)
 	Reset(nodes []string)
 	CloseDialerSide(nodes []string)
 }
@@ -70,11 +70,11 @@ type Node struct {
 	ID        string
 	Addr      string // where it listens for clients
 	Announced string // the client address that it announces to others
-	Redirects bool   // it is in cluster mode
+	Redirects bool   // the node is in cluster mode
 	Dialer    node.Dialer
 
-	// These are set if an operator has asked for the change since the last Cluster.Recover, which undoes it. Other nodes must recover
-	// unaided.
+	// MayBeDemoted and MayBeRemoved are set if the test has asked to demote or remove the node. The next Cluster.Recover undoes the change,
+	// and clears them. All other nodes must recover unaided.
 	MayBeDemoted, MayBeRemoved bool
 }
 
@@ -128,8 +128,8 @@ func (n *Node) Ready() error {
 	return err
 }
 
-// Revive is like Ready, except that a node that was allowed to exit is started again, as its operator would do: its disk may have been
-// full, and it may have exited only after there was space again.
+// Revive is like Ready, except that a node that was allowed to exit is started again, as its operator would do. Restarting it once when the
+// fault ends is not enough: a node whose disk was full may exit only after there is space again.
 func (n *Node) Revive() error {
 	if n.MayExit() && n.Ended() {
 		if err := n.Start(); err != nil {

@@ -9,7 +9,7 @@ import (
 // SlotCount is the number of slots.
 const SlotCount = 16384
 
-// SlotOf returns the slot of the keys with a hash tag. It is the CRC-16 (XMODEM) of the tag, modulo SlotCount.
+// SlotOf returns the slot of the keys with the given hash tag. The slot is the CRC-16 (XMODEM) of the tag, modulo SlotCount.
 func SlotOf(tag string) int {
 	var crc uint16
 	for _, b := range []byte(tag) {
@@ -21,7 +21,8 @@ func SlotOf(tag string) int {
 	return int(crc) % SlotCount
 }
 
-// BusyTags is the number of hash tags in the keys that clients change in a sharded run. All other slots keep their initial keys.
+// BusyTags is the number of busy hash tags. In a sharded run, clients change only keys with these tags, so all other slots keep their
+// initial keys.
 const BusyTags = 8
 
 // BusyTag returns one of the BusyTags busy hash tags. n may be any non-negative number.
@@ -37,7 +38,7 @@ func IsBusy(slot int) bool {
 	return false
 }
 
-// StaticTags is the number of hash tags in the static keys, which no client changes.
+// StaticTags is the number of static hash tags. Keys with these tags are stored before the faults, and no client changes them.
 const StaticTags = 48
 
 // StaticTag returns static hash tag number n.

@@ -37,14 +37,14 @@ func (j *Journal) Lines() []Line {
 	return slices.Clone(j.lines)
 }
 
-// Timeline formats lines in the order of their times, which count from began.
-func Timeline(began time.Time, lines []Line) string {
+// Timeline formats lines in chronological order. It prints their times as seconds since start.
+func Timeline(start time.Time, lines []Line) string {
 	var b strings.Builder
 	for _, l := range slices.SortedStableFunc(slices.Values(lines), func(a, b Line) int { return a.At.Compare(b.At) }) {
 		if l.Who == "" {
 			l.Who = "=="
 		}
-		fmt.Fprintf(&b, "%10.4f %-4s %s\n", l.At.Sub(began).Seconds(), l.Who, l.What)
+		fmt.Fprintf(&b, "%10.4f %-4s %s\n", l.At.Sub(start).Seconds(), l.Who, l.What)
 	}
 	return b.String()
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Backups takes backups amid the faults. At the end, one of them is restored. Its grow-only values go into the history as reads, which must
-// see everything that was acknowledged before the backup began.
+// Backups takes backups amid the faults. At the end, one of them is restored. The grow-only values in that backup (see growingKinds) are
+// added to the history as reads, which must see every write that was acknowledged before the backup began.
 type Backups struct {
-	// Restore starts a node with the data of a backup, apart from the cluster.
+	// Restore starts a node outside the cluster, with the data of a backup.
 	Restore func(backup []byte) (*testbed.Node, error)
 
 	taken            int
@@ -74,7 +74,7 @@ func (b *Backups) Check(l *Load) error {
 	}
 	events, err := l.readFrom(restored, l.growingReads())
 	for _, e := range events {
-		e.Level = "bounded:0" // the groups of a sharded cluster are not read at the same instant
+		e.Level = "bounded:0" // not linearizable: a backup reads the groups of a sharded cluster at different instants
 		e.Called, e.Returned = b.called, b.returned
 		l.History.Add(e)
 	}

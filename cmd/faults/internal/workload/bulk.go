@@ -11,22 +11,22 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file implements the clients whose writes go through the log in parts. Each client is the only writer of its key. A write replaces
-// the whole value with copies of a unique token, so a read shows which write it sees, and whether it sees all of it.
+// This file implements the clients whose writes are so large that they go through the log in parts. Each client is the only writer of its
+// key. A write replaces the whole value with copies of a unique token, so a read shows which write it sees, and whether it sees all of it.
 
 const (
 	bulkElements = 2500
 	elementBytes = 1000
 )
 
-// element returns a token with padding.
+// element pads a token to elementBytes.
 func element(token string) string { return token + strings.Repeat(".", elementBytes-len(token)) }
 
 // A bulkForm is a way to write bulkElements elements to a key, and to read them.
 type bulkForm struct {
 	name  string
 	write func(key, element string) [][]string
-	read  []string // without the key
+	read  []string // the command that reads the elements, without the key
 }
 
 func bulkForms() []bulkForm {
@@ -50,7 +50,7 @@ func inTransaction(commands [][]string) [][]string {
 
 // A register is what the only writer of a key knows about its value.
 type register struct {
-	read         []string // the command
+	read         []string // the command that reads the key
 	current      string   // the token of the last write that was acknowledged or seen; empty for none
 	pending      []string // the tokens of writes that may still take effect
 	acknowledged int
@@ -74,7 +74,7 @@ func (r *register) wrote(token string, err error) {
 // saw checks the answer to a linearizable read.
 func (r *register) saw(answer any) {
 	value := joined(answer)
-	// The token runs up to the first semicolon. It is empty if there is none.
+	// The token runs up to and including the first semicolon. It is empty if the first element has no semicolon.
 	token := value[:strings.IndexByte(value[:min(len(value), elementBytes)], ';')+1]
 	i := slices.Index(r.pending, token)
 	switch {
@@ -153,7 +153,7 @@ func (w *Large) Check(l *Load) (violations error) {
 	return errors.Join(violations, checkLargeKeys(l.cluster, w.added))
 }
 
-// Writes returns the number of large writes that were acknowledged, after the clients have ended.
+// Writes returns the number of large writes that were acknowledged, and must be called after the clients have stopped.
 func (w *Large) Writes() (n int) {
 	for _, r := range w.registers {
 		n += r.acknowledged

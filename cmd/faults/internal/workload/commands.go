@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file draws the commands on the keys that the history checks.
+// This file generates the random commands for the keys that package history checks.
 
-// ttls are the TTLs that clients give keys.
+// ttls are the TTLs that clients set on keys.
 var ttls = []int{150, 400, 900, 2000} // ms
 
 // maxTTL is the longest of ttls.
@@ -20,7 +20,7 @@ const maxTTL = 2 * time.Second
 // growingKinds returns the kinds of values that only ever grow. The name of a key begins with its kind.
 func growingKinds() []string { return []string{"log", "list", "count", "hcount"} }
 
-// readOf returns the command that reads the whole value of a key of a kind.
+// readOf returns the command that reads the whole value of a key of the given kind.
 func readOf(kind, key string) []string {
 	switch kind {
 	case "list":
@@ -63,8 +63,9 @@ func (c *worker) textOrHash(lane int) []string {
 	}
 }
 
-// key returns the current key of a kind in a lane. Each of the four lanes moves on to a new key every few seconds, the higher lanes less
-// often. Events with an unknown outcome make a history hard to check, so there must be few of them per key.
+// key returns the current key of the given kind in a lane. A lane is one of four sequences of keys, numbered from 0. Each lane moves on to
+// a new key every few seconds, the higher lanes less often. That limits the number of events with an unknown outcome per key, which make a
+// history hard to check.
 func (c *worker) key(kind string, lane int) string {
 	life := time.Duration(2+4*lane) * time.Second
 	key := fmt.Sprintf("%s:%d:%d", kind, lane, c.load.now()/life)
@@ -74,7 +75,7 @@ func (c *worker) key(kind string, lane int) string {
 	return key
 }
 
-// token returns a unique text, which ends with a semicolon.
+// token returns a string that is unique to this client and its current c.seq. It ends with a semicolon.
 func (c *worker) token() string { return fmt.Sprintf("%d.%d;", c.id, c.seq) }
 
 func (c *worker) ttl() string { return strconv.Itoa(ttls[c.rnd.IntN(len(ttls))]) }

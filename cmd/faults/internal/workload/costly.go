@@ -26,7 +26,7 @@ func costlyCommands() [][]string {
 	}
 }
 
-// costlySetup returns the command that creates the set on which the others work.
+// costlySetup returns the command that creates the set on which costlyCommands work.
 func costlySetup() []string {
 	return []string{"EVAL", "for i=1," + strconv.Itoa(costlyMembers) + " do redis.call('SADD','costly:set',i) end", "0"}
 }
@@ -56,7 +56,7 @@ func (w *Costly) Start(l *Load) {
 	})
 }
 
-// Check implements Workload. It checks that the commands are valid.
+// Check implements Workload. It runs each command once more, to check that it succeeds when there are no faults.
 func (*Costly) Check(l *Load) (violations error) {
 	for _, words := range costlyCommands() {
 		_, err := l.cluster.Ask(words...)

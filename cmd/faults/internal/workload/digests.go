@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Digests compares the copies of each group amid the faults. So it also finds differences that later writes or expiry would remove.
+// Digests compares the copies of each group during the faults. Unlike a comparison at the end of the run, it also finds differences that
+// later writes or expiry would remove.
 type Digests struct {
 	seen     map[entry][]testbed.Digests
 	compared int // digests that another node had also reported for the same entry
@@ -47,7 +48,7 @@ func (d *Digests) Start(l *Load) {
 	})
 }
 
-// add records the digests in a node's INFO raft, and compares them with those of the same entries.
+// add records the digests in a node's INFO raft, and compares them with the digests reported earlier for the same entries.
 func (d *Digests) add(id, info string) {
 	for _, group := range testbed.DigestedGroups(info) {
 		digests := testbed.ParseDigests(id, info, group)

@@ -10,9 +10,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// This file contains the commands on documents. Each field of a document contains the document's class, so a search by class shows what the
-// index of that field holds. Clients draw and record the commands in the short form of package history, and spellOut returns what they
-// send.
+// This file contains the commands on documents. Each document belongs to one of a few classes, and each of its fields encodes that class. A
+// search for a class in one field therefore shows what the index of that field holds. Clients generate and record the commands in the short
+// form that package history defines, and spellOut expands them before they are sent.
 
 // classes is the number of document classes. They are numbered from 1.
 const classes = 3
@@ -98,7 +98,7 @@ func spellOut(words []string) []string {
 	return words
 }
 
-// queryFor returns the query that finds the documents of a class by a field, and its parameters.
+// queryFor returns the query that searches one field for the documents of a class, followed by the query's parameters.
 func queryFor(field, class string) []string {
 	switch {
 	case field == "version":
@@ -116,14 +116,14 @@ func queryFor(field, class string) []string {
 // document holds the fields that are derived from a version.
 type document struct {
 	tag, text string
-	vector    point // less than 1 away from the centre of its class
+	vector    point // at a distance of less than 1 from the centre of its class
 }
 
 func documentOf(version string) document {
 	class := version[:1]
-	last, _ := strconv.Atoi(version[len(version)-2:])
+	lastDigits, _ := strconv.Atoi(version[len(version)-2:])
 	vector := centreOf(class)
-	vector.y += float32(last) / 100
+	vector.y += float32(lastDigits) / 100
 	return document{tag: "class" + class, text: "version" + version + " of class" + class, vector: vector}
 }
 

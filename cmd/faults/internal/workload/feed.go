@@ -16,7 +16,7 @@ import (
 // Feed applies the change feed to another server, which must end up with the cluster's data. An additional client makes varied writes for
 // the feed to carry. Prepare needs an empty cluster, and Check deletes keys.
 type Feed struct {
-	Target      *node.Node    // the server, which is empty, and which no fault reaches
+	Target      *node.Node    // the server that receives the feed; it starts empty, and no fault reaches it
 	KeepBytes   int64         // changes-keep-bytes
 	Flushes     bool          // see writeVaried
 	LatestStart time.Duration // the latest time at which a consumer that begins with COPY starts
@@ -26,7 +26,8 @@ type Feed struct {
 	consumerErr, writerErr error
 }
 
-// Prepare implements Workload. A consumer that begins with NOW gets its cursor.
+// Prepare implements Workload. It chooses whether the consumer begins with NOW or COPY. With NOW, the consumer gets its cursor here, while
+// the cluster is still empty.
 func (f *Feed) Prepare(l *Load) error {
 	if err := l.needsLevel(onceLevel); err != nil {
 		return err
@@ -65,10 +66,11 @@ func (f *Feed) Start(l *Load) {
 	})
 }
 
-// admit reports whether a client that fills the log may write some bytes now. f may be nil, or may not be part of the run.
+// admit reports whether a client that fills the log may write that many bytes now. It returns true if f is nil, or was dropped from the
+// run.
 func (f *Feed) admit(bytes int) bool { return f == nil || f.mirror == nil || f.mirror.Admit(bytes) }
 
-// Check implements Workload. It lets the consumer catch up, and compares its server with the cluster.
+// Check implements Workload. It lets the consumer catch up, and compares the target server with the cluster.
 func (f *Feed) Check(l *Load) error {
 	err := f.consumerErr
 	if err == nil {
@@ -86,7 +88,8 @@ func (f *Feed) Check(l *Load) error {
 	return errors.Join(err, f.writerErr)
 }
 
-// matchVersion makes the cluster compute digests as the server does. Versions after 7.0 hash scores in another form.
+// matchVersion makes the cluster compute digests as the target server does. Redis versions after 7.0 hash the scores of sorted sets in a
+// different format.
 func (f *Feed) matchVersion(c *testbed.Cluster) error {
 	info, err := f.Target.Ask(testbed.Timeout, "INFO", "server")
 	if err != nil {

@@ -15,7 +15,7 @@ type Filler struct {
 	Clients int
 	Bytes   int           // the size of a value
 	Pause   time.Duration // the longest pause between two writes of a client
-	Keys    int           // keys that are stored before the faults, so that a snapshot takes longer
+	Keys    int           // how many extra keys to store before the faults, so that a snapshot takes longer
 	Feed    *Feed         // the clients wait while its consumer is far behind; may be nil
 
 	written atomic.Int64

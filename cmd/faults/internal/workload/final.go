@@ -21,7 +21,8 @@ func (l *Load) growingReads() (reads [][]string) {
 	return reads
 }
 
-// readFinalValues reads every key on every node, and records the final values. They must be the same on all nodes.
+// readFinalValues reads the text, hash and grow-only keys of the history on every node that does not redirect. It records the final values
+// of the grow-only keys, which must be the same on all those nodes.
 func (l *Load) readFinalValues() error {
 	var registers [][]string
 	for _, kind := range []string{"text", "hash"} {
@@ -91,5 +92,5 @@ func (l *Load) readFrom(n *testbed.Node, reads [][]string) (events []*history.Ev
 	return events, nil
 }
 
-// now returns the time since the clients have started.
+// now returns the time since the clients started.
 func (l *Load) now() time.Duration { return time.Since(l.History.Began) }

@@ -13,8 +13,8 @@ import (
 // errWatched stands for the null reply to EXEC.
 const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved")
 
-// send sends a command with one key or a search, and returns its answer. In a sharded run it draws one of the forms; a search has only one
-// form.
+// send sends a single-key command or a search, and returns its answer. In a sharded run it picks one of the forms at random, except for a
+// search, which is always sent as it is.
 func (c *worker) send(words []string) (any, error) {
 	chance := c.rnd.IntN(100)
 	switch {
@@ -32,7 +32,8 @@ func (c *worker) send(words []string) (any, error) {
 	return c.sendTransaction(words)
 }
 
-// sendSplit sends GET, SET and DEL with a second key, which is usually in another slot and does not change the answer.
+// sendSplit sends GET, SET and DEL with a second key, which is usually in another slot and does not change the answer. It sends other
+// commands, and a SET with options, as they are.
 func (c *worker) sendSplit(words []string) (any, error) {
 	tag := "{" + testbed.BusyTag(c.rnd.IntN(testbed.BusyTags)) + "}"
 	switch {

@@ -12,10 +12,10 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file maintains a key of each type that is larger than an entry, and a client that adds to all of them in one transaction. In a
-// sharded run, their slot keeps moving.
+// This file implements the large keys: a string, a list, a set, a sorted set, a hash and a stream, each larger than an entry. A client adds
+// to all of them in one transaction. In a sharded run, their slot keeps moving.
 
-// firstElements is the number of elements with which a large key begins.
+// firstElements is the initial number of elements in a large key.
 const firstElements = 1200
 
 func largeKey(name string) string { return "large:" + name + "{" + testbed.BusyTag(1) + "}" }
@@ -65,7 +65,7 @@ func (c *worker) addToLargeKeys() queueLog {
 
 // checkLargeKeys returns an error if an element was lost or duplicated, or is in only some of the keys.
 func checkLargeKeys(c *testbed.Cluster, added queueLog) error {
-	var first []string
+	var expected []string
 	for _, words := range largeReads() {
 		answer, err := c.Ask(words...)
 		if err != nil {
@@ -73,16 +73,16 @@ func checkLargeKeys(c *testbed.Cluster, added queueLog) error {
 		}
 		value := joined(answer)
 		elements := slices.Sorted(slices.Values(regexp.MustCompile(`#[^;]*;`).FindAllString(value, -1)))
-		if first == nil {
-			first = elements
+		if expected == nil {
+			expected = elements
 		}
-		if padded := strings.Count(value, element("")); !slices.Equal(elements, first) || padded != firstElements {
+		if padded := strings.Count(value, element("")); !slices.Equal(elements, expected) || padded != firstElements {
 			return fmt.Errorf("%s differs from the other large keys: it has %d elements, %d of them long; want %d and %d",
-				words[1], len(elements), padded, len(first), firstElements)
+				words[1], len(elements), padded, len(expected), firstElements)
 		}
 	}
-	stored := make([]any, len(first))
-	for i, e := range first {
+	stored := make([]any, len(expected))
+	for i, e := range expected {
 		stored[i] = e
 	}
 	if err := checkElements([]queueLog{added}, stored, nil); err != nil {

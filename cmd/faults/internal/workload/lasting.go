@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Lasting stores keys with long TTLs before the faults. None of them may lose more time than has passed.
+// Lasting stores keys with long TTLs before the faults. No TTL may decrease by more than the time that has really passed.
 type Lasting struct {
 	// BeganBehind says that the clock of the node that created the cluster was behind.
 	BeganBehind bool
@@ -18,11 +18,12 @@ type Lasting struct {
 const (
 	// lastingTTL is longer than a run, and shorter than the offset of any wrong clock.
 	lastingTTL = 50 * time.Minute
-	// lastingSlack is how far the time of a log may run ahead in a whole run, because clocks are read over the network.
+	// lastingSlack is how far the log's clock may get ahead of real time during a run, because nodes read each other's clocks over the
+	// network.
 	lastingSlack = time.Second
 )
 
-// lastingKey returns the name of key n. In a sharded run, its slot has static keys.
+// lastingKey returns the name of key n. In a sharded run, it shares its slot with static keys (see testbed.StaticTags).
 func lastingKey(n int) string { return "lasting{" + testbed.StaticTag(n) + "}" }
 
 // Prepare implements Workload.
@@ -48,7 +49,7 @@ func (w *Lasting) Check(l *Load) error {
 		}
 		passed := time.Since(w.since)
 		minLeft := lastingTTL - passed - lastingSlack
-		if w.BeganBehind { // the time of the log may still be catching up
+		if w.BeganBehind { // the log's clock may run 10% fast until it has caught up with the correct clocks
 			minLeft -= passed / 10
 		}
 		if left < minLeft.Milliseconds() {

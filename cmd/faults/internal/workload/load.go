@@ -1,7 +1,7 @@
 // Package workload provides the clients of the fault tests, and checks what each kind of client has seen.
 //
-// A [Workload] is one kind of client. A [Load] runs any mix of workloads on one cluster. They all keep their keys in the same few slots, so
-// that features interact. Many of them record their commands in one history, which [Load.CheckHistory] checks as a whole.
+// A [Workload] is one kind of client. A [Load] runs any mix of workloads on one cluster. In a sharded run, they all write to the same few
+// slots, so that features interact. Many of them record their commands in one history, which [Load.CheckHistory] checks as a whole.
 package workload
 
 import (
@@ -35,7 +35,7 @@ type Options struct {
 	Seed uint64
 	// Workloads are prepared in this order, and checked in reverse order. A Feed has to be first, and Moves last.
 	Workloads []Workload
-	// Pace multiplies the pauses of the clients. 0 means 1, at which the clients keep a few CPUs busy.
+	// Pace multiplies the pauses of the clients. 0 means 1. At a pace of 1, the clients keep a few CPUs busy.
 	Pace int
 	// NoExpiry means that no key gets a short TTL. A deposed leader delays its linearizable reads while keys are due to expire, which would
 	// hide other bugs in reads.
@@ -59,7 +59,7 @@ type Load struct {
 	tap        tap
 	finals     map[string]string // final values of the keys that only grow
 
-	faulty, running context.Context // ended by Calm and by Stop, respectively
+	faulty, running context.Context // cancelled by Calm and by Stop, respectively
 	calm, stop      context.CancelFunc
 	goroutines      sync.WaitGroup
 }
@@ -108,7 +108,7 @@ func (l *Load) Prepare() (err error) {
 	return nil
 }
 
-// Has reports whether a workload takes part.
+// Has reports whether a workload takes part in the run.
 func (l *Load) Has(w Workload) bool { return slices.Contains(l.Workloads, w) }
 
 // Start starts all clients.
@@ -121,7 +121,7 @@ func (l *Load) Start() {
 	}
 }
 
-// newClient returns a client that must make progress once the faults are over. The tap records everything that it sends and receives.
+// newClient returns a client that must make progress once the faults are over. Its traffic is recorded in l.tap.
 func (l *Load) newClient(role string) *worker {
 	c := l.newHistoryClient(role)
 	c.nodes = l.tap.nodesFor(c.id, c.nodes)
@@ -180,7 +180,7 @@ func (l *Load) Acknowledged() (sum int) {
 	return sum
 }
 
-// Check reads all keys, and lets each workload check its own. The cluster must have recovered.
+// Check reads the final values for the history, and runs each workload's own checks. The cluster must have recovered.
 func (l *Load) Check() []error {
 	time.Sleep(maxTTL + maxTTL/5 + time.Second) // by then, every TTL has run out
 	violations := []error{l.readFinalValues()}
@@ -190,5 +190,6 @@ func (l *Load) Check() []error {
 	return violations
 }
 
-// CheckHistory returns the violations in the history, after Check. It does not need the cluster, and has a timeout in real time.
+// CheckHistory returns the violations in the history. It must be called after Check, and outside simulated time, because its timeout needs
+// the real clock. It does not need the cluster.
 func (l *Load) CheckHistory() []string { return l.History.Check(l.finals, l.ClocksSet) }

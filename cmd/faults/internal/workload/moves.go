@@ -14,9 +14,9 @@ import (
 // Moves shards the cluster, and keeps slots moving until Load.Calm. Keys that no client changes must be the same afterwards, and each slot
 // must have one owner.
 type Moves struct {
-	// Reshape means that the cluster begins with one group, and is sharded, drained and gathered amid the faults.
+	// Reshape means that the cluster begins with one group, and is sharded, drained and gathered (unsharded) during the faults.
 	Reshape bool
-	// LargeSlots means that some slots do not fit into one item.
+	// LargeSlots means that some slots are too large to be moved in a single log item.
 	LargeSlots bool
 
 	digests  map[int]string // digests of the slots with keys, at the start
@@ -31,7 +31,7 @@ func (m *Moves) Start(l *Load) {
 	l.spawn(m.operator.run)
 }
 
-// Moved returns how often a busy slot was seen in a new group. It must be called after the clients have stopped.
+// Moved returns how often a busy slot (see testbed.IsBusy) was seen in a new group. It must be called after the clients have stopped.
 func (m *Moves) Moved() int { return m.operator.moves }
 
 // String implements Workload.
@@ -58,8 +58,8 @@ for i, name in ipairs{'string', 'number', 'list', 'hash', 'set', 'integers', 'zs
 	if (i + n) % 2 == 0 then redis.call('EXPIRE', p..name, 30 * 86400 + i) end
 end`
 
-// Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 has them all. Then it shards
-// the cluster, unless that is to happen amid the faults.
+// Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 still owns all slots. Then
+// it shards the cluster, unless that is to happen amid the faults.
 func (m *Moves) Prepare(l *Load) error {
 	c := l.cluster
 	for n := range testbed.StaticTags {
@@ -88,8 +88,8 @@ func (m *Moves) Prepare(l *Load) error {
 	return c.Settle()
 }
 
-// Check implements Workload. It compares the groups with each other, with the map, and with the keys at the start. It waits until
-// the members of each group agree, because they are asked one after the other, and expired keys may still be deleted in between.
+// Check implements Workload. It compares the groups with each other, with the cluster map, and with the digests from the start. It waits
+// until the members of each group agree, because they are asked one after the other, and expired keys may still be deleted in between.
 func (m *Moves) Check(l *Load) error {
 	var groups []testbed.Group
 	var copies [][]testbed.GroupCopy
@@ -103,11 +103,11 @@ func (m *Moves) Check(l *Load) error {
 	if err != nil {
 		return err
 	}
-	var firsts []testbed.GroupCopy
+	var firstCopies []testbed.GroupCopy
 	for _, list := range copies {
-		firsts = append(firsts, list[0])
+		firstCopies = append(firstCopies, list[0])
 	}
-	return errors.Join(checkSlots(groups, firsts, m.digests)...)
+	return errors.Join(checkSlots(groups, firstCopies, m.digests)...)
 }
 
 // checkMembers returns an error unless all copies of a group own the same slots, and have the same keys.
@@ -120,9 +120,9 @@ func checkMembers(number int, copies []testbed.GroupCopy) error {
 	return nil
 }
 
-// checkSlots returns the first violations among the slots. copies holds one copy of each group, and before holds the digests from the
-// start.
-func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, before map[int]string) (violations []error) {
+// checkSlots checks the owner and the keys of each slot, and returns up to 20 violations. copies holds one copy of each group, and
+// atStart holds the digests from the start of the run.
+func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, atStart map[int]string) (violations []error) {
 	for slot := 0; slot < testbed.SlotCount && len(violations) < 20; slot++ {
 		var owners, mapped, stored []int
 		digest := ""
@@ -143,8 +143,8 @@ func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, before map[i
 			violations = append(violations, fmt.Errorf("slot %d is owned by the groups %v, and the map has it in %v", slot, owners, mapped))
 		case len(stored) > 0 && !slices.Equal(stored, owners):
 			violations = append(violations, fmt.Errorf("slot %d is owned by group %d, and has keys in the groups %v", slot, owners[0], stored))
-		case digest != before[slot] && !testbed.IsBusy(slot):
-			violations = append(violations, fmt.Errorf("slot %d had the digest %q, and has %q in group %d", slot, before[slot], digest, owners[0]))
+		case digest != atStart[slot] && !testbed.IsBusy(slot):
+			violations = append(violations, fmt.Errorf("slot %d had the digest %q, and has %q in group %d", slot, atStart[slot], digest, owners[0]))
 		}
 	}
 	return violations

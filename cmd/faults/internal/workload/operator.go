@@ -13,12 +13,12 @@ import (
 // does not matter.
 type operator struct {
 	*worker
-	reshape bool // it also shards, drains and gathers the cluster
+	reshape bool // see Moves.Reshape
 
 	// The following fields may be read after run has returned.
 	moves  int // how often it has seen a busy slot in a new group
 	epoch  int64
-	owners map[int]int // the group of each busy slot in the map with that epoch
+	owners map[int]int // the group that owns each busy slot, in the cluster map with that epoch
 }
 
 const operatorTimeout = 700 * time.Millisecond
@@ -56,7 +56,7 @@ func (o *operator) pause() {
 	o.sleep(time.Duration(20+o.rnd.IntN(200*min(o.load.Pace, 4))) * time.Millisecond)
 }
 
-// send sends a command, and records it.
+// send sends a command, and records it in the cluster's journal.
 func (o *operator) send(n *testbed.Node, words ...string) {
 	_, err := n.Ask(operatorTimeout, words...)
 	o.load.cluster.Journal.Note("%v at %s: %v", words, n.ID, err)
@@ -82,7 +82,7 @@ func (o *operator) countMoves(plan any, groups []testbed.Group) {
 	}
 }
 
-// drawSlots returns some busy slots, some with static keys, and sometimes a long range.
+// drawSlots returns a random set of slots: a few busy slots, up to seven slots with static keys, and sometimes a long range.
 func (o *operator) drawSlots() string {
 	var set testbed.SlotRanges
 	add := func(first, last int) { set = append(set, [2]int{first, last}) }
@@ -101,7 +101,7 @@ func (o *operator) drawSlots() string {
 	return set.String()
 }
 
-// drawShape returns a command that changes which groups there are. The previous such command may not have been carried out yet.
+// drawShape returns a random command that changes the set of groups. The previous such command may not have been carried out yet.
 func (o *operator) drawShape(plan any, groups []testbed.Group) []string {
 	draining := testbed.TextsField(plan, "draining")
 	nodes := groups[0].Members

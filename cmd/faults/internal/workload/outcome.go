@@ -21,8 +21,8 @@ func complete(e *history.Event, answer any, err error, returned time.Duration) {
 	}
 }
 
-// outcome returns whether a command was applied, as far as its error shows. An error reply that is not about the cluster's state is an
-// answer like any other: the model knows which ones are correct.
+// outcome returns whether a command was applied, as far as its error shows. An error reply that is not about the cluster's state counts as
+// acknowledged, like any other answer: the history check decides whether that error was correct.
 func outcome(err error) history.Outcome {
 	var refusal node.ErrorReply
 	if err != nil && !errors.As(err, &refusal) {

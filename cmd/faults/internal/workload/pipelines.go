@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// Pipelines sends commands, transactions and scripts while earlier replies are outstanding. Some clients share a connection. The history
-// checks them.
+// Pipelines sends commands, transactions and scripts while earlier replies are outstanding. Some clients share a connection. The replies
+// are checked as part of the history.
 type Pipelines struct {
 	load *Load
 }
@@ -20,7 +20,8 @@ type Pipelines struct {
 // Prepare implements Workload.
 func (*Pipelines) Prepare(*Load) error { return nil }
 
-// Start implements Workload. It starts two single clients with long pipelines, and two sets of eight that share a connection.
+// Start implements Workload. It starts two clients that send long pipelines on their own connections, and two sets of eight clients. Each
+// set shares a connection.
 func (w *Pipelines) Start(l *Load) {
 	w.load = l
 	for _, shape := range []struct{ clients, depth int }{{1, 16}, {1, 16}, {8, 2}, {8, 2}} {
@@ -47,31 +48,32 @@ type pipeliner struct {
 	depth   int // the maximum number of requests that a client sends together
 }
 
-// run uses one connection after the other, each to a random node, until ctx is done. After that, it does not wait for outstanding replies.
+// run repeatedly connects to a random node and sends some bursts, until ctx is done. It then returns without waiting for outstanding
+// replies.
 func (p *pipeliner) run(ctx context.Context) {
-	first := p.clients[0]
+	firstClient := p.clients[0]
 	for ctx.Err() == nil {
-		conn := first.connect(first.anyNode())
+		conn := firstClient.connect(firstClient.anyNode())
 		if conn == nil {
-			first.rest(10 * time.Millisecond)
+			firstClient.rest(10 * time.Millisecond)
 			continue
 		}
-		shared := &sharedConn{conn: conn, h: first.load.History, timeout: 2 * first.nextTimeout()}
-		if first.rnd.IntN(4) == 0 {
+		shared := &sharedConn{conn: conn, h: firstClient.load.History, timeout: 2 * firstClient.nextTimeout()}
+		if firstClient.rnd.IntN(4) == 0 {
 			shared.timeout = 12 * time.Second // longer than request-timeout, so that the node's refusals arrive
 		}
 		stop := context.AfterFunc(ctx, conn.Close)
-		for left := 5 + first.rnd.IntN(30/min(first.load.Pace, 6)); left > 0 && !shared.broken.Load(); left-- {
-			p.burst(shared, first.rnd.IntN(4))
-			first.rest(80 * time.Millisecond)
+		for left := 5 + firstClient.rnd.IntN(30/min(firstClient.load.Pace, 6)); left > 0 && !shared.broken.Load(); left-- {
+			p.burst(shared, firstClient.rnd.IntN(4))
+			firstClient.rest(80 * time.Millisecond)
 		}
 		stop()
 		conn.Close()
 	}
 }
 
-// burst lets each client send a pipeline within about the time of a commit, and waits for the replies. Bursts make the requests overlap at
-// a low average rate, which leaves the CPUs to the other clients.
+// burst lets each client send a pipeline, and waits for the replies. All pipelines are sent within 4 ms, about the time that a commit
+// takes. Bursts make the requests overlap even though their average rate is low, which leaves the CPUs to the other clients.
 func (p *pipeliner) burst(shared *sharedConn, lane int) {
 	var running sync.WaitGroup
 	for _, c := range p.clients {
@@ -96,7 +98,7 @@ type sharedConn struct {
 	broken  atomic.Bool   // replies can no longer be matched with requests
 
 	mu       sync.Mutex    // held while sending
-	sent     int           // requests
+	sent     int           // the number of requests sent so far
 	lastRead chan struct{} // closed when the last sender has its replies; nil at first
 }
 
@@ -146,7 +148,7 @@ func (s *sharedConn) record(client *worker, r request, template history.Event) {
 		s.h.Add(&e)
 		client.load.uncertain.note(&e)
 		client.count(e.Outcome)
-		if s.conn.redirects && e.Outcome == history.NotApplied { // pipelines do not follow MOVED
+		if s.conn.redirects && e.Outcome == history.NotApplied { // pipelines do not follow MOVED, so a rejection counts as progress
 			client.progressed.Store(true)
 		}
 	}

@@ -113,7 +113,7 @@ func (p *PubSub) Check(*Load) (err error) {
 	return err
 }
 
-// checkSubscription compares the messages of one subscription with the replies to their publishers.
+// checkSubscription compares the messages of one subscription with the outcomes and times of the PUBLISH commands.
 func (p *PubSub) checkSubscription(messages []string) error {
 	got := map[string]bool{}
 	var latestCall time.Duration

@@ -28,7 +28,8 @@ func (q *Queue) Start(l *Load) {
 // String implements Workload.
 func (q *Queue) String() string { return fmt.Sprintf("%d pushes", len(q.logs[0].pushed)) }
 
-// queueKeys returns the list to which elements are pushed, and the one to which BLMOVE moves them. Their slot keeps moving.
+// queueKeys returns the list to which elements are pushed, and the list to which BLMOVE moves them. In a sharded run, their slot keeps
+// moving between groups.
 func queueKeys() (waiting, taken string) {
 	return "queue{" + testbed.BusyTag(0) + "}", "taken{" + testbed.BusyTag(0) + "}"
 }

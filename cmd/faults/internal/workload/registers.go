@@ -8,7 +8,7 @@ import (
 )
 
 // Registers reads and writes strings and hashes, many of which expire, and values that only grow. Its clients send one command at a time.
-// The history checks them.
+// The replies are checked as part of the history.
 type Registers struct {
 	writers []*worker
 }
@@ -49,8 +49,8 @@ func (r *Registers) Answered() (sum int) {
 // String implements Workload.
 func (r *Registers) String() string { return fmt.Sprintf("%d commands on registers", r.Answered()) }
 
-// readLate sends commands to one node at intervals, and waits a long time for the answers. If the node is suspended, it finds the command
-// when it resumes, and the command is newer than everything the node knows.
+// readLate sends reads to one node at intervals, and waits a long time for the answers. A node that is suspended finds such a read when it
+// resumes. The read was sent after everything that the node knows about, so the node must not answer it from its outdated state.
 func (c *worker) readLate(n *testbed.Node) {
 	for ; c.runs(); c.seq++ {
 		pause := 40 * time.Millisecond // usually short, to send a command while two nodes believe that they lead

@@ -25,9 +25,9 @@ for i, line in ipairs(ARGV) do
 end
 return replies`
 
-// drawRequest returns a random request for a connection with a consistency level. Most requests use the grow-only values (logs, lists,
-// counters) of the given lane or the next lane, so that a connection's requests interact. Only a few use the keys that Porcupine checks: a
-// broken connection leaves many outcomes unknown, and each unknown outcome can double Porcupine's search space.
+// drawRequest returns a random request for a connection with the given consistency level. Most requests use the grow-only values (logs,
+// lists, counters) of the given lane or the next lane (see worker.key), so that a connection's requests interact. Only a few use the keys
+// that Porcupine checks: a broken connection leaves many outcomes unknown, and each unknown outcome can double Porcupine's search space.
 func (c *worker) drawRequest(lane int, level string) request {
 	c.seq++
 	first := c.grow((lane + c.rnd.IntN(2)) % 4)
@@ -50,7 +50,8 @@ func (c *worker) drawRequest(lane int, level string) request {
 	writes := func(words []string) bool {
 		return !slices.Contains([]string{"GET", "HGET", "HGETALL", "HLEN", "LRANGE", "PTTL"}, words[0])
 	}
-	// EVAL runs on the leader, so a later read at a weaker level could return older data. Use EVAL_RO for a script that only reads.
+	// EVAL runs on the leader, so a later read at a weaker level could return older data than the script saw. Use EVAL_RO for a script that
+	// only reads.
 	if r.wrapper == "EVAL" && !strings.HasPrefix(level, "linearizable") && !slices.ContainsFunc(r.commands, writes) {
 		r.wrapper = "EVAL_RO"
 	}

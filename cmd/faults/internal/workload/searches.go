@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// Searches writes indexed hashes and JSON documents, searches for them, and drops and creates an index. The history checks the results.
+// Searches writes indexed hashes and JSON documents, searches for them, and drops and creates an index. The results are checked as part of
+// the history.
 type Searches struct {
 	load   *Load
 	builds int // acknowledged creations of the second index
@@ -19,7 +20,7 @@ type Searches struct {
 // searchers is the number of clients that write documents and search for them.
 const searchers = 3
 
-// errIndexExists is the reply to an FT.CREATE that was applied before.
+// errIndexExists is the reply to a retried FT.CREATE whose earlier attempt was applied.
 const errIndexExists = node.ErrorReply("Index already exists")
 
 // fillerPrefix is the key prefix of hashes that only the second index covers. No search matches them, but they make an index build take
@@ -43,7 +44,7 @@ func (s *Searches) Start(l *Load) {
 	l.spawn(func() { s.builds = c.rebuildIndex() })
 }
 
-// Check implements Workload. Each node answers each search once more.
+// Check implements Workload. It sends every search of the two permanent indexes once more, to each node that does not redirect.
 func (*Searches) Check(l *Load) error {
 	_, err := l.readEverywhere(append(searchesOf(hashIndex), searchesOf(jsonIndex)...))
 	return err
@@ -106,7 +107,8 @@ func (c *worker) rebuildIndex() (builds int) {
 }
 
 // lacksIndex reports whether a search was correctly told that its index does not exist. The second index may be missing at any time. At a
-// weak consistency level any index may be missing, because a node that catches up can answer from the state before its creation.
+// weak consistency level any index may be missing, because a node that is catching up can answer from a state in which the index has not
+// been created yet.
 func lacksIndex(e *history.Event) bool {
 	if !strings.HasPrefix(e.Answer, "No such index") {
 		return false

@@ -13,7 +13,8 @@ type Settings struct {
 	err    error
 }
 
-// settingChanges returns the commands of Settings. $n is a small number, and words with | are a choice.
+// settingChanges returns the commands of Settings. $n stands for a small number, and $library for the constant library. A word with | lists
+// alternatives, one of which is picked at random.
 func settingChanges() []string {
 	return []string{
 		"CONFIG SET hash-max-listpack-entries 0|2|128", "CONFIG SET list-max-listpack-size 1|4|-2",
@@ -28,7 +29,7 @@ func settingChanges() []string {
 
 const library = "#!lua name=library$n\nredis.register_function('function$n', function() return $n end)"
 
-// Prepare implements Workload. Older levels lack some of the commands.
+// Prepare implements Workload. Older feature levels lack some of the commands.
 func (*Settings) Prepare(l *Load) error { return l.needsLevel(searchLevel) }
 
 // Start implements Workload.

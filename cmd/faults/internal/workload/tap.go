@@ -23,7 +23,7 @@ type tap struct {
 	lines []testbed.Line // with the raw bytes
 }
 
-// nodesFor returns copies of nodes whose connections the tap records under the given client's number.
+// nodesFor returns copies of nodes for one client. The tap records all connections made through the copies, under the client's number.
 func (t *tap) nodesFor(client int, nodes []*testbed.Node) (copies []*testbed.Node) {
 	ids := map[string]string{}
 	for _, n := range nodes {
@@ -63,7 +63,7 @@ type tappedConn struct {
 	net.Conn
 	tap          *tap
 	client, node string
-	inLongReply  bool // the last read has filled its buffer
+	inLongReply  bool // the last read filled its buffer, so the next one probably continues the same reply
 }
 
 func (c *tappedConn) Write(p []byte) (int, error) {

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Tokens retries its writes until they get a reply. With RAFT ONCE, each write must be applied exactly once. Some clients have no tokens,
-// to show that the faults really do cause retries.
+// Tokens retries its writes until they get a reply. With RAFT ONCE, each write must be applied exactly once. A control group of clients
+// uses no tokens, to show that the faults really do cause retries.
 type Tokens struct {
 	withTokens, control []*retry.Client
 	counts, controls    retry.Counts // set by Check
@@ -41,7 +41,7 @@ func (t *Tokens) Start(l *Load) {
 			t.control = append(t.control, c)
 		}
 		l.spawn(func() {
-			defer w.ended.Store(true) // Check reports why
+			defer w.ended.Store(true) // if Run returns early, Check reports the reason
 			c.Run(l.running)
 		})
 	}
@@ -63,7 +63,7 @@ func (t *Tokens) Check(l *Load) error {
 	return errors.Join(errTokens, errControl)
 }
 
-// Writes returns the number of tokens, after Check.
+// Writes returns the number of writes with a token. It must be called after Check.
 func (t *Tokens) Writes() int { return t.counts.Writes }
 
 // String implements Workload.
@@ -72,8 +72,9 @@ func (t *Tokens) String() string {
 		t.counts.Writes, t.counts.Repetitions, t.controls.Writes, t.controls.Doubled)
 }
 
-// ExpiringTokens reuses tokens at about the time they expire. Either outcome is correct, but all copies of a group must agree, or their
-// counters will differ permanently. It cannot be mixed with Tokens.
+// ExpiringTokens reuses tokens at about the time they expire. Such a write may or may not be applied again. Both are correct, but all
+// copies of a group must agree, or their counters will differ permanently. It cannot run together with Tokens, because the two need
+// different values of once-keep-seconds.
 type ExpiringTokens struct {
 	errs [testbed.BusyTags]error // the error of each client
 }
@@ -89,7 +90,7 @@ func (*ExpiringTokens) Prepare(l *Load) error {
 
 // Start implements Workload.
 func (t *ExpiringTokens) Start(l *Load) {
-	for tag := range testbed.BusyTags { // a client for each slot, because one of them may wait for a move
+	for tag := range testbed.BusyTags { // one client per slot, because a slot move may hold up a client
 		c := l.newClient("expiring tokens")
 		l.spawn(func() {
 			for c.runs() {

@@ -31,7 +31,7 @@ func (u *uncertainWrites) note(e *history.Event) {
 	u.counts[e.Words[1]]++
 }
 
-// tooMany reports whether a key that Porcupine checks must get no more writes.
+// tooMany reports whether a key has had maxUncertain writes of unknown outcome. If Porcupine checks the key, it must get no more writes.
 func (u *uncertainWrites) tooMany(key string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -8,18 +8,18 @@ import (
 )
 
 // This file implements the client whose writes the change feed cannot simply pass on: they read other keys, draw random numbers, or use the
-// clock. It moves on to new keys every few seconds, so that no later write repairs a wrong value.
+// clock. The client moves on to new keys every few seconds, so that no later write repairs a wrong value.
 
 // newerPrefix is the prefix of the keys whose values Redis 7.0 cannot hold.
 const newerPrefix = "newer:"
 
-// variedScript moves a random member of a set to a list, and logs the time.
+// variedScript moves a random member of a set to a list, and appends the microseconds of the current time to a string.
 const variedScript = `redis.call('SADD', KEYS[1], ARGV[1])
 redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]), math.random(1000))
 return redis.call('APPEND', KEYS[3], redis.call('TIME')[2])`
 
 // variedWrites returns patterns of writes. Commands that are separated by semicolons form a transaction. A word with @ is a key, and one
-// with % is a key with newerPrefix. $id is a unique text, $n a small number, and $ttl a short TTL.
+// with % is a key with newerPrefix. $id is a unique string, $n a small number, $ttl a short TTL, and $script is variedScript.
 func variedWrites() []string {
 	return []string{
 		"APPEND @s $id", "SETRANGE @s $n $id", "INCRBYFLOAT @float 0.1", "BITFIELD @bits INCRBY u8 $n 3", "BITOP XOR @xor @xor @s",
@@ -36,7 +36,7 @@ func variedWrites() []string {
 	}
 }
 
-// newerWrites returns more patterns, for database 0.
+// newerWrites returns the patterns for keys with newerPrefix. They are used only in database 0.
 func newerWrites() []string {
 	return []string{
 		`JSON.SET %json $ {"n":0,"a":[]} NX; JSON.NUMINCRBY %json $.n 1; JSON.ARRAPPEND %json $.a $n`, "BF.ADD %bloom $id",
@@ -46,7 +46,7 @@ func newerWrites() []string {
 }
 
 // writeVaried sends varied writes until the load stops, some of them to databases 1 and 2. If flushes is set, it also flushes and swaps
-// these two. It returns early if a write gets an error that the faults cannot explain.
+// these two databases. It returns early if a write gets an error that the faults cannot explain.
 func (c *worker) writeVaried(flushes bool) error {
 	for ; c.runs(); c.seq++ {
 		db := 0

@@ -23,12 +23,12 @@ type worker struct {
 
 	late            bool // see readLate
 	conn, spareConn *levelConn
-	left            int // commands until it switches to the spare connection
+	left            int // commands left until the client switches to the spare connection
 	seq             int
 
 	acknowledged atomic.Int64 // successful requests
 	progressed   atomic.Bool  // see Load.AwaitProgress
-	ended        atomic.Bool  // it stopped before the others, and is not expected to make progress
+	ended        atomic.Bool  // the client has stopped early, or is otherwise not expected to make progress
 }
 
 // levelConn is a connection with a random consistency level for its reads.
@@ -57,7 +57,7 @@ func (c *worker) sleep(d time.Duration) {
 	}
 }
 
-// count records the outcome of a request.
+// count counts a request as successful if it was acknowledged.
 func (c *worker) count(result history.Outcome) {
 	if result == history.Acknowledged {
 		c.succeeded()
@@ -73,8 +73,9 @@ func (c *worker) anyNode() *testbed.Node { return c.nodes[c.rnd.IntN(len(c.nodes
 
 // run sends the commands that draw returns, one after the other, until the load stops. It rests for up to pause between them.
 //
-// The client has a spare connection to another node, and switches to it when something fails, or after a while. That node may be suspended.
-// When the node resumes, it finds a command that is newer than everything it knows.
+// The client keeps a spare connection to a random node, and switches to it after a failure, or after a while. Because the connection is
+// already open, the client can send a command to a node that has since been suspended. When that node resumes, it must not answer the
+// command from its outdated state.
 func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 	for ; c.runs(); c.seq++ {
 		c.left--
@@ -86,7 +87,7 @@ func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 			continue
 		}
 		took := c.do(draw(c))
-		if took < 50*time.Millisecond { // otherwise it has waited long enough
+		if took < 50*time.Millisecond { // a slow command has already served as a pause
 			c.rest(pause)
 		}
 	}
@@ -94,8 +95,8 @@ func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 	c.close(&c.spareConn)
 }
 
-// switchConn switches to the spare connection, and makes sure that there is a new spare one, sometimes with another
-// consistency level.
+// switchConn switches to the spare connection, and keeps the current connection as the spare. Sometimes it opens a new spare instead, which
+// may have another node and consistency level. It also reopens a connection that was closed.
 func (c *worker) switchConn() {
 	c.conn, c.spareConn = c.spareConn, c.conn
 	c.left = 20 + c.rnd.IntN(100)
@@ -164,7 +165,7 @@ func (c *worker) do(words []string) time.Duration {
 	case to != nil:
 		c.close(&c.conn)
 		c.conn = c.connect(to)
-	case e.Outcome == history.NotApplied: // an election is in progress
+	case e.Outcome == history.NotApplied: // usually because an election is in progress
 		c.rest(20 * time.Millisecond)
 		if c.rnd.IntN(4) == 0 {
 			c.left = 0
@@ -197,7 +198,7 @@ func (c *worker) askAny(commands ...[]string) (answer any, err error) {
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(longTimeout))
-	if len(commands) > 1 { // the other commands must not run if this one is rejected
+	if len(commands) > 1 { // send the first command alone: if it is rejected, the others must not run
 		if _, err := conn.Do(commands[0]...); err != nil {
 			return nil, errNotSent
 		}
