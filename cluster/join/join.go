@@ -42,12 +42,12 @@ type Client struct {
 	// Started is when this node was started. It may have voted before then.
 	Started time.Time
 	Log     *slog.Logger
-	// OnStep, which must be set, is called after each step of a recovery. An error ends it there, like a crash.
+	// OnStep, which must be set, is called after each step of a recovery. An error stops the recovery at that step, as a crash would.
 	OnStep func(name string) error
 	// OnWait, if not nil, is told why Join or Recover waits; see cluster.Options.OnWait.
 	OnWait func(what string, cause error)
 
-	recovering recoveringNodes // other nodes
+	recovering recoveringNodes // the other nodes that are known to be in recovery
 	confirmed  uint64          // see Confirmed
 	addedBy    string          // see AddedBy
 }
@@ -60,7 +60,7 @@ func (c *Client) AddedBy() string { return c.addedBy }
 // joined nor recovered since it started. It may be called once Join and Recover have returned.
 func (c *Client) Confirmed() uint64 { return c.confirmed }
 
-// ErrOtherCluster comes after "directory PATH" in an error from Check.
+// ErrOtherCluster is wrapped by the error from Check, whose message has it after "directory PATH".
 var ErrOtherCluster = errors.New("belongs to another cluster")
 
 const (
@@ -71,8 +71,8 @@ const (
 	checkTimeout = time.Second
 )
 
-// Join makes this node, whose directory is empty, a member without a vote. It tries again until it succeeds, ctx ends, or it is
-// refused for good.
+// Join makes this node, whose directory is empty, a member without a vote. It tries again until it succeeds, ctx ends, or the request is
+// permanently refused.
 func (c *Client) Join(ctx context.Context) error {
 	// The node's id is saved before others know it, so that the node has the same id after a crash.
 	err := c.Dir.Save(func(id *datadir.Identity) { id.Joining = true })
@@ -92,8 +92,8 @@ func (c *Client) Join(ctx context.Context) error {
 			if response.Added {
 				c.addedBy = response.Candidate
 			}
-			// The id may belong to a member that has lost everything, so the stores are made as in a recovery. Until node.json
-			// says that this node belongs to the cluster, a start after a crash begins here again.
+			// The id may belong to a member that has lost everything, so the stores are created as in a recovery. If the node crashes
+			// before node.json says that it belongs to the cluster, it joins again.
 			if err := c.resetStores(response); err != nil {
 				return err
 			}
@@ -123,12 +123,12 @@ func (c *Client) Join(ctx context.Context) error {
 // groupRetryMax is the longest pause between two requests to a data group. Its members are known to be running, or about to start.
 const groupRetryMax = 500 * time.Millisecond
 
-// longestPause returns the longest pause between two requests. forRoot is the value for group 0.
-func (c *Client) longestPause(forRoot time.Duration) time.Duration {
+// longestPause returns the longest pause between two requests: rootMax for group 0, and groupRetryMax for a data group.
+func (c *Client) longestPause(rootMax time.Duration) time.Duration {
 	if c.Group != 0 {
 		return groupRetryMax
 	}
-	return forRoot
+	return rootMax
 }
 
 // Check returns an error if this node's directory and the node that Find returns belong to different clusters. If that node cannot be

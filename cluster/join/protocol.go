@@ -18,7 +18,7 @@ const ProtocolVersion = 1
 // Architecture must be the same on all nodes of a cluster. Otherwise the results of floating-point calculations could differ.
 const Architecture = runtime.GOARCH
 
-// maxRedirects is how many times a request follows a redirect to the leader.
+// maxRedirects is the number of redirects at which Send gives up, so Send asks at most this many nodes.
 const maxRedirects = 3
 
 // The kinds of requests that a node makes about its own membership. The strings are part of the protocol.
@@ -32,10 +32,10 @@ const (
 	KindWithdraw = "withdraw" // undo a join, because the node cannot finish its start
 )
 
-// UnknownKind begins the refusal of a node that does not know the kind of a request. It is part of the protocol.
+// UnknownKind is the start of the message with which a node refuses a request of a kind that it does not know. It is part of the protocol.
 const UnknownKind = "unknown question"
 
-// Request is a request of a node about its own membership, as JSON.
+// Request is a node's request about its own membership. It is sent as JSON.
 type Request struct {
 	Kind string `json:"what"`
 	// ID, Addr and Client are the id of the node, its cluster address, and its address for clients.
@@ -58,34 +58,34 @@ type Request struct {
 	Settings []byte `json:"settings,omitempty"`
 }
 
-// Name returns what the log and errors call the node: its address for clients, or its id if it has none.
+// Name returns the node's name for log lines and errors: its address for clients, or its id if it has none.
 func (r *Request) Name() string { return cmp.Or(r.Client, r.ID) }
 
 // Response is the answer to a Request, as JSON.
 type Response struct {
 	ClusterID string `json:"cluster_id"`
-	// Leader is set if the node does not lead: the request has to be sent to that node.
+	// Leader is set if the answering node does not lead. The request must then be sent to the node that Leader names.
 	Leader *Leader `json:"leader,omitempty"`
 	// Refused is why the request was refused. Permanent says that retrying is pointless.
 	Refused   string `json:"refused,omitempty"`
 	Permanent bool   `json:"final,omitempty"`
-	// Voter says that the node has a vote now.
+	// Voter says that the requesting node is a voter after this request.
 	Voter bool `json:"voter,omitempty"`
-	// Added says that the node was not a member before it asked to join, so that KindWithdraw can undo that.
+	// Added says that the node was not a member before it asked to join, so KindWithdraw can undo the join.
 	Added bool `json:"added,omitempty"`
-	// Term and Index identify an entry that a majority without the asking node has acknowledged. Candidate is the address
-	// under which the leader stood for election in Term. They are set for join, recover and announce. A leader of an
+	// Term and Index identify an entry that was acknowledged by a majority that excludes the requesting node. Candidate is the address
+	// under which the leader stood for election in Term. They are set for KindJoin, KindRecover and KindAnnounce. A leader of an
 	// earlier version leaves them out.
 	Term      uint64 `json:"term,omitempty"`
 	Index     uint64 `json:"index,omitempty"`
 	Candidate string `json:"candidate,omitempty"`
 	// Members are the members, with the addresses at which the answering node has found them. LastTerm and LastIndex identify the
-	// last entry in its log. They are set for check.
+	// last entry in its log. They are set for KindCheck.
 	Members  []datadir.Member `json:"members,omitempty"`
 	LastTerm uint64           `json:"last_term,omitempty"`
 	// LastIndex is nil in the answer of an older version, and 0 for an empty log.
 	LastIndex *uint64 `json:"last_index,omitempty"`
-	// Removed says that the node is not a member, and that the entry which has removed it is committed. It answers KindRemoved.
+	// Removed says that the node is not a member, and that the entry that removed it is committed. It answers KindRemoved.
 	Removed bool `json:"removed,omitempty"`
 	// Recovering is the id of the answering node if it cannot help, because it has lost data itself.
 	Recovering string `json:"recovering,omitempty"`
@@ -115,8 +115,8 @@ type permanentError struct{ text string }
 // Error returns the text.
 func (e *permanentError) Error() string { return e.text }
 
-// Permanent returns the part of err that does not go away by itself, or nil. A wrong secret is not permanent: the other node may be
-// restarted with the right one.
+// Permanent returns the error in err's chain that retrying cannot fix, or nil if there is none. A wrong secret is not permanent: the other
+// node may be restarted with the right one.
 func Permanent(err error) error {
 	var permanent *permanentError
 	switch {

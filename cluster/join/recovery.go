@@ -34,7 +34,7 @@ const (
 // that they cannot elect one.
 const recoveryLeaderTimeouts = 10
 
-// Recover returns when this node may start Raft. It returns at once if there is no sign that the directory has lost data.
+// Recover blocks until this node may start Raft. It returns at once if there is no sign that the directory has lost data.
 func (c *Client) Recover(ctx context.Context) error {
 	loss, err := c.DetectLoss()
 	if err != nil || loss == nil {
@@ -75,8 +75,9 @@ func (c *Client) Recover(ctx context.Context) error {
 	return c.OnStep("done")
 }
 
-// waitOutElection waits until every election in which this node may have voted before its restart must be over, because it has forgotten
-// that vote. Otherwise, if a second node has forgotten its vote too, a candidate that lacks writes could win with those two votes.
+// waitOutElection waits until every election in which this node may have voted before its restart must be over, because the node has
+// forgotten how it voted. Otherwise, if a second node has forgotten its vote too, a candidate that lacks writes could win with those two
+// votes.
 func (c *Client) waitOutElection(ctx context.Context) error {
 	select {
 	case <-time.After(time.Until(c.Started.Add(2 * c.ElectionTimeout))): // the longest election in Raft
@@ -86,8 +87,8 @@ func (c *Client) waitOutElection(ctx context.Context) error {
 	}
 }
 
-// DetectLoss returns what this node has lost, according to node.json or to its files, or nil. The loss is recorded in node.json
-// when DetectLoss returns.
+// DetectLoss returns what this node has lost, according to node.json or to its files. It returns nil if nothing was lost. A loss has been
+// recorded in node.json by the time DetectLoss returns.
 func (c *Client) DetectLoss() (*datadir.Loss, error) {
 	id := c.Dir.Identity()
 	if id.Loss != nil || id.Bootstrapping { // the first log of a new cluster may be unfinished, and has nothing to lose
@@ -108,7 +109,7 @@ func (c *Client) DetectLoss() (*datadir.Loss, error) {
 	return loss, c.OnStep("noticed")
 }
 
-// awaitConfirmation asks the leader until it has confirmed that a majority of the other voters has everything. It returns an
+// awaitConfirmation keeps asking the leader until the leader confirms that a majority of the other voters has everything. It returns an
 // error if that is impossible.
 func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Response, error) {
 	members := c.knownMembers(loss)
@@ -180,8 +181,8 @@ func (c *Client) requestRecovery(ctx context.Context, members []datadir.Member) 
 	return nil, errors.Join(failures...)
 }
 
-// cannotRecover reports whether too many voters have lost something, as far as this node knows: the others are not a majority, and
-// cannot confirm anything.
+// cannotRecover reports whether too many voters have lost data, as far as this node knows. In that case the intact voters are not a
+// majority, and cannot confirm a recovery.
 func (c *Client) cannotRecover(members []datadir.Member) bool {
 	voters, intact := 0, 0
 	for _, m := range members {
@@ -199,15 +200,15 @@ func (c *Client) cannotRecover(members []datadir.Member) bool {
 	return intact < voters/2+1
 }
 
-// cannotRecoverError returns the error of a node that the others cannot help. It says what an operator can do. alone says that
-// this node knows no other member.
-func (c *Client) cannotRecoverError(loss *datadir.Loss, alone bool) error {
+// cannotRecoverError returns the error for a node that the others cannot help. The message says what an operator can do. noMembersKnown is
+// true if this node knows no other member.
+func (c *Client) cannotRecoverError(loss *datadir.Loss, noMembersKnown bool) error {
 	if c.Group != 0 {
 		return fmt.Errorf("this node has lost data of group %d that it had acknowledged (%s), and too few other voters of the group "+
 			"are left to know what it was; what was left is in %s", c.Group, loss.What, c.Dir.KeptPath(loss))
 	}
 	advice := ""
-	if alone {
+	if noMembersKnown {
 		advice = " If there are other nodes, give the address of one with --join."
 	}
 	return fmt.Errorf("this node has lost data that it had acknowledged (%s), and too few other voters are left to know "+
@@ -232,16 +233,17 @@ func (c *Client) logKeptFiles() {
 	}
 }
 
-// resetStores gives this node new stores: an empty log, the leader's term, and a vote for the leader in that term. Raft must not
-// run yet.
+// resetStores gives this node new stores: an empty log, the leader's term, and a vote for the leader in that term. Raft must not be running
+// yet.
 func (c *Client) resetStores(leader *Response) error {
 	c.confirmed = leader.Index
 	return c.Dir.ReplaceStores(c.Log, func(fresh string) error {
-		return storage.Create(fresh, c.Storage, leader.Term, leader.Candidate) // the term is 0 from a leader of the previous version
+		return storage.Create(fresh, c.Storage, leader.Term, leader.Candidate) // a leader of an earlier version sends term 0
 	})
 }
 
-// recoveringNodes is the set of nodes that have told this one, while it was in recovery, that they are in recovery as well.
+// recoveringNodes is the set of other nodes that cannot confirm a recovery: they have answered that they are in recovery, or have asked to
+// join or recover while this node was in recovery.
 type recoveringNodes struct {
 	mu  sync.Mutex
 	ids map[string]bool

@@ -12,44 +12,45 @@ const (
 	joinPatience = 30 * time.Second
 	// warnEvery is the time between two warnings about the same wait.
 	warnEvery = time.Minute
-	// maxReasons is how many different reasons of one wait get a line of their own.
+	// maxReasons is how many distinct reasons for failure get a log line of their own during one wait.
 	maxReasons = 16
 )
 
-// waitLog decides which failures of a repeated request are logged: the first one with each reason, and one after each warnEvery.
+// waitLog decides which failures of a repeated request are logged: the first failure with each reason, and one more failure every
+// warnEvery.
 type waitLog struct {
 	reasons     map[string]bool
 	nextWarning time.Time
 }
 
-// newWaitLog returns a waitLog for a wait that begins now. The first warning is due after patience.
-func newWaitLog(now time.Time, patience time.Duration) *waitLog {
-	return &waitLog{reasons: map[string]bool{}, nextWarning: now.Add(patience)}
+// newWaitLog returns a waitLog for a wait that begins now. The first warning is due after warnAfter.
+func newWaitLog(now time.Time, warnAfter time.Duration) *waitLog {
+	return &waitLog{reasons: map[string]bool{}, nextWarning: now.Add(warnAfter)}
 }
 
-// note records a failure. due says that it has to be logged, and warning says that it is time for a warning.
-func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
-	reason := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "") // ports and durations change
+// note records a failure. shouldLog reports whether to log it, and shouldWarn whether to log it as a warning.
+func (w *waitLog) note(now time.Time, err error) (shouldLog, shouldWarn bool) {
+	reason := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "") // drop the digits, because ports and durations vary
 	if !w.reasons[reason] && len(w.reasons) < maxReasons {
-		w.reasons[reason], due = true, true
+		w.reasons[reason], shouldLog = true, true
 	}
-	warning = !now.Before(w.nextWarning)
-	if warning {
+	shouldWarn = !now.Before(w.nextWarning)
+	if shouldWarn {
 		w.nextWarning = now.Add(warnEvery)
 	}
-	return due || warning, warning
+	return shouldLog || shouldWarn, shouldWarn
 }
 
-// logJoinFailure logs that an attempt to join has failed, if that is due.
+// logJoinFailure logs that an attempt to join has failed, unless w suppresses the line.
 func (c *Client) logJoinFailure(ctx context.Context, w *waitLog, err error) {
-	due, warning := w.note(time.Now(), err)
+	shouldLog, shouldWarn := w.note(time.Now(), err)
 	switch {
-	case !due || ctx.Err() != nil:
-	case c.Group != 0 && warning:
+	case !shouldLog || ctx.Err() != nil:
+	case c.Group != 0 && shouldWarn:
 		c.Log.Warn("this node could not join a data group yet, trying again: check that a majority of the group's voters runs", "error", err)
 	case c.Group != 0:
 		c.Log.Debug("this node waits for the data group that it is to join", "reason", err)
-	case warning:
+	case shouldWarn:
 		c.Log.Warn("this node could not join the cluster yet, trying again: check that the node given with --join "+
 			"is running, can be reached from here, and knows a leader. If a majority of the voters is lost for good, "+
 			"stop this node and see docs/recovery.md", "error", err)

@@ -8,9 +8,9 @@ import (
 )
 
 // BootTime returns the time since the machine was started. If CountsSleep is true, that includes time spent suspended.
-// Go's monotonic clock stands still while the machine sleeps, and a leader that wakes up would trust a lease that is over.
+// Go's monotonic clock is unsuitable: it stands still while the machine sleeps, so a leader that wakes up would trust an expired lease.
 //
-// The clock may stand still while a hypervisor pauses a virtual machine; docs/internals/consensus.md, rule 3, says what follows.
+// The clock may stand still while a hypervisor pauses a virtual machine; docs/internals/consensus.md, rule 3, describes the consequences.
 func BootTime() time.Duration {
 	var ts unix.Timespec
 	if err := readClock(&ts); err != nil {

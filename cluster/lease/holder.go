@@ -18,9 +18,9 @@ type Group interface {
 	// Leadership returns a comparable value that identifies this node's current leadership, and its term. The term is 0 if this node does not
 	// lead or has not applied an entry of its term yet.
 	Leadership() (id any, term uint64)
-	// Leads reports whether Raft is the leader in a term.
+	// Leads reports whether Raft considers this node the leader in the given term.
 	Leads(term uint64) bool
-	// Failed reports whether this node has met an error that it cannot recover from. It neither requests nor holds a lease then.
+	// Failed reports whether this node has hit an unrecoverable error. Such a node neither requests nor holds a lease.
 	Failed() bool
 	// Voters returns all voters. The slice belongs to the caller.
 	Voters() []Peer
@@ -36,7 +36,7 @@ type Peer struct {
 	ID, Addr string
 }
 
-// held is a lease. Until it expires, on the clock Holder.Now, no other node can have been elected.
+// held is a lease that this node holds. Until it expires, on the clock Holder.Now, no other node can have been elected.
 type held struct {
 	leadership any
 	term       uint64
@@ -48,9 +48,10 @@ type held struct {
 type Holder struct {
 	// IgnoreExpiry makes a lease valid forever. Only a build with a deliberate bug sets it.
 	IgnoreExpiry bool
-	// Now is the clock, which must count sleep. NewHolder sets it to BootTime. It must not be changed once the Holder is in use.
+	// Now is the clock, which must keep running while the machine sleeps. NewHolder sets it to BootTime. It must not be changed once the
+	// Holder is in use.
 	Now func() time.Duration
-	// Fatal gets a panic of a goroutine that the Holder has started. If it is nil, the panic is not recovered.
+	// Fatal receives any panic in a goroutine that the Holder has started. If it is nil, the panic is not recovered.
 	Fatal func(error)
 
 	group    Group
@@ -59,8 +60,8 @@ type Holder struct {
 	sequence atomic.Uint64 // the Sequence of the newest request or release
 	requests sync.WaitGroup
 
-	wake    chan struct{} // wakes Run; it has room for one
-	asleep  atomic.Bool   // Run waits for wake
+	wake    chan struct{} // wakes Run; buffered for one value
+	asleep  atomic.Bool   // Run is waiting on the channel wake
 	used    atomic.Bool   // a lease was needed since the last renewal
 	lastUse time.Duration // when needsRenewal last saw that a read had needed the lease; only Run accesses it
 
@@ -76,8 +77,7 @@ func NewHolder(group Group, id string, duration time.Duration) *Holder {
 	return &Holder{group: group, id: id, duration: duration, Now: BootTime, wake: make(chan struct{}, 1)}
 }
 
-// idleAfter is how long Run goes on renewing a lease that no read uses. The next read asks the voters, and makes Run request a new
-// one.
+// idleAfter is how long Run goes on renewing a lease that no read uses. The next read asks the voters, and makes Run request a new lease.
 const idleAfter = 5 * time.Second
 
 // Run requests and renews the lease whenever this node leads and answers reads, until ctx ends.
@@ -94,7 +94,7 @@ func (h *Holder) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		h.renew(ctx)
-		h.asleep.Store(true) // set before needsRenewal, so that either it or Wake notices a change
+		h.asleep.Store(true) // set first, so that either needsRenewal sees a concurrent use, or Wake sees that Run is asleep
 		if h.needsRenewal() {
 			h.asleep.Store(false)
 			timer.Reset(h.duration/4 - time.Since(began))
@@ -110,7 +110,7 @@ func (h *Holder) Wake() {
 	if h.asleep.Load() && h.asleep.CompareAndSwap(true, false) {
 		select {
 		case h.wake <- struct{}{}:
-		default: // Run has not seen the last one yet
+		default: // Run has not received the previous wake-up yet
 		}
 	}
 }
@@ -131,8 +131,8 @@ func (h *Holder) needsRenewal() bool {
 	return now-h.lastUse < idleAfter
 }
 
-// forever is when the lease of a sole voter expires. As long as there is no other voter, nobody else can be elected. Before that
-// changes, the lease is dropped.
+// forever is the expiry time of a sole voter's lease. As long as there is no other voter, nobody else can be elected. The lease is dropped
+// before another voter is added.
 const forever time.Duration = math.MaxInt64
 
 // renew requests a lease from all voters, and holds it if a majority grants it.
@@ -167,9 +167,9 @@ func (h *Holder) renew(ctx context.Context) {
 	}
 }
 
-// collectGrants sends a request to all voters at once, and reports whether at least need of them have granted it. It returns as soon as it
-// knows. The remaining requests continue, because they renew their voters' grants.
-func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Request, need int) bool {
+// collectGrants sends a request to all voters at once, and reports whether at least minGrants of them have granted it. It returns as soon
+// as it has enough grants, or all voters have answered. The remaining requests continue, because they renew their voters' grants.
+func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Request, minGrants int) bool {
 	grants := make(chan bool, len(voters))
 	body := request.encode(opRequest)
 	for _, v := range voters {
@@ -179,12 +179,12 @@ func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Requ
 			return h.group.Send(ctx, v, body)
 		})))
 	}
-	for pending := len(voters); pending > 0 && need > 0; pending-- {
+	for pending := len(voters); pending > 0 && minGrants > 0; pending-- {
 		if <-grants {
-			need--
+			minGrants--
 		}
 	}
-	return need <= 0
+	return minGrants <= 0
 }
 
 // requestGeneration returns the generation of a lease that is requested now. ok is false while there must be no lease.
@@ -194,20 +194,21 @@ func (h *Holder) requestGeneration() (generation uint64, ok bool) {
 	return h.generation.Load(), h.paused == 0
 }
 
-// set stores fresh as the current lease, unless there was a Pause since it was requested.
-func (h *Holder) set(fresh *held) {
+// set stores newLease as the current lease, unless there was a Pause since it was requested, or the current lease of the same leadership
+// lasts at least as long.
+func (h *Holder) set(newLease *held) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.paused > 0 || fresh.generation != h.generation.Load() {
+	if h.paused > 0 || newLease.generation != h.generation.Load() {
 		return
 	}
 	old := h.current.Load()
-	if old == nil || old.leadership != fresh.leadership || old.term != fresh.term || fresh.expires > old.expires {
-		h.current.Store(fresh)
+	if old == nil || old.leadership != newLease.leadership || old.term != newLease.term || newLease.expires > old.expires {
+		h.current.Store(newLease)
 	}
 }
 
-// Valid reports whether this node holds a lease in a leadership, as Group.Leadership identifies it. If so, no other node had
+// Valid reports whether this node holds a lease for the given leadership, which is an ID from Group.Leadership. If so, no other node had
 // been elected up to the call. A commit index that was read before the call covers everything that was acknowledged anywhere
 // before it was read.
 func (h *Holder) Valid(leadership any) bool {
@@ -227,8 +228,8 @@ func (h *Holder) isValid(l *held, leadership any) bool {
 	return h.Now() < l.expires || h.IgnoreExpiry
 }
 
-// Pause drops the lease. There is none until Resume has been called as often as Pause. Requests that are on their way do not
-// count.
+// Pause drops the lease. There is no lease until Resume has been called as many times as Pause. Grants for requests that are already in
+// flight are ignored.
 func (h *Holder) Pause() { h.changePaused(1) }
 
 // Resume ends a Pause.

@@ -15,7 +15,7 @@ type Gate struct {
 	reserved map[string]string // by member ID: the address that the leader is writing to the membership
 }
 
-// move is an address that applies only while the membership lists the member at from.
+// A move gives a member a new address (to). It applies only while the membership lists the member at its old address (from).
 type move struct{ from, to string }
 
 // Close keeps this node out of the group until Open is called.
@@ -27,35 +27,35 @@ func (g *Gate) Open() { g.closed.Store(false) }
 // IsOpen reports whether this node takes part in the group.
 func (g *Gate) IsOpen() bool { return !g.closed.Load() }
 
-// Address returns the current address of a member. listed is its address in the membership.
-func (g *Gate) Address(id, listed string) string {
+// Address returns the current address of a member. listedAddr is its address in the membership.
+func (g *Gate) Address(id, listedAddr string) string {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	if addr, ok := g.reserved[id]; ok {
 		return addr
 	}
-	if m, ok := g.accepted[id]; ok && m.from == listed {
+	if m, ok := g.accepted[id]; ok && m.from == listedAddr {
 		return m.to
 	}
-	return listed
+	return listedAddr
 }
 
-// Accept makes addr the address of a member, for as long as the member's address in the membership equals listed.
-func (g *Gate) Accept(id, listed, addr string) {
+// Accept makes addr the address of a member, for as long as the membership lists the member at listedAddr.
+func (g *Gate) Accept(id, listedAddr, addr string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.accepted == nil {
 		g.accepted = map[string]move{}
 	}
-	g.accepted[id] = move{from: listed, to: addr}
+	g.accepted[id] = move{from: listedAddr, to: addr}
 }
 
-// Committed tells the Gate that a committed membership lists a member at an address. If Accept has named that address, the Gate forgets the
+// Committed tells the Gate that a committed membership lists a member at listedAddr. If Accept has named that address, the Gate forgets the
 // move, which would otherwise apply again if the member returned to its earlier address.
-func (g *Gate) Committed(id, listed string) {
+func (g *Gate) Committed(id, listedAddr string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.accepted[id].to == listed {
+	if g.accepted[id].to == listedAddr {
 		delete(g.accepted, id)
 	}
 }

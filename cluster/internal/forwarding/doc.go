@@ -5,11 +5,11 @@
 // follower then has two ways to learn the outcome, and uses whichever comes first:
 //
 //   - The leader answers.
-//   - The follower's own log shows the entry. Or the log shows an entry of a later term, which proves that the request will never be
-//     applied.
+//   - The follower applies the entry from its own log. Or it applies an entry of a later term first, which proves that the request will
+//     never be applied.
 //
-// Until then, the [Forwarder] may safely send the request again. At feature levels that have no requests, a frame is sent only once, and a
-// lost answer leaves the outcome unknown.
+// Until then, the [Forwarder] may safely send the request again. At feature levels that do not support requests, a frame is sent only once,
+// and a lost answer leaves the outcome unknown.
 //
 // Each session has its own Forwarder, which reuses its buffers. A group has one [Route].
 package forwarding

@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// resendPause is how long a request waits to appear in this node's log before it is sent to the same leader again.
+	// resendPause is how long a forwarder waits after a failed attempt before it sends the request to the same leader again. Meanwhile the
+	// request may appear in this node's log.
 	resendPause = 200 * time.Millisecond
-	// lastAnswerWait limits awaitLastAnswer.
+	// lastAnswerWait is the longest time that awaitLastAnswer waits.
 	lastAnswerWait = 500 * time.Millisecond
 	// keptBodyBytes is the largest buffer that a forwarder keeps for its next request.
 	keptBodyBytes = 16 << 10
@@ -30,7 +31,7 @@ var (
 	ErrWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
 )
 
-// A Route is the way to the leader of one group. All forwarders of a node share it.
+// A Route holds what is needed to reach the leader of one group. All forwarders of a node share it.
 type Route struct {
 	Self      protocol.Self
 	Tasks     *tasks.Set
@@ -45,14 +46,15 @@ type Route struct {
 	SendOnce func(ctx context.Context, group int, id, addr string, frame []byte) ([]byte, error)
 }
 
-// Forwarder sends the frames of a Submission to the leader, one at a time. Start sends the first copy of a request if there is a
+// Forwarder sends the frames of a cluster.Submission to the leader, one at a time. Start sends the first copy of a request if there is a
 // connection. Everything else is left to Wait, which dials, and sends further copies until an answer or this node's log tells the outcome.
 //
-// The fields belong to the owner of the Submission. The link calls answered, which reads them, so they do not change while call is open.
+// The fields belong to the owner of the Submission. The link calls the method answered, which reads them, so they must not change while
+// f.call is in progress.
 type Forwarder struct {
 	ready    func()
 	onAnswer func([]byte, error) // the method answered, allocated once
-	results  chan sendResult     // receives the result of call; buffered for one value
+	results  chan sendResult     // receives the result of each attempt; buffered for one value
 
 	route    *Route
 	id, addr string // the leader's; empty if none is known
@@ -63,7 +65,7 @@ type Forwarder struct {
 	request    proposal.Request
 	body       []byte       // the body of protocol.CallRequest
 	copies     int          // how many copies of the request the link has accepted
-	call       link.Started // the last copy
+	call       link.Started // the call that carries the latest copy
 }
 
 // sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
@@ -73,7 +75,7 @@ type sendResult struct {
 	err    error
 }
 
-// New returns an idle forwarder. It calls ready whenever Wait has the outcome or has work to do.
+// New returns an idle forwarder. The forwarder calls ready whenever Wait can return the outcome or has work to do.
 func New(ready func()) *Forwarder {
 	f := &Forwarder{ready: ready, results: make(chan sendResult, 1)}
 	f.onAnswer = f.answered
@@ -123,7 +125,8 @@ func DecodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error)
 	return id, body[headSize:], nil
 }
 
-// send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group is stopping.
+// send sends a copy of the request, whose result arrives on f.results. It returns false if there is no connection, or the group is
+// stopping.
 func (f *Forwarder) send() (ok bool) {
 	if f.route.Tasks.Stopping() {
 		return false
@@ -137,8 +140,8 @@ func (f *Forwarder) send() (ok bool) {
 	return ok
 }
 
-// answered handles the result of a call. A failure to reach the leader of the term is final only for the first copy. After that, an
-// earlier copy may have been taken, or may still arrive.
+// answered handles the result of a call. A failure to reach the leader of the term is final only for the first copy. For a later copy it is
+// not, because the leader may have accepted an earlier copy, or may still receive one.
 func (f *Forwarder) answered(b []byte, err error) {
 	if err == nil {
 		b, err = protocol.LearnCommit(f.route.Transport, f.id, f.addr, b)
@@ -153,14 +156,14 @@ func (f *Forwarder) answered(b []byte, err error) {
 		r = sendResult{final: f.copies == 1, err: protocol.DecodeNotLeader(b)}
 	}
 	f.results <- r
-	// Ending the request here stops the Machine from taking the sinks, so Wait does not block. If the Machine already has them, the request
-	// calls ready later.
+	// Ending the request here keeps the Machine from using the request's reply sinks, so Wait will not block. If the Machine is already
+	// using them, TryEnd fails, and the request calls ready when the Machine is done.
 	if !r.final || f.request.TryEnd() {
 		f.ready()
 	}
 }
 
-// Wait returns the results of Node.Forward.
+// Wait waits for the outcome of the frame passed to Start. Its results are those of cluster.Node.Forward.
 func (f *Forwarder) Wait(ctx context.Context) (answer []byte, index uint64, err error) {
 	defer f.end(ctx)
 	switch {
@@ -169,7 +172,7 @@ func (f *Forwarder) Wait(ctx context.Context) (answer []byte, index uint64, err 
 	case f.addr == "":
 		return nil, 0, f.route.State.NotLeader()
 	}
-	ctx.Done() // Submission.Wait promises this call before it blocks, and Options.HandleForward may block without making it
+	ctx.Done() // Submission.Wait promises to call ctx.Done before it blocks, and Options.HandleForward may block without calling it
 	answer, err = f.route.SendOnce(ctx, f.route.Self.Group, f.id, f.addr, f.frame)
 	return answer, 0, err
 }
@@ -181,7 +184,7 @@ func (f *Forwarder) end(ctx context.Context) {
 		<-f.results
 	}
 	if f.identified && !f.request.TryEnd() {
-		ctx.Done() // see Submission.Wait
+		ctx.Done() // End may block, and Submission.Wait promises to call ctx.Done first
 		f.request.End()
 	}
 	f.route = nil
@@ -195,7 +198,7 @@ func (f *Forwarder) end(ctx context.Context) {
 // awaitOutcome waits until the leader's answer or this node's log tells the outcome of the request.
 func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint64, err error) {
 	var dialed <-chan bool
-	var again <-chan time.Time // after a failed attempt: when to retry
+	var retry <-chan time.Time // after a failed attempt: when to retry
 	if f.copies == 0 {
 		dialed = f.dial()
 	}
@@ -219,7 +222,7 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 			case connected := <-dialed:
 				f.sendAfterDial(ctx, connected)
 				continue
-			case <-again:
+			case <-retry:
 				dialed = f.dial()
 				continue
 			case <-changed:
@@ -233,7 +236,7 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		if r.final {
 			return r.answer, 0, r.err
 		}
-		again = time.After(resendPause)
+		retry = time.After(resendPause)
 	}
 }
 
@@ -247,8 +250,8 @@ func (f *Forwarder) giveUp(cause error) (answer []byte, index uint64, err error)
 	return nil, 0, &proposal.UnknownError{Cause: cause}
 }
 
-// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log no longer tells it
-// anything. A node that was behind often drops a group right after it has sent a request there.
+// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, and so can no longer learn the
+// outcome from its log. A node that was behind often drops a group right after it has sent a request there.
 func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
 	select {
 	case r := <-f.results:
@@ -261,8 +264,8 @@ func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index u
 	return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
 }
 
-// dial connects to the leader, and returns a channel that receives the result. Nothing is sent on it if the group is stopping. The dial is
-// a step of its own, because the request may be withdrawn meanwhile.
+// dial connects to the leader, and returns a channel that receives the result. Nothing is sent on the channel if the group is stopping.
+// Dialing is separate from sending, because the request may be withdrawn during the dial.
 func (f *Forwarder) dial() <-chan bool {
 	r, to := f.route, f.to
 	dialed := make(chan bool, 1)
@@ -270,7 +273,7 @@ func (f *Forwarder) dial() <-chan bool {
 	return dialed
 }
 
-// sendAfterDial sends a copy of the request, or sends the reason why it cannot to f.results.
+// sendAfterDial sends a copy of the request. If it cannot, it reports the reason on f.results.
 func (f *Forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	withdrawn := connected && isWithdrawn(ctx)
 	switch {

@@ -18,15 +18,15 @@ type Log struct {
 	Fatal  func(error)
 	Failed func() bool
 
-	readOnly atomic.Bool // GetLog has made up an entry
+	readOnly atomic.Bool // set once GetLog has returned a stand-in for an unreadable entry
 }
 
 // IsMonotonic implements raft.MonotonicLogStore.
 func (l *Log) IsMonotonic() bool { return true }
 
-// GetLog implements raft.LogStore. The log of a node that has failed may lack entries that the library believes to be there. Then GetLog
-// returns a command without bytes, which is neither applied nor sent (entry.IsUnreadable). The library may mistake that for a conflict with
-// the leader's log, and try to delete good entries. So the log is read-only from then on.
+// GetLog implements raft.LogStore. The log of a node that has failed may lack entries that hashicorp/raft expects to find. For such an
+// entry, GetLog returns a stand-in: a command with no data, which is neither applied nor sent (entry.IsUnreadable). Raft may mistake the
+// stand-in for a conflict with the leader's log, and try to delete good entries. So the log is read-only from then on.
 func (l *Log) GetLog(index uint64, e *raft.Log) error {
 	if err := l.read(index, e); err == nil || !l.Failed() {
 		return err

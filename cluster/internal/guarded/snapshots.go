@@ -50,7 +50,7 @@ func (s Sink) Write(b []byte) (n int, err error) {
 	return s.SnapshotSink.Write(b)
 }
 
-// Close implements raft.SnapshotSink. After a panic it cancels the snapshot, which the library does not do when Close fails.
+// Close implements raft.SnapshotSink. After a panic it cancels the snapshot, which hashicorp/raft does not do when Close fails.
 func (s Sink) Close() (err error) {
 	defer panics.Catch(func(cause error) {
 		s.fatal(cause)

@@ -11,19 +11,18 @@ import (
 
 // Stable is a raft.StableStore for one call of raft.NewRaft. All exported fields are required.
 type Stable struct {
-	// Store has to stop the node when a write fails.
+	// Store is the underlying store. It must stop the node itself when a write fails.
 	Store raft.StableStore
 	// Fatal stops the node.
 	Fatal func(error)
 
-	started atomic.Bool // NewRaft has written the term; each later write comes from the library's main loop
+	started atomic.Bool // NewRaft has written the term; each later write comes from Raft's main loop
 }
 
-// SetUint64 implements raft.StableStore. If the main loop cannot write a term, SetUint64 ends that goroutine, because it cannot safely
-// return: the library would panic on an error, and on success it would act in a term that a restart forgets. The goroutine's deferred calls
-// run, so Raft.Shutdown still works.
-//
-// NewRaft gets the error, since its caller can recover.
+// SetUint64 implements raft.StableStore. If Raft's main loop cannot write a term, SetUint64 ends that goroutine, because no result is safe
+// to return: an error would make Raft panic, and nil would let it act in a term that a restart forgets. The goroutine's deferred calls run,
+// so Raft.Shutdown still works. The first write, which comes from NewRaft, does return its error, because the caller of NewRaft can recover
+// from the panic.
 func (s *Stable) SetUint64(key []byte, value uint64) error {
 	onMainLoop := s.started.Swap(true)
 	err := s.write(key, value)

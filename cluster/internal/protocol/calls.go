@@ -22,14 +22,14 @@ const (
 	CallMember       byte = 4 // a request about the caller's own membership; see join.Request
 	CallTimeoutNow   byte = 5 // stand for election, because the leader of a term transfers its leadership
 	CallProposeEmpty byte = 6 // propose an empty entry
-	CallLease        byte = 7 // grant a lease to the leader, or be released from it; see package lease
+	CallLease        byte = 7 // grant a lease to the leader, or be released from the grant; see package lease
 	CallPositions    byte = 8 // exchange what both nodes know of the members' positions; see package rollback
 	CallAsk          byte = 9 // answer a request of the other node's server; see Node.Ask
-	// The answers to these end with the newest commit; see LearnCommit. 10 is not used.
+	// The answers to the next two kinds end with the newest transport.Commit; see LearnCommit. Kind 10 is not used.
 	CallReadIndexCommit byte = 11 // the same as CallReadIndex
-	CallRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
+	CallRequest         byte = 12 // handle a frame that carries a request ID; see Node.Forward
 
-	// The answers to these do not end with the newest commit.
+	// The answers to the remaining kinds do not end with a transport.Commit.
 	CallTransfer  byte = 13 // transfer the leadership; see Node.RequestTransfer
 	CallReport    byte = 14 // say whether the node is empty or a member; see package founding
 	CallRecall    byte = 15 // the leader has a member at the node's address; see package recall
@@ -37,13 +37,13 @@ const (
 	CallSkipLists byte = 17 // collect the voters' lists of entries to skip; see package skipping
 )
 
-// unknownCall begins the error for a kind that the called node does not know.
+// unknownCall is the start of the error message for a kind that the called node does not know.
 const unknownCall = "unknown kind of call"
 
-// The first byte of an answer to CallForward, CallReadIndex, CallRequest and CallLease.
+// The first byte of an answer to CallForward, CallReadIndex, CallReadIndexCommit, CallRequest and CallLease.
 const (
 	ReplyOK        byte = 0 // the result follows
-	ReplyNotLeader byte = 1 // the leader follows, as JSON of join.Leader; for CallLease it means that the lease is refused
+	ReplyNotLeader byte = 1 // a join.Leader follows, as JSON; for CallLease it means that the lease is refused
 	ReplyInLog     byte = 3 // for CallRequest: the caller has to learn the outcome from its own log
 )
 
@@ -71,7 +71,7 @@ type Self struct {
 // RaftID returns the ID in the type that Raft uses.
 func (s Self) RaftID() raft.ServerID { return raft.ServerID(s.ID) }
 
-// IsUnknownCall reports whether a call has failed because the other node has an earlier version, which does not know its kind.
+// IsUnknownCall reports whether a call has failed because the other node runs an earlier version, which does not know that kind of call.
 func IsUnknownCall(err error) bool {
 	return err != nil && strings.Contains(err.Error(), unknownCall)
 }
@@ -85,7 +85,7 @@ func UnknownKind(kind byte) error {
 func DecodeNotLeader(b []byte) error {
 	var hint join.Leader
 	if len(b) > 1 && b[0] == ReplyNotLeader {
-		_ = json.Unmarshal(b[1:], &hint) // without a hint no leader is known
+		_ = json.Unmarshal(b[1:], &hint) // if the hint cannot be decoded, the error names no leader
 	}
 	return &NotLeaderError{ID: hint.ID, Addr: hint.Addr}
 }
@@ -93,15 +93,15 @@ func DecodeNotLeader(b []byte) error {
 // ReadStrict is the body of CallReadIndex for a strict read. For other reads the body is empty.
 var ReadStrict = []byte{1}
 
-// LearnCommit removes the transport.Commit from an answer of the leader, and passes it to the transport. So this node can apply the
-// entries without waiting for the leader's next message. LearnCommit does not block.
-func LearnCommit(t *transport.Transport, id, addr string, b []byte) ([]byte, error) {
-	end := len(b) - transport.CommitSize
+// LearnCommit removes the transport.Commit from the end of the leader's answer, and passes it to the transport. That lets this node apply
+// the committed entries without waiting for the leader's next message. LearnCommit does not block.
+func LearnCommit(t *transport.Transport, id, addr string, answer []byte) ([]byte, error) {
+	end := len(answer) - transport.CommitSize
 	if end < 0 {
 		return nil, ErrMalformed
 	}
-	if c, ok := transport.DecodeCommit(b[end:]); ok {
+	if c, ok := transport.DecodeCommit(answer[end:]); ok {
 		t.Learn(id, addr, c)
 	}
-	return b[:end], nil
+	return answer[:end], nil
 }

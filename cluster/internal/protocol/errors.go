@@ -7,9 +7,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// NotLeaderError refuses something that only the leader can do. Nothing was done and nothing will be done.
+// NotLeaderError rejects an operation that only the leader can perform. Nothing was done and nothing will be done.
 type NotLeaderError struct {
-	ID, Addr string // the leader's node id and cluster address; empty: none is known
+	ID, Addr string // the leader's node id and cluster address; empty if no leader is known
 }
 
 // Error names the leader.
@@ -26,7 +26,7 @@ func (e *NotLeaderError) NotLeader() (addr string) { return e.Addr }
 // LeaderID returns the leader's node id, empty if no leader is known.
 func (e *NotLeaderError) LeaderID() string { return e.ID }
 
-// noGroup refuses something because the group is not open on this node. It is a NotLeaderError that names no leader.
+// noGroup rejects an operation because the group is not open on this node. It is a NotLeaderError that names no leader.
 type noGroup struct{ NotLeaderError }
 
 // Error says that the group is not here.

@@ -19,15 +19,15 @@ type NodeStatus struct {
 	IsLeader       bool
 	IsReplica      bool     // Options.Replica
 	IsStopping     bool     // Options.Stopping, or it has hit a fatal error
-	IsFenced       bool     // it does not recognize the caller, or is a newcomer itself; so the answer must not count
+	IsFenced       bool     // it does not recognize the caller, or its own address is unconfirmed; the answer must not count
 	CallerIsMember bool     // the node that asks is a member, as far as this node knows
 	LeaderID       string   // the leader, as far as this node knows
 	ClientAddr     string   // its address for clients
-	FeatureLevel   uint64   // the newest level that its Machine can apply; 0 from a version without levels
+	FeatureLevel   uint64   // the newest level that its Machine can apply; 0 from a version that predates feature levels
 	Skipped        []string // see skipping.Skipper.List
 	Space          diskspace.Report
 	SentinelPort   uint64 // Options.SentinelPort
-	AgreedTime     int64  // in ms since the epoch; 0 if it does not know it. See timekeeping.Clocks.AgreedTime
+	AgreedTime     int64  // in ms since the epoch; 0 if unknown. See timekeeping.Clocks.AgreedTime
 	LogTime        int64  // likewise for timekeeping.Clocks.LatestLogTime. Only group 0 reports it
 	DataLimit      int64  // Options.DataLimit
 }
@@ -46,7 +46,7 @@ const (
 	statusFixedSize = 2 + 4*8
 )
 
-// Encode returns the bytes of a status: the fields of fixed size, then the strings, each with its length in front of it.
+// Encode returns the encoded status: the fixed-size fields, followed by the variable-length ones. Each string is prefixed with its length.
 func (s *NodeStatus) Encode() []byte {
 	var flags byte
 	if s.IsLeader {
@@ -77,7 +77,7 @@ func (s *NodeStatus) Encode() []byte {
 	skipped := strings.Join(s.Skipped, " ")
 	b = binary.AppendUvarint(b, uint64(len(skipped)))
 	b = append(b, skipped...)
-	// The remaining fields are optional. Trailing zeros are left out.
+	// The remaining fields are optional. They are omitted if all of them are zero, and DataLimit is omitted whenever it is zero.
 	if s.SentinelPort == 0 && s.AgreedTime == 0 && s.LogTime == 0 && s.DataLimit == 0 {
 		return s.Space.Append(b)
 	}
@@ -158,7 +158,7 @@ func DecodeMemberStatus(b []byte) (NodeStatus, error) {
 	return s, err
 }
 
-// cutString removes a string, with its length in front of it, from the beginning of b.
+// cutString removes a length-prefixed string from the beginning of b.
 func cutString(b []byte) (s string, rest []byte, ok bool) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {

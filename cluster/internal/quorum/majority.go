@@ -16,7 +16,7 @@ const (
 	VoterSilent   VoterState = iota // it has not answered, or was not asked
 	VoterNoCopy                     // its process answers, but does not run the group: it is loading its data, or has lost it
 	VoterStopping                   // it is shutting down
-	VoterBehind                     // it does not follow the leader, or lacks entries that the leader had before it was asked
+	VoterBehind                     // it does not follow the leader, or has not applied the log up to the LeaderMark
 	VoterCurrent                    // it is up, has its data, and has caught up
 )
 
@@ -41,18 +41,18 @@ type Voter struct {
 	State    VoterState
 }
 
-// CheckMajority returns nil if a majority of a group's voters is current, not counting the node whose ID is without. That node need not be
-// a voter, and the ID may be empty. An empty list of voters means that no leader has answered, which is also an error.
+// CheckMajority returns nil if a majority of a group's voters is current, not counting the node excludedID. That node need not be a voter,
+// and excludedID may be empty. An empty list of voters means that no leader has answered, which is also an error.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
-func CheckMajority(group int, voters []Voter, without string) error {
+func CheckMajority(group int, voters []Voter, excludedID string) error {
 	subject := event.Subject(group)
 	need := len(voters)/2 + 1
 	var current int
 	var problems []string
 	for _, v := range voters {
 		switch {
-		case v.ID == without:
+		case v.ID == excludedID:
 		case v.State == VoterCurrent:
 			current++
 		default:
@@ -72,7 +72,7 @@ func CheckMajority(group int, voters []Voter, without string) error {
 	return &majorityError{fmt.Sprintf("%s needs %d of its %d voters, and would have %d", subject, need, len(voters), current), problems}
 }
 
-// majorityError is the error of CheckMajority. problems has a sentence for each voter that does not count.
+// majorityError is the error of CheckMajority. problems has a sentence for each voter that is not current, except the excluded node.
 type majorityError struct {
 	summary  string
 	problems []string
@@ -96,9 +96,8 @@ type LeaderMark struct {
 }
 
 // stateOf returns the state of the voter id, given the status with which it answered.
-//
-// It compares the applied index, because the end of a follower's log may be from another leader. A voter that has lost its directory keeps
-// its vote, and answers long before it has applied the log up to the mark.
+// It compares the applied index rather than the last index, because the last entries of a follower's log may come from another leader.
+// Also, a node that has lost its directory remains a voter, and answers long before it has applied the log up to the mark.
 func (m LeaderMark) stateOf(id string, s *protocol.NodeStatus) VoterState {
 	follows := s.Term == m.Term && s.LeaderID == m.ID
 	lacksEntries := id != m.ID && s.Applied < m.Last

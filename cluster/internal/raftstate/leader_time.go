@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// LeaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular
-// protocol.CallStatus. Followers compute TTLs from it (cluster.Node.ClockLag), and the next leader may continue from it (clocks.Continue).
-// Its methods may be called concurrently.
+// LeaderTime remembers the time in a group's log, as a leader last reported it. That is the timestamp that a new entry would get. The
+// leader sends that time with its regular protocol.CallStatus. Followers compute TTLs from it (cluster.Node.ClockLag), and the next leader
+// may continue from it (clocks.Continue). Its methods may be called concurrently.
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
 type LeaderTime struct {
@@ -29,7 +29,7 @@ type LeaderPosition struct {
 // Last returns the newest report, or nil if there has been none since this node started.
 func (t *LeaderTime) Last() *proposal.Reading { return t.reading.Load() }
 
-// note records timestamp as the present time in the log, unless its message was delayed.
+// note records timestamp as the present time in the log, unless the message that carried it was delayed.
 func (t *LeaderTime) note(timestamp int64) {
 	next := &proposal.Reading{Timestamp: timestamp, At: time.Now()}
 	for old := t.Last(); old == nil || !isDelayed(next, old); old = t.Last() {
@@ -39,16 +39,16 @@ func (t *LeaderTime) note(timestamp int64) {
 	}
 }
 
-// isDelayed reports whether the next report was delayed, which shows as log time that has advanced too little since the last report. Log
-// time runs at most a tenth slower than the monotonic clock. isDelayed allows two tenths, so that reports are accepted again after log time
-// has stood still during an election.
-func isDelayed(next, last *proposal.Reading) bool {
-	passed := next.At.Sub(last.At)
-	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewDivisor).Milliseconds()
+// isDelayed reports whether a report was delayed in transit. The sign of a delay is that log time has advanced too little since the
+// previous report. Log time runs at most a tenth slower than the monotonic clock. isDelayed allows two tenths, so that reports are accepted
+// again after log time has stood still during an election.
+func isDelayed(report, previous *proposal.Reading) bool {
+	passed := report.At.Sub(previous.At)
+	return report.Timestamp <= previous.Timestamp+(passed-2*passed/clocks.SlewDivisor).Milliseconds()
 }
 
-// Tell returns the present time in the log and this node's applied index as the body of a protocol.CallStatus, and records the time on this
-// node too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
+// Tell returns the body of a protocol.CallStatus, which holds the present time in the log and this node's applied index. It records the
+// time on this node too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
 func (t *LeaderTime) Tell(l *proposal.Leadership, applied uint64) []byte {
 	if l == nil || l.Term() == 0 {
 		return nil
@@ -58,7 +58,7 @@ func (t *LeaderTime) Tell(l *proposal.Leadership, applied uint64) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, uint64(now)), applied)
 }
 
-// Hear records what Tell has returned. It ignores a body without a time.
+// Hear records a body that Tell has returned on the leader. It ignores a body without a time.
 func (t *LeaderTime) Hear(body []byte) {
 	if len(body) >= 8 {
 		timestamp := int64(binary.BigEndian.Uint64(body))

@@ -56,7 +56,7 @@ func (p *Progress) remove(w *progressWaiter) {
 	p.waiting.Store(int32(len(p.waiters)))
 }
 
-// Wait returns nil when index has been applied. It returns the error of ctx if that ends first, and protocol.ErrNoGroup if the group stops.
+// Wait returns nil when index has been applied. It returns ctx.Err() if ctx ends first, and protocol.ErrNoGroup if the group stops.
 // If index has been applied already, it costs one atomic load.
 func (p *Progress) Wait(ctx context.Context, index uint64) error {
 	if p.applied.Load() >= index {

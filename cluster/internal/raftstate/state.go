@@ -92,7 +92,8 @@ func (s *State) LeadsOthers() bool {
 	return r != nil && r.State() == raft.Leader && len(r.GetConfiguration().Configuration().Servers) > 1
 }
 
-// SinceLeaderContact returns how long ago this node heard from the leader: 0 on the leader itself, and -1 for never.
+// SinceLeaderContact returns how long ago this node heard from the leader: 0 on the leader itself, and -1 for never. Raft must have
+// started.
 func (s *State) SinceLeaderContact() time.Duration {
 	r := s.Raft()
 	if r.State() == raft.Leader {
@@ -105,7 +106,8 @@ func (s *State) SinceLeaderContact() time.Duration {
 	return time.Since(last)
 }
 
-// Leadership returns this node's current leadership, or nil if it does not lead. That is not proof for a read: a newer leader may exist.
+// Leadership returns this node's current leadership, or nil if it does not lead. A non-nil result does not make a read safe, because a
+// newer leader may exist.
 func (s *State) Leadership() *proposal.Leadership { return s.leadership.Load() }
 
 // LeadsAndIsReady reports whether this node leads, and has applied an entry of its term.
@@ -114,10 +116,10 @@ func (s *State) LeadsAndIsReady() bool {
 	return leadership != nil && leadership.Term() != 0
 }
 
-// BeginLeadership records that this node leads. Only the goroutine that reads Raft's notices may call it.
+// BeginLeadership records that this node leads. Only the goroutine that receives Raft's leadership notifications may call it.
 func (s *State) BeginLeadership(leadership *proposal.Leadership) { s.leadership.Store(leadership) }
 
-// EndLeadership stops this node's leadership, if it has one. Only the goroutine that reads Raft's notices may call it.
+// EndLeadership stops this node's leadership, if it has one. Only the goroutine that receives Raft's leadership notifications may call it.
 func (s *State) EndLeadership() {
 	old := s.leadership.Swap(nil)
 	if old != nil {
@@ -125,7 +127,7 @@ func (s *State) EndLeadership() {
 	}
 }
 
-// LeaderChanged returns a channel that is closed when this node next learns of a new leader, or that there is none.
+// LeaderChanged returns a channel that is closed when this node next learns that there is a new leader, or no leader.
 func (s *State) LeaderChanged() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +147,7 @@ func (s *State) NotifyLeaderChanged() {
 	}
 }
 
-// NotLeader returns the error for something that only the leader can do.
+// NotLeader returns the error with which this node rejects an operation that only the leader can perform.
 func (s *State) NotLeader() error {
 	addr, id := s.Leader()
 	if id == s.id {
@@ -154,7 +156,7 @@ func (s *State) NotLeader() error {
 	return &protocol.NotLeaderError{ID: id, Addr: addr}
 }
 
-// NotLeaderReply returns the answer of a node that does not lead.
+// NotLeaderReply returns the answer to a call that only the leader can handle: protocol.ReplyNotLeader, followed by the known leader.
 func (s *State) NotLeaderReply() []byte {
 	addr, id := s.Leader()
 	b, _ := json.Marshal(join.Leader{ID: id, Addr: addr}) // cannot fail

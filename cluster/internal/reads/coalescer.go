@@ -16,9 +16,8 @@ import (
 // A read never joins a query that is in flight, whose answer may be too old for it. It joins the next query, together with all other reads
 // that have arrived by then. So a query always begins after the reads that use its answer.
 //
-// The next query begins when the last one is answered. If the round trip is long, it begins after a fraction of the round trip instead.
-//
-// Its goroutine runs only while there are queries.
+// The next query begins when the previous one is answered. If the round trip is long, queries overlap instead: each begins a fraction of a
+// round trip after the previous one. The coalescer's goroutine runs only while there are queries.
 type coalescer struct {
 	tasks     *tasks.Set
 	state     *raftstate.State
@@ -26,10 +25,10 @@ type coalescer struct {
 	roundTrip *atomic.Int64        // see Reads.SetRoundTrip
 	query     func(ctx context.Context) (index uint64, err error)
 
-	inFlight atomic.Int32 // queries that run does not wait for
+	inFlight atomic.Int32 // the number of overlapping queries, which the method run does not wait for
 
 	mu      sync.Mutex
-	next    *sharedQuery // not begun yet; nil if no read waits for it
+	next    *sharedQuery // the query that begins next; nil if no read waits for one
 	running bool         // the goroutine runs
 }
 
@@ -45,17 +44,17 @@ type sharedQuery struct {
 	done chan struct{} // closed when the other fields are final
 
 	asked time.Duration // just before the query began, on Options.LeaseClock
-	index uint64        // everything acknowledged before asked is at or below this index
+	index uint64        // everything acknowledged before the query began is at or below this index
 	err   error
 }
 
-// join waits for the answer to a query that begins after the call.
+// join waits for the answer to a query that begins after join was called.
 func (c *coalescer) join(ctx context.Context) (*sharedQuery, error) {
 	c.mu.Lock()
 	if c.next == nil {
 		c.next = &sharedQuery{done: make(chan struct{})}
 	}
-	mine := c.next
+	joined := c.next
 	if !c.running {
 		c.running = c.tasks.Spawn(c.run)
 	}
@@ -65,8 +64,8 @@ func (c *coalescer) join(ctx context.Context) (*sharedQuery, error) {
 		return nil, c.state.NotLeader()
 	}
 	select {
-	case <-mine.done:
-		return mine, mine.err
+	case <-joined.done:
+		return joined, joined.err
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -97,7 +96,7 @@ func (c *coalescer) run() {
 	}
 }
 
-// answer makes one query.
+// answer runs one query, and stores its result in q.
 func (c *coalescer) answer(q *sharedQuery) {
 	defer close(q.done)
 	defer panics.Catch(c.tasks.OnPanic, &q.err)

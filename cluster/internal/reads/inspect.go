@@ -18,7 +18,8 @@ func (r *Reads) IsQueryingVoters() bool {
 	return c.running
 }
 
-// ObserveVoterQueries arranges for f to be called before each further query to the voters. No query may be running.
+// ObserveVoterQueries arranges for f to be called before each subsequent query to the voters. It must not be called while a query is
+// running.
 func (r *Reads) ObserveVoterQueries(f func()) {
 	c := &r.voterQueries
 	c.mu.Lock()

@@ -30,7 +30,7 @@ func (g *LeaseGroup) Leadership() (id any, term uint64) {
 	return l, l.Term()
 }
 
-// Leads reports whether Raft is the leader in a term.
+// Leads reports whether Raft considers this node the leader in the given term.
 func (g *LeaseGroup) Leads(term uint64) bool {
 	return g.State.Raft().State() == raft.Leader && g.State.Raft().CurrentTerm() == term
 }
@@ -51,10 +51,10 @@ func (g *LeaseGroup) Voters() []lease.Peer {
 // Grant asks this node's own voter for a lease.
 func (g *LeaseGroup) Grant(r lease.Request) bool { return g.Transport.GrantLease(r) }
 
-// Release releases this node's own voter.
+// Release releases this node's own voter from its grant.
 func (g *LeaseGroup) Release(r lease.Request) { g.Voter.Release(r) }
 
-// Send sends a request to another voter.
+// Send sends a request to another voter, and reports whether that voter has accepted it.
 func (g *LeaseGroup) Send(ctx context.Context, voter lease.Peer, request []byte) bool {
 	b, err := g.Call(ctx, voter.Addr, protocol.CallLease, request)
 	return err == nil && len(b) == 1 && b[0] == protocol.ReplyOK

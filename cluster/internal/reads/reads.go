@@ -35,13 +35,12 @@ import (
 //  2. Note the commit index. This is the read index. Entries that are committed but not yet on the leader's disk do not count, because
 //     nobody has applied them.
 //  3. Prove that no newer leader had been elected when the read began, so that no other node can have acknowledged anything
-//     that is missing here. Either the lease is valid after step 2. Or a majority of the voters, asked after the read began,
-//     is in no newer term. A voter has a new term on its disk before it votes in it, so it cannot have forgotten the term.
-//  4. Wait until the Machine of the node that reads has applied the read index. A follower asks the leader for the read index.
+//     that is missing here. There are two proofs: the lease is still valid after step 2, or a majority of the voters, asked after the read
+//     began, is not in a newer term. A voter writes a new term to disk before it votes in that term, so it cannot have forgotten the term.
+//  4. Wait until the Machine on the node that serves the read has applied the read index. A follower asks the leader for the read index.
 //
 // A strict read relies on no clock: it always asks the voters.
-//
-// What the Raft library says about leadership proves nothing here: docs/internals/consensus.md, rule 1.
+// What hashicorp/raft says about leadership proves nothing here; see docs/internals/consensus.md, rule 1.
 type Reads struct {
 	Config
 
@@ -51,8 +50,8 @@ type Reads struct {
 	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see SetRoundTrip
 
 	mu         sync.Mutex
-	recent     []freshness           // newest last
-	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last of voterQueries
+	recent     []freshness           // the latest answers to queries, for Fresh; the newest is at the end
+	unanswered map[raft.ServerID]int // by voter: 1 if it did not confirm the term when it was last asked
 }
 
 // Config has what Reads needs. All fields are required.
@@ -72,8 +71,8 @@ type Config struct {
 
 	// Due returns the timestamp at which the next key expires or another deadline of the Machine passes, or 0 for never.
 	Due func() int64
-	// LeaseClock is cluster.Options.LeaseClock. If LeaseClockStops is set, it may stand still while the computer sleeps, so no read relies
-	// on it.
+	// LeaseClock is cluster.Options.LeaseClock. If LeaseClockStops is set, that clock may stand still while the computer sleeps, so no read
+	// relies on it.
 	LeaseClock      func() time.Duration
 	LeaseClockStops bool
 }
@@ -101,10 +100,11 @@ func (r *Reads) newCoalescer(query func(context.Context) (uint64, error)) coales
 	return coalescer{tasks: r.Tasks, state: r.State, now: r.LeaseClock, roundTrip: &r.roundTrip, query: query}
 }
 
-// SetRoundTrip sets the round trip to the other nodes if it is long, and 0 otherwise. Queries overlap while it is long.
+// SetRoundTrip sets the round-trip time to the other nodes. The caller passes 0 unless the round trip is long. Queries overlap while the
+// value is not 0.
 func (r *Reads) SetRoundTrip(d time.Duration) { r.roundTrip.Store(int64(d)) }
 
-// Linearizable returns when this node's state covers everything that was acknowledged anywhere before the call.
+// Linearizable waits until this node's state covers everything that was acknowledged anywhere before the call.
 func (r *Reads) Linearizable(ctx context.Context, strict bool) error {
 	index, err := r.index(ctx, strict)
 	if err != nil {
@@ -151,10 +151,11 @@ func (r *Reads) deadlinePassed() bool {
 	return l != nil && due != 0 && due <= l.Now()
 }
 
-// confirmAlone performs steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
+// confirmAlone performs steps 2 and 3 (see Reads) without asking another node. ok is false if the leadership is not ready, or if the voters
+// have to be asked. It does not block.
 func (r *Reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
 	ready := l.Term() != 0
-	index = r.Committed.Index() // before the lease is checked
+	index = r.Committed.Index() // must be read before the lease is checked
 	if !strict && r.Lease.Valid(l) {
 		return index, ready
 	}
@@ -162,7 +163,8 @@ func (r *Reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64,
 	return index, ready && leadsAlone
 }
 
-// confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
+// confirmIndex performs steps 1 to 3 (see Reads). It returns the commit index, provided that no newer leader had been elected at the time
+// of the call.
 func (r *Reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 	l := r.State.Leadership()
 	if l == nil {
@@ -186,8 +188,8 @@ func (r *Reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 	return answer.index, nil
 }
 
-// confirmWithVoters returns the commit index, if a majority of the voters confirms that no newer leader had been elected when
-// it was called.
+// confirmWithVoters returns the commit index, if a majority of the voters confirms that no newer leader had been elected at the time of the
+// call.
 func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	l := r.State.Leadership()
 	if l == nil {
@@ -218,9 +220,9 @@ func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 // hedgeDelay is how long pollVoters waits for the minimum number of voters before it asks the others too.
 const hedgeDelay = 10 * time.Millisecond
 
-// pollVoters reports whether at least need voters confirm that they have not moved beyond the given term. At first it asks only as many as
-// it needs, and prefers those that answered last time.
-func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
+// pollVoters reports whether at least minVotes voters confirm that they have not moved beyond the given term. At first it asks only as many
+// as it needs, and prefers those that confirmed last time.
+func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, minVotes int, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.ElectionTimeout)
 	defer cancel()
 	r.sortByResponse(voters)
@@ -233,11 +235,11 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 	defer hedge.Stop()
 	askAll := false
 	pending := 0
-	for len(voters) > 0 || pending > 0 || need <= 0 {
-		if need <= 0 {
+	for len(voters) > 0 || pending > 0 || minVotes <= 0 {
+		if minVotes <= 0 {
 			return true
 		}
-		for len(voters) > 0 && (askAll || pending < need) {
+		for len(voters) > 0 && (askAll || pending < minVotes) {
 			v := voters[0]
 			voters = voters[1:]
 			pending++
@@ -251,7 +253,7 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 		case v := <-votes:
 			pending--
 			if v.yes {
-				need--
+				minVotes--
 				r.setUnanswered(v.from, 0)
 			}
 		case <-hedge.C:
@@ -261,24 +263,24 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 	return false
 }
 
-// sortByResponse puts those voters first that answered when they were last asked.
+// sortByResponse moves the voters that did not confirm the term when they were last asked to the end.
 func (r *Reads) sortByResponse(voters []raft.Server) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	slices.SortStableFunc(voters, func(a, b raft.Server) int { return r.unanswered[a.ID] - r.unanswered[b.ID] })
 }
 
-// setUnanswered records how many questions a voter has not answered: 1 when it is asked, and 0 when it has answered.
+// setUnanswered records whether a voter still owes a confirmation: questions is 1 when it is asked, and 0 once it has confirmed the term.
 func (r *Reads) setUnanswered(id raft.ServerID, questions int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unanswered[id] = questions
 }
 
-// leaderCheckDelay is how long queryLeader waits for the leader before it checks whether there is another one.
+// leaderCheckDelay is how long queryLeader waits for the leader before it starts to watch for a new leader.
 const leaderCheckDelay = 10 * time.Millisecond
 
-// queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.
+// queryLeader asks the leader for the read index. It stops waiting for the answer once this node learns of a different leader.
 func (r *Reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	addr, id := r.State.Leader()
 	if addr == "" || id == r.Self.ID {
@@ -326,7 +328,7 @@ func (r *Reads) HandleReadIndex(ctx context.Context, body []byte) []byte {
 	return binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
 }
 
-// Fresh returns when this node's state is at most d old.
+// Fresh waits until this node's state is no more than d out of date.
 func (r *Reads) Fresh(ctx context.Context, d time.Duration) error {
 	if !r.LeaseClockStops && r.isFresh(r.LeaseClock()-d) {
 		return nil
@@ -334,20 +336,20 @@ func (r *Reads) Fresh(ctx context.Context, d time.Duration) error {
 	return r.Linearizable(ctx, false)
 }
 
-// isFresh reports whether this node's state is known to be at least as new as since, on Options.LeaseClock.
-func (r *Reads) isFresh(since time.Duration) bool {
+// isFresh reports whether this node's state is known to cover everything that was acknowledged before cutoff, a time on Options.LeaseClock.
+func (r *Reads) isFresh(cutoff time.Duration) bool {
 	applied := r.Progress.Index()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range r.recent {
-		if k.asked >= since && k.index <= applied {
+		if k.asked >= cutoff && k.index <= applied {
 			return true
 		}
 	}
 	return false
 }
 
-// remember keeps an answer for Fresh. All reads that share an answer call it, and the first one counts.
+// remember keeps an answer for Fresh. All reads that share an answer call remember, but only the first call stores the answer.
 func (r *Reads) remember(answer *sharedQuery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -25,7 +25,8 @@ const (
 	waitFactor = 6
 	// askTimeout limits a call of Options.Ask.
 	askTimeout = 2 * time.Second
-	// maxGuesses is how many addresses the node tries at a time for callers that have not proved anything.
+	// maxGuesses is how many queries may be under way before further guessed addresses are ignored. A guess comes from a caller that has
+	// not proved anything; see noteHello.
 	maxGuesses = 16
 )
 
@@ -53,11 +54,12 @@ type Options struct {
 	Link link.Options
 	// NoticeKind is the kind of the call that carries a Notice.
 	NoticeKind byte
-	// PingKind is the kind of the call with which a leader waits for a member that it could not reach.
+	// PingKind is the kind of call that a leader repeats until a member that it could not reach answers.
 	PingKind byte
 	// Wait is how long the node listens if no node of a cluster connects.
 	Wait time.Duration
-	// Ask returns the members that the node at an address (link.To) knows. It fails unless a majority confirms that the asked node leads.
+	// Ask returns the membership as it is known to the node at an address (link.To). It fails unless a majority confirms that the asked
+	// node leads.
 	Ask func(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error)
 }
 
@@ -79,7 +81,8 @@ type Watch struct {
 	claimed chan struct{} // closed when claim is set
 }
 
-// hint names a node that may be the leader. member is empty in a guess.
+// hint names a node that may be the leader. member is the ID that the named node expects at this node's address. It is empty if the hint is
+// a guess; see noteHello.
 type hint struct{ node, addr, member string }
 
 // Listen opens the port. The caller must call Close.
@@ -113,8 +116,8 @@ func (w *Watch) Caller() string {
 	return ""
 }
 
-// Await returns the first claim, or nil if there is none when the wait is over. The wait counts from Listen, so a second call usually
-// returns at once. It returns an error if ctx ends.
+// Await returns the first claim, or nil if there is none when the wait is over. The wait is measured from the call to Listen, so a second
+// call usually returns at once. It returns an error if ctx ends.
 func (w *Watch) Await(ctx context.Context) (*Claim, error) {
 	err := w.sleep(ctx, w.options.Wait)
 	if err == nil && w.Caller() != "" {
@@ -123,7 +126,7 @@ func (w *Watch) Await(ctx context.Context) (*Claim, error) {
 	w.mu.Lock()
 	pending := slices.Collect(maps.Values(w.asking))
 	w.mu.Unlock()
-	for _, done := range pending { // the answer may be a claim
+	for _, done := range pending { // a query that is still under way may yield a claim
 		select {
 		case <-done:
 		case <-w.claimed:
@@ -136,7 +139,7 @@ func (w *Watch) Await(ctx context.Context) (*Claim, error) {
 	return w.claim, err
 }
 
-// sleep returns when there is a claim, or d has passed since Listen.
+// sleep waits until there is a claim, or d has passed since Listen.
 func (w *Watch) sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(time.Until(w.began.Add(d))):
@@ -167,7 +170,7 @@ func (w *Watch) noteHello(from net.Addr, clusterID, nodeID string) {
 	w.follow(hint{node: nodeID, addr: net.JoinHostPort(host, port)})
 }
 
-// handleCall takes a Notice, answers a ping while a hint is needed, and refuses all other calls.
+// handleCall accepts a Notice, answers a ping while a hint is needed, and refuses all other calls.
 func (w *Watch) handleCall(_ context.Context, from string, kind byte, group int, body []byte) ([]byte, error) {
 	if kind == w.options.PingKind && group == 0 && w.needsHint() {
 		return nil, nil
@@ -230,7 +233,7 @@ func (w *Watch) follow(h hint) {
 	}))
 }
 
-// ask returns the claim of the node in a hint, or nil if it has none.
+// ask queries the node that a hint names. It returns nil unless that node leads a cluster that has a member at this node's address.
 func (w *Watch) ask(h hint) *Claim {
 	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()

@@ -36,8 +36,7 @@ var (
 )
 
 // Changer changes the membership of a group, and transfers its leadership. Only the leader can do either.
-//
-// The library makes one change at a time. mu is held from reading the current members until the resulting change is done.
+// hashicorp/raft makes one change at a time. mu is held from reading the current members until the resulting change is done.
 type Changer struct {
 	Self             protocol.Self
 	Tasks            *tasks.Set
@@ -60,12 +59,12 @@ type Changer struct {
 	mu waitlock.Mutex
 
 	closed   atomic.Bool  // the group is stopping, so no further change or transfer may begin
-	inFlight atomic.Int32 // changes and transfers that the library has not finished
+	inFlight atomic.Int32 // changes and transfers that Raft has not finished
 
 	failedTransfer atomic.Pointer[transferFailure] // this node's last failed transfer; nil if there was none
 }
 
-// transferFailure says when a transfer of the leadership has failed.
+// transferFailure records when a leadership transfer failed.
 type transferFailure struct {
 	term uint64
 	at   time.Time
@@ -93,7 +92,7 @@ func (c *Changer) Promote(ctx context.Context, id string) error {
 	return c.addVoter(ctx, s)
 }
 
-// PromoteIf gives a member a vote if it has none and ready returns true. It reports whether the member has a vote now.
+// PromoteIf makes a non-voter a voter if the function ready returns true. It reports whether the member is a voter afterwards.
 func (c *Changer) PromoteIf(ctx context.Context, id string, ready func() bool) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,7 +134,7 @@ func (c *Changer) Demote(ctx context.Context, id string) error {
 	return c.Change(ctx, func() raft.Future { return c.State.Raft().DemoteVoter(s.ID, 0, proposal.Timeout) })
 }
 
-// Add makes a node a member without a vote, unless it is one already.
+// Add adds a node as a non-voter, unless it is already a member.
 func (c *Changer) Add(ctx context.Context, id, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,8 +157,8 @@ func (c *Changer) Add(ctx context.Context, id, addr string) error {
 }
 
 // ChangeAddress changes the address of a member, and fences the process at the old address. The caller has made sure that the member can be
-// reached at the new one. If the membership lists another member at the new address, that member must have moved too. It gets a placeholder
-// first, because the library requires all addresses to be distinct.
+// reached at the new address. If the membership lists another member at the new address, that member must have moved too. It first gets a
+// placeholder address (roster.PlaceholderAddr), because Raft requires all addresses to be distinct.
 func (c *Changer) ChangeAddress(ctx context.Context, id, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -200,7 +199,7 @@ func (c *Changer) DisplaceIfAt(ctx context.Context, member raft.Server, addr str
 	return c.displace(ctx, member)
 }
 
-// displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
+// displace gives a member a placeholder address, so that another member can take over its address. The caller holds mu.
 func (c *Changer) displace(ctx context.Context, s raft.Server) error {
 	placeholder := roster.PlaceholderAddr(s)
 	release := c.Gate.Reserve(string(s.ID), c.Members.Address(s))
@@ -284,9 +283,9 @@ func (c *Changer) Transfer(ctx context.Context, id string) error {
 
 // Change makes a change of the membership. The lease is paused until the change is done.
 //
-// A heartbeat timeout later, an empty entry is proposed. The library starts to count the acknowledgements of a new voter only after it has
-// sent the change, so it can miss the acknowledgement of the change itself. If that is needed for a majority, the change is committed only
-// with the next entry, and on an idle cluster that could take a long time.
+// A heartbeat timeout later, an empty entry is proposed. Raft starts to count the acknowledgements of a new voter only after it has
+// sent the change, so it can miss the acknowledgement of the change itself. If that acknowledgement is needed for a majority, the change is
+// committed only with the next entry, and on an idle cluster that could take a long time.
 func (c *Changer) Change(ctx context.Context, start func() raft.Future) error {
 	c.Lease.Pause()
 	time.AfterFunc(c.HeartbeatTimeout, func() {
@@ -301,8 +300,9 @@ func (c *Changer) Change(ctx context.Context, start func() raft.Future) error {
 
 // transferLeadership transfers the leadership to one of targets. Before that, it drops the lease and lets the voters vote for another node.
 //
-// A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request
-// blocks, and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
+// A transfer that times out leaves a request queued for the Raft goroutine that replicates to the target. If that goroutine is stuck, the
+// next request blocks, and Raft rejects all entries meanwhile. So after a failed transfer, another one begins only once a target has caught
+// up.
 func (c *Changer) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	term := c.State.Raft().CurrentTerm()
 	if failure := c.failedTransfer.Load(); failure != nil && failure.term == term {
@@ -321,7 +321,7 @@ func (c *Changer) transferLeadership(ctx context.Context, targets []raft.Server,
 }
 
 // awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log and has accepted
-// a message after failedAt. Having the whole log is not enough: the library may still be waiting for an answer that was lost.
+// a message after failedAt. Having the whole log is not enough: Raft may still be waiting for an answer that was lost.
 func (c *Changer) awaitAnyCurrent(ctx context.Context, voters []raft.Server, failedAt time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, c.ElectionTimeout)
 	defer cancel()
@@ -351,11 +351,11 @@ func (c *Changer) pollVoters(ctx context.Context, voters []raft.Server, check fu
 	return err
 }
 
-// run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its error.
-// The caller has paused the lease. When the library is done, run passes its error to the function finished and resumes the lease. That
+// run starts a change of the membership or a transfer of the leadership, waits until Raft has finished it, and translates its error.
+// The caller has paused the lease. When Raft is done, run passes Raft's error to onDone and resumes the lease. That
 // happens even if ctx has ended by then.
-func (c *Changer) run(ctx context.Context, start func() raft.Future, finished func(error)) error {
-	c.inFlight.Add(1) // before closed is read, so that HasInFlight sees every change that begins
+func (c *Changer) run(ctx context.Context, start func() raft.Future, onDone func(error)) error {
+	c.inFlight.Add(1) // must precede the check of c.closed, so that HasInFlight sees every change that begins
 	if c.closed.Load() {
 		c.inFlight.Add(-1)
 		return c.State.NotLeader()
@@ -364,7 +364,7 @@ func (c *Changer) run(ctx context.Context, start func() raft.Future, finished fu
 	result := make(chan error, 1)
 	spawned := c.Tasks.Spawn(func() {
 		err := future.Error()
-		finished(err)
+		onDone(err)
 		c.Lease.Resume()
 		result <- err
 		c.inFlight.Add(-1)
@@ -399,8 +399,8 @@ func (c *Changer) run(ctx context.Context, start func() raft.Future, finished fu
 	}
 }
 
-// target returns the member that is to be changed, if this node leads. What another node knows about the membership may
-// be out of date.
+// target returns the member that is to be changed. It fails unless this node leads, because a follower's view of the membership may be out
+// of date.
 func (c *Changer) target(id string) (raft.Server, error) {
 	if c.State.Leadership() == nil {
 		return raft.Server{}, c.State.NotLeader()
@@ -413,13 +413,13 @@ func (c *Changer) target(id string) (raft.Server, error) {
 }
 
 // checkMajority returns an error unless a majority of the given voters is current. The caller passes the voters that the group will have
-// after the change. A change takes effect before it is committed, so without a majority it could be neither committed nor undone. promoted
-// is the ID of the member that is being promoted, or empty. That member only has to answer, and need not have caught up.
-func (c *Changer) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
+// after the change. A change takes effect before it is committed, so without a majority it could be neither committed nor undone.
+// promotedID identifies the member that is being promoted, or is empty. That member only has to answer, and need not have caught up.
+func (c *Changer) checkMajority(ctx context.Context, voters []raft.Server, promotedID string) error {
 	ctx, cancel := context.WithTimeout(ctx, protocol.StatusInterval)
 	defer cancel()
 	return c.pollVoters(ctx, voters, func(voters []quorum.Voter) error {
-		if i := slices.IndexFunc(voters, func(v quorum.Voter) bool { return v.ID == promoted && v.State == quorum.VoterBehind }); i >= 0 {
+		if i := slices.IndexFunc(voters, func(v quorum.Voter) bool { return v.ID == promotedID && v.State == quorum.VoterBehind }); i >= 0 {
 			voters[i].State = quorum.VoterCurrent
 		}
 		if err := quorum.CheckMajority(c.Self.Group, voters, ""); err != nil {

@@ -20,8 +20,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// Loads reports the progress of long work: writing, loading, sending and receiving a snapshot, and replaying the log after a
-// start. It reports in the log, and to Options.OnLoad and Options.OnReceive.
+// Loads reports the progress of long-running work: writing, loading, sending and receiving a snapshot, and replaying the log after a
+// start. It reports to the logger, and to Options.OnLoad and Options.OnReceive.
 type Loads struct {
 	Self     protocol.Self
 	Tasks    *tasks.Set
@@ -38,7 +38,7 @@ type Loads struct {
 	// AppliedSinceSnapshot returns how much of the log has been applied since the last snapshot.
 	AppliedSinceSnapshot func() (entries uint64, bytes int64)
 
-	failures sync.Map // the ids of the nodes with which the last snapshot transfer has failed; only the first failure is logged
+	failures sync.Map // the IDs of the nodes whose last snapshot transfer failed; only the first failure in a row is logged
 }
 
 // Writing logs the progress of the snapshot that the Machine is writing, until stop is called.
@@ -63,7 +63,7 @@ func (l *Loads) Load(meta *raft.SnapshotMeta, data io.Reader, restore func(io.Re
 	defer l.OnLoad(m)()
 	defer m.Log(l.Log, "loading a snapshot")()
 	if err := restore(m.Reader(data)); err != nil {
-		if !l.State.Runs() { // otherwise the error is fatal
+		if !l.State.Runs() { // once Raft runs, the error is fatal instead
 			l.Log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", meta.ID, "error", err)
 		}
 		return err
@@ -105,7 +105,7 @@ func (l *Loads) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, 
 	return m.Reader(data), func(err error) {
 		stop()
 		r := m.At(time.Now())
-		if err != nil && r.Done == 0 { // the member cannot be reached, which outages.go logs
+		if err != nil && r.Done == 0 { // the member cannot be reached, which Outages logs
 			return
 		}
 		l.noteResult(to, err, "a snapshot could not be sent to "+name+"; this node tries again")
@@ -128,13 +128,13 @@ func (l *Loads) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) 
 }
 
 // noteResult logs a warning if the transfer of a snapshot to or from a node has failed, unless the previous transfer failed too.
-func (l *Loads) noteResult(other raft.ServerID, err error, warning string) {
+func (l *Loads) noteResult(peer raft.ServerID, err error, warning string) {
 	if err == nil {
-		l.failures.Delete(other)
+		l.failures.Delete(peer)
 		return
 	}
-	_, again := l.failures.Swap(other, true)
-	if !again && !l.Tasks.Stopping() {
+	_, failedBefore := l.failures.Swap(peer, true)
+	if !failedBefore && !l.Tasks.Stopping() {
 		l.Log.Warn(warning, "error", err)
 	}
 }
@@ -142,24 +142,24 @@ func (l *Loads) noteResult(other raft.ServerID, err error, warning string) {
 // ReplayPoll is how often Replay measures the applier's progress. A shorter replay is not reported.
 const ReplayPoll = 100 * time.Millisecond
 
-// Replay reports the progress of replaying the log. from is the last index of the snapshot, and last is the last index of the log, both as
-// of the start. Raft applies the entries between them when a leader has said that they are committed. Replay returns after that, or when
-// the group stops.
-func (l *Loads) Replay(from, last uint64) {
-	if from >= last || l.Progress.Wait(l.Tasks.Context(), from+1) != nil {
+// Replay reports the progress of replaying the log. snapshotIndex is the last index of the snapshot, and lastIndex is the last index of the
+// log, both at the time when the node started. Raft applies the entries between them when a leader has said that they are committed. Replay
+// returns after that, or when the group stops.
+func (l *Loads) Replay(snapshotIndex, lastIndex uint64) {
+	if snapshotIndex >= lastIndex || l.Progress.Wait(l.Tasks.Context(), snapshotIndex+1) != nil {
 		return
 	}
 	m := meter.New(0, meter.Bytes)
 	var counted int64 // the applier's byte counter at the last poll; each snapshot lowers it
 	poll := func() (inProgress bool) {
-		end := min(last, l.State.Raft().CommitIndex())
+		end := min(lastIndex, l.State.Raft().CommitIndex())
 		ctx, cancel := context.WithTimeout(l.Tasks.Context(), ReplayPoll)
 		defer cancel()
 		err := l.Progress.Wait(ctx, end)
 		_, bytes := l.AppliedSinceSnapshot()
 		m.Add(max(0, bytes-counted))
 		counted = bytes
-		m.Extrapolate(l.Progress.Index()-from, end-from)
+		m.Extrapolate(l.Progress.Index()-snapshotIndex, end-snapshotIndex)
 		return errors.Is(err, context.DeadlineExceeded)
 	}
 	if !poll() {

@@ -21,12 +21,12 @@ const (
 	outageTimeouts = 5
 )
 
-// absenceAfter is how long a running node may be silent in a data group before a warning is logged. A new member has to create its files
-// first, and a node that starts opens its groups last.
+// absenceAfter is how long a node that is running may stay silent in a data group before a warning is logged. A new member has to create
+// its files first, and a node that starts opens its groups last.
 const absenceAfter = time.Minute
 
 // Outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
-// same when they lose the leader. Only housekeeping uses it.
+// same when they lose the leader. Only the group's housekeeping goroutine uses it.
 type Outages struct {
 	Self             protocol.Self
 	State            *raftstate.State
@@ -40,22 +40,24 @@ type Outages struct {
 	LastAnswer func(raft.ServerID) time.Time
 
 	followers map[raft.ServerID]outage // the other members, while this node leads
-	// leader says when this node last knew any leader. Until it has known one, the caller of Open logs what the node waits for.
+	// leader records when this node last knew of any leader. Nothing is logged here before the first leader is known, because until then
+	// the caller of cluster.Open logs what the node is waiting for.
 	leader outage
 }
 
-// outage says when a node was last heard, and whether its silence since then was logged.
+// outage records when a node was last heard from, and whether its silence since then was logged.
 type outage struct {
 	heard  time.Time
 	logged bool
-	// noted and absent are set when the silence of a running node has been logged, first as a notice and then as a warning.
+	// These are for a node that is running but silent in a data group. noted is set once that has been logged as a notice, and absent once
+	// it has been logged as a warning.
 	noted, absent bool
 }
 
-// Check is called once a second.
+// Check logs the outages that have begun or ended since the previous call. It is called once a second.
 func (o *Outages) Check(now time.Time) {
-	limit := max(outageAfter, outageTimeouts*o.HeartbeatTimeout)
-	o.checkLeader(now, limit)
+	maxSilence := max(outageAfter, outageTimeouts*o.HeartbeatTimeout)
+	o.checkLeader(now, maxSilence)
 	before := o.followers
 	if o.State.Leadership() == nil {
 		o.followers = nil
@@ -63,25 +65,25 @@ func (o *Outages) Check(now time.Time) {
 	}
 	o.followers = map[raft.ServerID]outage{}
 	for _, s := range o.Members.All() {
-		if last, ok := before[s.ID]; ok {
-			o.followers[s.ID] = o.checkPeer(s, last, now, limit)
+		if state, ok := before[s.ID]; ok {
+			o.followers[s.ID] = o.checkPeer(s, state, now, maxSilence)
 		} else if s.ID != o.Self.RaftID() {
 			o.followers[s.ID] = outage{heard: now}
 		}
 	}
 }
 
-// checkPeer logs whether a member has stopped answering or is back, and returns its new state.
-func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
-	if answered := o.LastAnswer(s.ID); answered.After(last.heard) {
-		if last.logged || last.absent {
-			o.Log.Info(o.Names.Of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
+// checkPeer logs a line if a member has stopped answering or is back. It returns the member's updated state.
+func (o *Outages) checkPeer(s raft.Server, state outage, now time.Time, maxSilence time.Duration) outage {
+	if answered := o.LastAnswer(s.ID); answered.After(state.heard) {
+		if state.logged || state.absent {
+			o.Log.Info(o.Names.Of(s)+" answers again", "after", answered.Sub(state.heard).Round(time.Second))
 		}
 		return outage{heard: answered}
 	}
-	silence := now.Sub(last.heard)
-	if last.logged || silence < limit {
-		return last
+	silence := now.Sub(state.heard)
+	if state.logged || silence < maxSilence {
+		return state
 	}
 	log := o.Log
 	err := o.Peers.Failure(string(s.ID))
@@ -90,21 +92,21 @@ func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	}
 	nodeIsUp := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote))
 	switch {
-	case nodeIsUp && !last.noted:
-		last.noted = true
+	case nodeIsUp && !state.noted:
+		state.noted = true
 		log.Info(o.Names.Of(s) + " runs, but takes no part in " + event.Subject(o.Self.Group) + " yet")
-	case nodeIsUp && !last.absent && silence >= absenceAfter:
-		last.absent = true
+	case nodeIsUp && !state.absent && silence >= absenceAfter:
+		state.absent = true
 		log.Warn(o.Names.Of(s) + " runs, but still takes no part in " + event.Subject(o.Self.Group) + ": see its log")
 	case !nodeIsUp:
-		last.logged = true
+		state.logged = true
 		log.Warn(o.Names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}
-	return last
+	return state
 }
 
-// checkLeader logs whether this node has been without a leader for limit, or has one again.
-func (o *Outages) checkLeader(now time.Time, limit time.Duration) {
+// checkLeader logs a line if this node has been without a leader for maxSilence, or has a leader again.
+func (o *Outages) checkLeader(now time.Time, maxSilence time.Duration) {
 	_, id := o.State.Leader()
 	switch {
 	case id != "":
@@ -113,7 +115,7 @@ func (o *Outages) checkLeader(now time.Time, limit time.Duration) {
 		}
 		o.leader = outage{heard: now}
 	case o.leader.heard.IsZero() || o.leader.logged || o.Members.WasRemoved():
-	case now.Sub(o.leader.heard) >= limit:
+	case now.Sub(o.leader.heard) >= maxSilence:
 		o.leader.logged = true
 		var silent []string
 		for _, s := range o.Members.Voters() {

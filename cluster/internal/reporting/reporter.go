@@ -19,7 +19,7 @@ import (
 type Reporter struct {
 	ReporterConfig
 
-	queue chan func() // what Run has to log
+	queue chan func() // each function logs one line; Run calls them
 
 	leaders atomic.Uint64 // how many leaders were logged
 
@@ -29,7 +29,7 @@ type Reporter struct {
 
 	// Once Raft runs, only the applier uses these.
 	members    []raft.Server // as of the last entry that was applied
-	startIndex uint64        // changes up to this index were made before the start, and are not logged again
+	startIndex uint64        // changes up to this index were made before this node started, and are not logged again
 }
 
 // ReporterConfig has what a Reporter needs. All fields are required.
@@ -86,11 +86,11 @@ func (r *Reporter) LeaderSeen(leader raft.Server, term uint64) {
 	})
 }
 
-// MembersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
-// and for each snapshot that it restores.
+// MembersApplied logs how the membership at index differs from the previous membership. The applier calls it for each change of the
+// membership, and for each snapshot that it restores.
 //
-// It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its
-// removal.
+// It leaves out what happened before this node joined. Package join logs that this node has joined, and roster.Members.MarkRemoved logs
+// that it was removed.
 func (r *Reporter) MembersApplied(index uint64, current []raft.Server) {
 	before := r.members
 	r.members = current
@@ -113,7 +113,8 @@ func (r *Reporter) MembersApplied(index uint64, current []raft.Server) {
 	}
 }
 
-// formerName returns the name of a removed member. If a current member has the same client address, the name tells the two apart.
+// formerName returns the name of a removed member. If a current member has the same client address, the name includes the ID to tell the
+// two apart.
 func (r *Reporter) formerName(removed raft.Server, members []raft.Server) string {
 	name := r.Names.Of(removed)
 	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.Names.Of(s) == name }) {
@@ -122,29 +123,29 @@ func (r *Reporter) formerName(removed raft.Server, members []raft.Server) string
 	return name
 }
 
-// logChange logs what has happened to a member. members is the membership after the change.
-func (r *Reporter) logChange(s raft.Server, name, what string, members []raft.Server) {
+// logChange logs a change to member s. members is the membership after the change.
+func (r *Reporter) logChange(s raft.Server, name, change string, members []raft.Server) {
 	voters := 0
 	for _, m := range members {
 		if m.Suffrage == raft.Voter {
 			voters++
 		}
 	}
-	r.Log.Info(r.Names.Subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
+	r.Log.Info(r.Names.Subject(s, name)+" "+change, event.Membership.Attr(), "members", len(members), "voters", voters)
 }
 
-// describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
-func describeChange(group int, before []raft.Server, s raft.Server) string {
+// describeChange says how member s has changed since oldMembers. It returns "" if there is nothing to report.
+func describeChange(group int, oldMembers []raft.Server, s raft.Server) string {
 	where := ""
 	if group != 0 {
 		where = " in " + event.Subject(group)
 	}
-	old, known := roster.FindServer(before, s.ID)
+	old, wasMember := roster.FindServer(oldMembers, s.ID)
 	isVoter := s.Suffrage == raft.Voter
 	switch {
-	case !known && isVoter:
+	case !wasMember && isVoter:
 		return "has joined " + event.Subject(group) + ", and has been given a vote"
-	case !known:
+	case !wasMember:
 		return "has joined " + event.Subject(group)
 	case isVoter && old.Suffrage != raft.Voter:
 		return "has been given a vote" + where
@@ -159,12 +160,12 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 // LeaderChanges returns how many leaders were logged.
 func (r *Reporter) LeaderChanges() uint64 { return r.leaders.Load() }
 
-// SetFirstMembers sets the membership of a group whose first snapshot is not restored, because the Machine has its state already. It must
-// be called before Raft starts.
+// SetFirstMembers sets the initial membership. It is for a group that does not restore its first snapshot, because the Machine already has
+// that state. It must be called before Raft starts.
 func (r *Reporter) SetFirstMembers(members []raft.Server) { r.members = members }
 
-// SetStartIndex records the last entry that this node had before its start. It must be called before Raft starts.
+// SetStartIndex records the index of the last entry that this node had when it started. It must be called before Raft starts.
 func (r *Reporter) SetStartIndex(index uint64) { r.startIndex = index }
 
-// IsReplayed reports whether the entry at index is from before the start, and so must not be logged again.
+// IsReplayed reports whether the entry at index dates from before this node started, and so must not be logged again.
 func (r *Reporter) IsReplayed(index uint64) bool { return index <= r.startIndex }

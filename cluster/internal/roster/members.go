@@ -26,7 +26,7 @@ type Members struct {
 
 	// Rejoins says that this node joins again by itself after it has been removed; see cluster/rejoin.go.
 	Rejoins bool
-	// RootAddress returns the cluster address of a member of group 0. ok is false if it is not known.
+	// RootAddress returns the cluster address of a member of group 0, the root group. ok is false if it is not known.
 	RootAddress func(id string) (addr string, ok bool)
 
 	committed atomic.Pointer[[]raft.Server] // the last membership that was applied or restored; nil before the first
@@ -57,7 +57,7 @@ func FindServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// At returns the member that has an address in the membership.
+// At returns the member that the membership lists at addr.
 func (m *Members) At(addr string) (raft.Server, bool) {
 	for _, s := range m.All() {
 		if string(s.Address) == addr {
@@ -97,8 +97,8 @@ func (m *Members) Started() {
 	}
 }
 
-// logPredatesJoin reports whether a data group's log ends before the entry that added this node. If so, its newest membership may date from
-// a time when this node had left the group. Mistaking that for a removal would make the node drop the group again and again.
+// logPredatesJoin reports whether a data group's log ends before the entry that added this node. If so, the log's newest membership may
+// date from a time when this node had left the group. Mistaking that for a removal would make the node drop the group again and again.
 func (m *Members) logPredatesJoin() bool {
 	return m.Self.Group != 0 && m.State.Raft().LastIndex() < m.Dir.Identity().Confirmed.Index
 }
@@ -124,7 +124,7 @@ func (m *Members) SetCommitted(servers []raft.Server) {
 	}
 }
 
-// IsCommitted reports whether the address of a member is known to be committed.
+// IsCommitted reports whether the last membership that is known to be committed lists the member at the given address.
 func (m *Members) IsCommitted(member raft.Server) bool {
 	servers := m.committed.Load()
 	if servers == nil {
@@ -142,9 +142,9 @@ func (m *Members) NoteVote(index uint64, members raft.Configuration) {
 	}
 }
 
-// checkStatus checks the status of another node: if that node leads and does not know this one as a member, this one was removed. A removed
-// node gets no more entries, so it may never see the entry that removed it. A node that has joined is known to every later leader, even
-// before it has a vote.
+// checkStatus checks the status of another node: if that node leads and does not list this node as a member, this node was removed. A
+// removed node gets no more entries, so it may never see the entry that removed it. A node that has joined is known to every later leader,
+// even before it has a vote.
 func (m *Members) checkStatus(s protocol.NodeStatus) {
 	if s.IsLeader && !s.CallerIsMember && s.Term >= m.State.Raft().CurrentTerm() {
 		m.MarkRemoved()
@@ -203,14 +203,14 @@ func (m *Members) Located() []datadir.Member {
 	return list
 }
 
-// PlaceholderAddr returns a placeholder for a member whose address now belongs to another member. The membership has the placeholder
-// until the member announces its new address.
+// PlaceholderAddr returns a placeholder address for a member whose address has been taken over by another member. The membership lists the
+// placeholder until the member announces its new address.
 func PlaceholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
 
 // IsPlaceholder reports whether the membership has a placeholder instead of the address of s.
 func IsPlaceholder(s raft.Server) bool { return string(s.Address) == PlaceholderAddr(s) }
 
-// CheckRootAddress returns an error if this is a data group, and group 0 does not list the node id at addr.
+// CheckRootAddress returns an error if this is a data group, and group 0 does not list the node with the given ID at addr.
 func (m *Members) CheckRootAddress(id, addr string) error {
 	if m.Self.Group == 0 {
 		return nil

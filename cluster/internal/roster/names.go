@@ -14,7 +14,7 @@ import (
 )
 
 // Names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated state
-// gets this address only after the member was added, and loses it when the member is removed. So Names keeps a copy.
+// records this address only after the member has been added, and loses it when the member is removed. So Names keeps a copy.
 type Names struct {
 	Self    protocol.Self
 	Tasks   *tasks.Set
@@ -99,7 +99,7 @@ func (n *Names) Await(s raft.Server) string {
 	for n.ClientAddr(id) == "" && id != n.Self.ID && ctx.Err() == nil {
 		answer, err := n.Call(ctx, n.Members.Locate(s), protocol.CallStatus, nil)
 		if err == nil {
-			status, _ := protocol.DecodeStatus(answer) // after an error the address is empty
+			status, _ := protocol.DecodeStatus(answer) // ignore the error: the address is then empty, which means unknown
 			n.remember(id, status.ClientAddr)
 			break
 		}

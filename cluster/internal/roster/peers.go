@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/rollback"
 )
 
-// MaxStatusAge is how old the status of a member may be for the leader to base a decision on it.
+// MaxStatusAge is the age beyond which the leader does not base decisions on a member's status.
 const MaxStatusAge = 5 * protocol.StatusInterval
 
 // Peers requests the status of the other members, and keeps the last answer of each.
@@ -28,8 +28,8 @@ type Peers struct {
 
 	mu       sync.Mutex
 	statuses map[string]PeerStatus
-	pending  map[string]bool  // RequestAll has a request in flight
-	failed   map[string]error // why the last request got no answer
+	pending  map[string]bool  // the members to which RequestAll has a request in flight
+	failed   map[string]error // by member: why the last request failed, or nil
 }
 
 // PeersConfig has what Peers needs. All fields are required.
@@ -56,11 +56,11 @@ type PeerStatus struct {
 	protocol.NodeStatus
 	RequestedAt   time.Time
 	ProposedBytes int64 // how many bytes this node had proposed; see diskspace.Voter
-	ahead         int64 // Peer.Ahead while the status is recent
+	ahead         int64 // the value of cluster.Peer.Ahead while the status is recent
 }
 
 // AheadAfter returns cluster.Peer.Ahead for a status of the given age. applied is the last index that this node has applied now. A recent
-// status is not compared with it, because the member would seem to lag by all the entries applied since the request.
+// status is not compared with that index, because the member would seem to lag by all the entries applied since the request.
 func (s PeerStatus) AheadAfter(age time.Duration, applied uint64) int64 {
 	if age <= 3*protocol.StatusInterval {
 		return s.ahead
@@ -68,10 +68,11 @@ func (s PeerStatus) AheadAfter(age time.Duration, applied uint64) int64 {
 	return entriesAhead(s.Applied, applied, applied)
 }
 
-// entriesAhead returns how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the
-// index that the member has reported. before and after are this node's applied index when it sent the request, and when it got the answer.
-func entriesAhead(applied, before, after uint64) int64 {
-	return int64(applied) - int64(min(max(applied, before), after))
+// entriesAhead returns how many entries a member was certainly ahead of this node (positive) or behind it (negative). peerApplied is the
+// index that the member has reported. ownBefore and ownAfter are this node's applied index when it sent the request and when it got the
+// answer.
+func entriesAhead(peerApplied, ownBefore, ownAfter uint64) int64 {
+	return int64(peerApplied) - int64(min(max(peerApplied, ownBefore), ownAfter))
 }
 
 // NewPeers returns a Peers that knows no status yet.
@@ -89,7 +90,7 @@ func (p *Peers) Request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 	if err == nil {
 		s, err = protocol.DecodeMemberStatus(b)
 	}
-	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
+	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // cancellation is not a failure: the caller had enough other answers
 		p.setFailure(string(peer.ID), err)
 	}
 	if err == nil {
@@ -99,8 +100,8 @@ func (p *Peers) Request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 	return s, err
 }
 
-// RequestAll requests the status of the other members and exchanges positions with them, if this node leads or knows no
-// leader. It does not wait for the answers. At most one request to each member is in flight.
+// RequestAll requests the status of the other members and exchanges log positions with them (package rollback), if this node leads or knows
+// no leader. It does not wait for the answers. At most one request to each member is in flight.
 func (p *Peers) RequestAll() {
 	leads := p.State.Leadership() != nil
 	if _, id := p.State.Leader(); !leads && id != "" {
@@ -128,8 +129,8 @@ func (p *Peers) RequestAll() {
 	}
 }
 
-// Ask requests the status of the members that this node has not asked in the last second. It returns when all have answered, or ctx
-// ends.
+// Ask requests the status of the other members, except those that have answered a request sent within the last second. It returns when all
+// have answered, or ctx ends.
 func (p *Peers) Ask(ctx context.Context) {
 	var requests sync.WaitGroup
 	for _, peer := range p.Members.All() {
@@ -152,11 +153,11 @@ func (p *Peers) AskForEntry(index uint64) {
 	})
 }
 
-// Poll requests the status of the wanted members, and does not wait for the answers.
-func (p *Peers) Poll(wanted func(raft.ServerID) bool) {
+// Poll requests the status of the other members for which isWanted returns true. It does not wait for the answers.
+func (p *Peers) Poll(isWanted func(raft.ServerID) bool) {
 	for _, peer := range p.Members.All() {
 		id := string(peer.ID)
-		if peer.ID == p.Self.RaftID() || !wanted(peer.ID) {
+		if peer.ID == p.Self.RaftID() || !isWanted(peer.ID) {
 			continue
 		}
 		_, busy := p.polling.LoadOrStore(id, true)
@@ -220,7 +221,7 @@ func (p *Peers) Rejecting() []string {
 	return addrs
 }
 
-// beginRequest reports whether RequestAll may ask a member for its status. If so, endRequest has to follow.
+// beginRequest reports whether RequestAll may ask a member for its status. If so, the caller must call endRequest afterwards.
 func (p *Peers) beginRequest(id string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -36,7 +36,7 @@ type T struct {
 	// LeaseClock follows the simulated time. It is nil in real time.
 	LeaseClock func() time.Duration
 
-	root string // has the directories from TempDir
+	root string // the parent of the directories from TempDir
 }
 
 // Network has the methods of net.ListenConfig and net.Dialer.
@@ -89,7 +89,7 @@ func (t *T) Dial(addr string) (net.Conn, error) {
 	return t.Network.DialContext(t.Context(), "tcp", addr)
 }
 
-// FreeAddr returns an address to listen on. In real time its port is 0, because another process could take any other.
+// FreeAddr returns an address to listen on. In real time its port is 0, because another process could take any specific port first.
 func (t *T) FreeAddr() string {
 	t.Helper()
 	if _, simulated := t.Network.(*memnet.Network); !simulated {
@@ -103,8 +103,8 @@ func (t *T) FreeAddr() string {
 	return l.Addr().String()
 }
 
-// checkFilesAtEnd looks for open files below root, after all later cleanups and before root is removed. It finds none on a
-// system without /proc.
+// checkFilesAtEnd makes the test fail if it leaves a file open below root. The check runs after all cleanups that are registered later, and
+// before root is removed. It finds no files on a system without /proc.
 func checkFilesAtEnd(t testing.TB, root string) {
 	t.Cleanup(func() {
 		descriptors, _ := filepath.Glob("/proc/self/fd/*")

@@ -32,25 +32,25 @@ func (l skipLists) hasMajority() bool { return len(l.Answers) > l.Voters/2 }
 // missing returns how many voters have not answered.
 func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
 
-// fullestLists collects as many of the lists as it can. If no majority answers, or the last comparison has left an entry undecided, it also
-// asks the leader, which may reach more voters. The caller holds mu.
+// fullestLists collects the lists of as many voters as it can. If no majority answers, or the last comparison has left an entry undecided,
+// it also asks the leader, which may reach more voters. The caller holds mu.
 func (s *Skipper) fullestLists() skipLists {
-	own := s.collectLists(s.Members.Voters())
-	if !own.hasMajority() {
+	direct := s.collectLists(s.Members.Voters())
+	if !direct.hasMajority() {
 		return s.leadersLists()
 	}
 	if len(s.undecided) == 0 {
-		return own
+		return direct
 	}
 	fromLeader := s.leadersLists()
-	if fromLeader.hasMajority() && fromLeader.missing() < own.missing() {
+	if fromLeader.hasMajority() && fromLeader.missing() < direct.missing() {
 		return fromLeader
 	}
-	return own
+	return direct
 }
 
-// collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
-// all voters, for the election timeout at most.
+// collectLists asks the voters for their lists. It returns when a majority has answered. But if any list is not empty, it waits for all
+// voters. It never waits longer than the election timeout.
 func (s *Skipper) collectLists(voters []raft.Server) skipLists {
 	ctx, cancel := context.WithTimeout(s.Tasks.Context(), s.ElectionTimeout)
 	defer cancel()
@@ -87,9 +87,9 @@ func (s *Skipper) collectLists(voters []raft.Server) skipLists {
 }
 
 // leadersLists asks the leader to collect the lists. The result is empty if no other node is known to lead, or the leader does not answer.
-//
-// A follower may reach only its leader, and one that catches up knows only old voters, which may be gone. It must not wait for them:
-// Raft takes no more entries while the applier waits, and the leader may need this node for its majority.
+// This is needed because a follower may be able to reach only its leader, and a follower that is catching up knows only former voters,
+// which may be gone. The follower must not wait for those voters: Raft accepts no more entries while the applier waits, and the leader may
+// need this node for its majority.
 func (s *Skipper) leadersLists() skipLists {
 	addr, id := s.State.Leader()
 	if id == "" || id == s.Self.ID {

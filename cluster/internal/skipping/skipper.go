@@ -49,7 +49,7 @@ type Skipper struct {
 	Machine Machine
 	// DiscardState stops the node, and makes its next start fetch the leader's state.
 	DiscardState func(why string)
-	// Standalone says that this node's list decides alone, because there are no other nodes; see cluster/salvage.go.
+	// Standalone says that this node's list alone decides, because there are no other nodes; see cluster/salvage.go.
 	Standalone bool
 
 	comparedTerm atomic.Uint64 // the term of the last comparison, or 0 to force a new comparison
@@ -62,18 +62,18 @@ type Skipper struct {
 	skipped, undecided []string
 }
 
-// Advice is logged after an entry that could not be applied.
+// Advice is logged when an entry could not be applied.
 const Advice = "if this entry stops every node, and again after a start, the cluster can go on without it: start all nodes with " +
 	"--skip-entry and the name of the entry, as it stands here"
 
 // EntriesOf returns the names in Options.SkipEntries that belong to a group, without the group's prefix. It returns an error if a name of
 // any group is malformed.
-func EntriesOf(number int, all []string) (names []string, err error) {
+func EntriesOf(group int, all []string) (names []string, err error) {
 	for _, name := range all {
-		group := 0
+		entryGroup := 0
 		if before, rest, found := strings.Cut(name, "/"); found {
-			group, err = strconv.Atoi(before)
-			if err != nil || group < 0 {
+			entryGroup, err = strconv.Atoi(before)
+			if err != nil || entryGroup < 0 {
 				return nil, fmt.Errorf("%q does not name an entry: want the number of a group in front of the slash", name)
 			}
 			name = rest
@@ -81,15 +81,15 @@ func EntriesOf(number int, all []string) (names []string, err error) {
 		if _, err := entry.ParseName(name); err != nil {
 			return nil, err
 		}
-		if group == number {
+		if entryGroup == group {
 			names = append(names, name)
 		}
 	}
 	return names, nil
 }
 
-// List returns this node's list of entries to skip. A caller that needs the applied index as well has to read that first:
-// otherwise an entry that is skipped in between would seem to have been applied.
+// List returns this node's list of entries to skip. A caller that needs the applied index as well must read the index first. Otherwise an
+// entry that is skipped in between would seem to have been applied.
 func (s *Skipper) List() []string {
 	applied := s.Progress.Index()
 	list := slices.Clone(s.Machine.Skipped())
@@ -175,8 +175,8 @@ func (s *Skipper) compare() error {
 	}
 }
 
-// decide decides about every entry in the lists. It returns an error if this node has treated an entry differently from a majority. The
-// caller holds mu.
+// decide determines for every entry in the lists whether to skip it. It returns an error if this node has treated an entry differently from
+// a majority. The caller holds mu.
 func (s *Skipper) decide(lists skipLists) error {
 	names := map[string]bool{}
 	for _, l := range lists.Answers {
@@ -187,7 +187,7 @@ func (s *Skipper) decide(lists skipLists) error {
 	s.skipped, s.undecided = nil, nil
 	s.awaitsVoters.Store(false)
 	appliedHere, _ := s.Machine.Applied() // read before Skipped, for the same reason as in List
-	own := s.Machine.Skipped()
+	skippedByMachine := s.Machine.Skipped()
 	majority := lists.Voters/2 + 1
 	for name := range names {
 		index, err := entry.ParseName(name)
@@ -207,7 +207,7 @@ func (s *Skipper) decide(lists skipLists) error {
 		if undecided {
 			s.awaitsVoters.Store(true)
 		}
-		skippedHere := slices.Contains(own, name)
+		skippedHere := slices.Contains(skippedByMachine, name)
 		wronglyApplied := skip && !skippedHere
 		wronglySkipped := applied >= majority && skippedHere
 		switch {
@@ -243,11 +243,11 @@ func (s *Skipper) Recheck() {
 // othersListMore reports whether a member's last status lists an entry that this node does not list. That may happen within a
 // term, when members are started again with --skip-entry.
 func (s *Skipper) othersListMore() bool {
-	own := s.List()
+	ownList := s.List()
 	for _, member := range s.Members.All() {
 		last, _ := s.Peers.Last(string(member.ID))
 		for _, name := range last.Skipped {
-			if !slices.Contains(own, name) {
+			if !slices.Contains(ownList, name) {
 				return true
 			}
 		}

@@ -14,7 +14,8 @@ import (
 
 // A Set is the goroutines of a group. They must return when its context ends.
 type Set struct {
-	// OnPanic stops the node. It gets the panics of the Set's goroutines, and components pass it to package panics for their own.
+	// OnPanic stops the node. It receives the panics of the Set's goroutines. Components also pass it to package panics for goroutines that
+	// they start themselves.
 	OnPanic func(error)
 
 	ctx    context.Context

@@ -36,14 +36,14 @@ const (
 type Clocks struct {
 	Config
 
-	origin time.Time // where the monotonic clock shows 0
+	origin time.Time // the zero point of the monotonic clock; see Elapsed
 
 	agreed    atomic.Pointer[clocks.Range]
 	skipUntil atomic.Int64 // on the monotonic clock; see SkipTo
 
 	mu       sync.Mutex // guards changes of agreed, and the fields below
 	members  int        // the number of members at the last round
-	founders int        // the number of nodes that created the cluster with this one, until they are all members
+	founders int        // how many nodes bootstrapped the cluster, including this one; 0 once they are all members
 	steps    clocks.StepDetector
 }
 
@@ -54,7 +54,7 @@ type Config struct {
 	Log       *slog.Logger
 	WallClock func() time.Time
 
-	// IsSpread reports whether the cluster is sharded. Then no log may skip forward.
+	// IsSpread reports whether the cluster is sharded. If so, the time in a log must never skip forward.
 	IsSpread func() bool
 	// Groups returns the groups that run on this node, group 0 first.
 	Groups func() []*Group
@@ -86,13 +86,13 @@ type Round struct {
 	members    []raft.Server  // those that have answered; this node is the first
 	Readings   []clocks.Range // their wall clocks
 	remembered []clocks.Range // the agreed times of the other members that know one
-	logTime    time.Duration  // the latest time that those members know of in any log, as an offset; 0 for none
+	logTime    time.Duration  // the latest time that the other members know of in any log, as an offset; 0 if unknown
 }
 
 // clockAnswer is a member's answer in a Round.
 type clockAnswer struct {
 	member          raft.Server
-	reading, agreed clocks.Range // agreed is Unknown if the member does not know it
+	reading, agreed clocks.Range // its wall clock and its agreed time; agreed is clocks.Unknown if the member has none
 	logTime         time.Duration
 	err             error
 }
@@ -125,7 +125,7 @@ func NewClocks(config Config) *Clocks {
 	return c
 }
 
-// Elapsed returns what the monotonic clock shows.
+// Elapsed reads the monotonic clock: it returns the time since c was created.
 func (c *Clocks) Elapsed() time.Duration { return time.Since(c.origin) }
 
 // AgreedTime returns the agreed time in ms since the epoch, or 0 if its range is too wide to tell the time.
@@ -159,44 +159,44 @@ func (c *Clocks) SkipTo() time.Duration {
 
 func (c *Clocks) allowSkip() { c.skipUntil.Store(int64(c.Elapsed() + skipPeriod)) }
 
-// Start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest timestamp in the log of g.
+// Start returns the first timestamp of a new leadership in g, in ms since the epoch. lastTimestamp is the newest timestamp in the log of g.
 //
-// A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Start
-// then waits until most voters of group 0 have reported their clocks, or the leadership ends. That costs no availability: without those
-// voters, this node serves no client anyway.
-func (c *Clocks) Start(g *Group, l *proposal.Leadership, newest int64) int64 {
+// A node that has just started may not know the agreed time, and the few nodes of the cluster that have wrong clocks may be the majority of
+// a data group. Start then waits until most voters of group 0 have reported their clocks, or the leadership ends. That costs no
+// availability: without those voters, this node cannot serve clients anyway.
+func (c *Clocks) Start(g *Group, l *proposal.Leadership, lastTimestamp int64) int64 {
 	groups := c.Groups()
 	if len(groups) == 0 {
-		return newest // the node is stopping
+		return lastTimestamp // the node is stopping
 	}
 	root := groups[0]
 	if seeded.Bug == seeded.OwnClock && g.Members.IsOnlyVoter() {
-		return max(newest, c.WallClock().UnixMilli())
+		return max(lastTimestamp, c.WallClock().UnixMilli())
 	}
 	for {
 		r := c.Ask(g, root, len(g.Members.Voters())/2+1, l.Ended())
 		if c.agreed.Load().Known() || r.hasMostOf(root.Members.Voters()) {
-			return max(newest, c.firstTimestamp(g, root, newest, r))
+			return max(lastTimestamp, c.firstTimestamp(g, root, lastTimestamp, r))
 		}
 		select {
 		case <-time.After(clockRetryPause):
 		case <-l.Ended():
-			return newest
+			return lastTimestamp
 		}
 	}
 }
 
-// firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and newest is the newest
-// timestamp in the log of g. If the log lags by more than clocks.Tolerance, firstTimestamp allows a skip.
-func (c *Clocks) firstTimestamp(g, root *Group, newest int64, r Round) int64 {
+// firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and lastTimestamp is the
+// newest timestamp in the log of g. If the log lags by more than clocks.Tolerance, firstTimestamp allows a skip.
+func (c *Clocks) firstTimestamp(g, root *Group, lastTimestamp int64, r Round) int64 {
 	now := c.Elapsed()
 	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
-	logged := newest
+	logged := lastTimestamp
 	if last := g.LastApplied(); last != nil {
 		logged = max(logged, last.Now())
 	}
-	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.LatestLogTime()))}
-	if newest == 0 { // a new group
+	logs := clocks.Logs{Own: offset(max(lastTimestamp, c.logTime(g))), Latest: max(r.logTime, offset(c.LatestLogTime()))}
+	if lastTimestamp == 0 { // a new group
 		logs.Own = offset(max(root.MachineClock(), c.logTime(root)))
 	}
 	ahead := clocks.AheadUntil(c.Dir.Identity().AheadUntil)
@@ -251,8 +251,8 @@ func (c *Clocks) storeAheadUntil(r Round) {
 	}
 }
 
-// ReadBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a lagging log has already skipped forward
-// by the time the cluster has its voters. Later a key may have a TTL, which would prevent the skip.
+// ReadBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. This way, the time in a lagging log has
+// already skipped forward when the cluster has all its voters. Later a key may have a TTL, which would prevent the skip.
 func (c *Clocks) ReadBeforePromotion(g *Group) {
 	if g.Self.Group == 0 {
 		c.Ask(g, g, len(g.Members.All()), nil)
@@ -262,8 +262,8 @@ func (c *Clocks) ReadBeforePromotion(g *Group) {
 // Ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests are cancelled when g stops.
 //
 // Ask returns when all members have answered, the election timeout is over, or stop is closed. It returns earlier, after clockGracePeriod,
-// if it knows the time and the number of readings has reached enough.
-func (c *Clocks) Ask(g, root *Group, enough int, stop <-chan struct{}) Round {
+// if it knows the time and has at least minReadings readings.
+func (c *Clocks) Ask(g, root *Group, minReadings int, stop <-chan struct{}) Round {
 	ctx, cancel := context.WithTimeout(g.Tasks.Context(), g.ElectionTimeout)
 	defer cancel()
 	members := root.Members.All()
@@ -276,13 +276,13 @@ func (c *Clocks) Ask(g, root *Group, enough int, stop <-chan struct{}) Round {
 		}
 	}
 	r := Round{members: []raft.Server{{ID: c.NodeID}}, Readings: []clocks.Range{c.readOwn()}}
-	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
+	// While a node catches up, its membership may date from before it joined, or from a time when it was the only member.
 	isMember := pending < len(members)
 	membershipIsCurrent := isMember && (pending > 0 || root.State.Leadership() != nil)
 	grace := time.After(clockGracePeriod)
 	graceOver := false
 	for pending > 0 {
-		if graceOver && len(r.Readings) >= enough && c.knows(r, len(members)) {
+		if graceOver && len(r.Readings) >= minReadings && c.knows(r, len(members)) {
 			break
 		}
 		select {
@@ -306,8 +306,8 @@ func (c *Clocks) Ask(g, root *Group, enough int, stop <-chan struct{}) Round {
 }
 
 // knows reports whether this node knows both the agreed time and the time in the logs, given the answers of a round.
-func (c *Clocks) knows(r Round, members int) bool {
-	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.Readings, members), r.remembered)
+func (c *Clocks) knows(r Round, memberCount int) bool {
+	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.Readings, memberCount), r.remembered)
 	return agreed.Narrow() && (r.logTime != 0 || c.LatestLogTime() != 0)
 }
 
@@ -334,32 +334,32 @@ func (c *Clocks) read(ctx context.Context, root *Group, member raft.Server) cloc
 	return a
 }
 
-// agree updates the agreed time with the clocks of some of the members.
-func (c *Clocks) agree(r Round, members int) {
+// agree updates the agreed time with the readings in r. memberCount includes the members that have not answered.
+func (c *Clocks) agree(r Round, memberCount int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if members >= c.founders {
+	if memberCount >= c.founders {
 		c.founders = 0
 	}
-	majority := clocks.Majority(r.Readings, max(members, c.founders))
-	c.steps.Observe(majority, members)
+	majority := clocks.Majority(r.Readings, max(memberCount, c.founders))
+	c.steps.Observe(majority, memberCount)
 	agreed := clocks.Agree(*c.agreed.Load(), majority, r.remembered)
 	c.agreed.Store(&agreed)
-	if c.members > 0 && members > c.members {
+	if c.members > 0 && memberCount > c.members {
 		c.allowSkip()
 	}
-	c.members = members
+	c.members = memberCount
 }
 
-// Found sets the agreed time from the answers of the nodes that bootstrap the cluster with this one. asked is when the requests were sent,
-// on the monotonic clock.
-func (c *Clocks) Found(answers []founding.Answer, asked time.Duration) {
+// Found sets the agreed time from the answers of the nodes that bootstrap the cluster with this one. askedAt is when the requests were
+// sent, on the monotonic clock.
+func (c *Clocks) Found(answers []founding.Answer, askedAt time.Duration) {
 	readings := []clocks.Range{c.readOwn()}
 	seen := map[string]bool{}
 	for _, a := range answers {
 		if a.Err == nil && a.Report.Clock != 0 && !seen[a.Report.Token] { // a node may have several addresses
 			seen[a.Report.Token] = true
-			readings = append(readings, clocks.Reading(a.Report.Clock, asked, c.Elapsed()))
+			readings = append(readings, clocks.Reading(a.Report.Clock, askedAt, c.Elapsed()))
 		}
 	}
 	c.mu.Lock()

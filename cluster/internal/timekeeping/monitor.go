@@ -36,13 +36,13 @@ type Monitor struct {
 	busy   atomic.Bool // a comparison is running
 	result atomic.Pointer[Comparison]
 
-	// Only housekeeping uses these.
+	// Only the group's housekeeping goroutine uses these.
 	members int           // the number of members at the last comparison
 	last    time.Time     // when the last comparison began
-	pause   time.Duration // the time until the next comparison
+	pause   time.Duration // the time from the start of the last comparison to the next
 
 	// Only the comparison uses these.
-	wrongClocks map[raft.ServerID]string // with the names of the members
+	wrongClocks map[raft.ServerID]string // the names of the members whose clocks are wrong
 	wrongGroups map[int]bool
 }
 
@@ -62,7 +62,7 @@ func (m *Monitor) TryBegin() bool { return m.busy.CompareAndSwap(false, true) }
 // StartIfDue begins a comparison if one is due. It does not wait.
 func (m *Monitor) StartIfDue(now time.Time) {
 	if members := len(m.group.Members.All()); members != m.members {
-		m.members, m.pause = members, 0 // a new member may not answer yet, so the pauses grow from here
+		m.members, m.pause = members, 0 // a new member may not answer yet, so compare often at first, then back off
 	}
 	if now.Sub(m.last) < m.pause || !m.TryBegin() {
 		return
@@ -100,7 +100,7 @@ func (m *Monitor) Compare() {
 	})
 }
 
-// checkClock logs whether the clock of a member has become wrong or right.
+// checkClock logs a line if the clock of a member has become wrong, or is right again.
 func (m *Monitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
 	name := m.names.Of(member)
@@ -119,7 +119,8 @@ func (m *Monitor) checkClock(member raft.Server, ahead time.Duration) {
 	}
 }
 
-// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns Comparison.LogOffset.
+// checkGroups logs a line for each group that this node leads whose time has become wrong, or is right again. It returns
+// Comparison.LogOffset.
 func (m *Monitor) checkGroups() (largest time.Duration) {
 	before := m.wrongGroups
 	m.wrongGroups = map[int]bool{}
@@ -147,7 +148,7 @@ func (m *Monitor) checkGroups() (largest time.Duration) {
 }
 
 // isFarOff reports whether an offset is too large. If it was too large before, the limit is lower, so that an offset near the limit does
-// not fill the log.
+// not cause a flood of messages.
 func isFarOff(offset time.Duration, wasFarOff bool) bool {
 	return offset.Abs() > clocks.Tolerance || (wasFarOff && offset.Abs() > clocks.Tolerance/2)
 }

@@ -5,9 +5,9 @@
 // files from being deleted:
 //
 //  1. The applier passes a [Flush] to the group's [Recorder], and goes on.
-//  2. The Recorder makes hard links to the snapshot and to the segments of the log, in a directory that is called a set. Further flushes
-//     after the same snapshot go to the same set.
-//  3. The node truncates its log and removes old snapshots as always. Only from then on does the set take space.
+//  2. The Recorder makes hard links to the snapshot and to the segments of the log, in a directory of their own, called a set. Further
+//     flushes after the same snapshot go to the same set.
+//  3. The node truncates its log and removes old snapshots as usual. Until then, the set takes no extra space.
 //  4. The node's [Store] removes sets when they are old, when they take more than their share of the disk, and when space is short.
 //
 // After a crash between steps 1 and 2, the node applies the flush again, and takes the same steps.

@@ -21,8 +21,8 @@ const (
 	flushesFile = "flushes.jsonl" // only in a set
 )
 
-// Applied is the content of AppliedFile. It tells other processes which entries of a log they may apply. The log itself does not: its last
-// entries may never be committed.
+// Applied is the content of AppliedFile. It tells other processes which entries of a log they may apply. The log itself cannot tell them,
+// because its last entries may never be committed.
 type Applied struct {
 	Cluster string   `json:"cluster_id"`
 	Group   int      `json:"group"`
@@ -31,7 +31,7 @@ type Applied struct {
 	Skipped []string `json:"skipped,omitempty"` // the names of the skipped entries
 }
 
-// Flush says where in a log a flush is.
+// Flush records the position of a flush in a log.
 type Flush struct {
 	Index   uint64          `json:"index"`
 	Item    int             `json:"item"`    // its position in the entry, from 0
@@ -44,8 +44,8 @@ type History struct {
 	Dir string
 	Applied
 	Flushes []Flush   // oldest first; only a set has them
-	Damage  error     // why Flushes is incomplete; the rest can still be used
-	Current time.Time // when these stores last had all that the leader had applied; zero for a set
+	Damage  error     // why Flushes is incomplete, or nil; the History can still be used
+	Current time.Time // when these stores were last up to date with what the leader had applied; zero for a set
 }
 
 // ReadHistory describes the History in dir. A node may be writing to it.
@@ -92,7 +92,7 @@ func (h *History) parseFlushes(lines []byte) {
 }
 
 func (a *Applied) encode() []byte {
-	raw, _ := json.Marshal(a) // it has only numbers and strings
+	raw, _ := json.Marshal(a) // cannot fail: Applied has only numbers and strings
 	return append(raw, '\n')
 }
 
@@ -103,31 +103,31 @@ type Publisher struct {
 	written *History // nil until the first call of Publish
 }
 
-// Publish replaces the file, unless it already covers these entries, as it does while a node replays its log after a start. current becomes
-// History.Current, so that a reader can distinguish an idle group from a node that lags or is stopped. A zero time leaves History.Current
-// unchanged.
+// Publish writes applied to AppliedFile, unless the file already covers those entries, as it does while a node replays its log after a
+// start. upToDateAt is stored as the file's modification time. A reader gets it as History.Current, and can use it to distinguish an idle
+// group from a node that lags or is stopped. A zero time leaves History.Current unchanged.
 //
 // Publish does not sync, and ignores errors. An older file is still accurate, and the next call replaces one that a crash has damaged.
-func (p *Publisher) Publish(a Applied, current time.Time) {
+func (p *Publisher) Publish(applied Applied, upToDateAt time.Time) {
 	if p.written == nil {
 		p.written = &History{Current: time.Unix(0, 0)}
-		if h, err := ReadHistory(p.Dir); err == nil && h.Cluster == a.Cluster {
+		if h, err := ReadHistory(p.Dir); err == nil && h.Cluster == applied.Cluster {
 			p.written = &h
 		}
 	}
 	path := filepath.Join(p.Dir, AppliedFile)
-	current = cmp.Or(current, p.written.Current)
+	upToDateAt = cmp.Or(upToDateAt, p.written.Current)
 	var err error
 	switch {
-	case a.Last < max(1, p.written.Last):
+	case applied.Last < max(1, p.written.Last):
 		return
-	case a.Last == p.written.Last && a.First == p.written.First:
-		err = os.Chtimes(path, current, current)
+	case applied.Last == p.written.Last && applied.First == p.written.First:
+		err = os.Chtimes(path, upToDateAt, upToDateAt)
 	default:
-		err = p.replaceFile(path, a.encode(), current)
+		err = p.replaceFile(path, applied.encode(), upToDateAt)
 	}
 	if err == nil {
-		p.written.Applied, p.written.Current = a, current
+		p.written.Applied, p.written.Current = applied, upToDateAt
 	}
 }
 

@@ -20,7 +20,7 @@ const syncInterval = 250 * time.Millisecond
 type Group struct {
 	Cluster  string
 	Number   int
-	Stores   string                                     // the directory with its snapshots
+	Stores   string                                     // the directory of the group's stores, which holds its snapshots
 	Preserve func(dir string, first, last uint64) error // see storage.Log.Preserve
 	Skipped  func() []string                            // the names of the entries that it has skipped
 }
@@ -69,7 +69,7 @@ func (r *Recorder) Run(ctx context.Context) {
 	}
 }
 
-// Sync returns when the flushes so far are in a set on disk, or when that has failed and was logged. The group must call it before it
+// Sync waits until all flushes added so far are in a set on disk. If that fails, it logs the error. The group must call it before it
 // removes a snapshot or entries.
 func (r *Recorder) Sync() {
 	if len(r.peek()) == 0 {
@@ -80,7 +80,7 @@ func (r *Recorder) Sync() {
 	defer s.mu.Unlock()
 	flushes := r.peek()
 	defer r.drop(len(flushes))
-	kept := s.keptUpTo(r.group.Cluster, r.group.Number) // a node applies flushes again after a start
+	kept := s.keptUpTo(r.group.Cluster, r.group.Number) // after a restart, a node replays flushes that are already in a set
 	flushes = slices.DeleteFunc(flushes, func(f Flush) bool { return f.Index <= kept || !s.keeps(f.Time) })
 	if len(flushes) == 0 {
 		return
@@ -93,7 +93,7 @@ func (r *Recorder) Sync() {
 	s.update()
 }
 
-// peek returns the pending flushes. They stay pending while they are written, so that another Sync waits for that.
+// peek returns the pending flushes. They stay pending while they are written, so that a concurrent Sync waits for the write.
 func (r *Recorder) peek() []Flush {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -140,7 +140,7 @@ func (r *Recorder) keep(flushes []Flush) error {
 	return errors.Join(created.disk.Sync(s.dir), created.disk.Sync(s.options.DataDir))
 }
 
-// extend adds flushes to a set, with the entries up to the last of them.
+// extend adds flushes to a set, together with the log entries up to the last flush.
 func (r *Recorder) extend(dst *set, flushes []Flush) error {
 	if err := r.group.Preserve(dst.dir, dst.applied.Last+1, flushes[len(flushes)-1].Index); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// A set is a directory with links to one snapshot, and to the log from there up to some flushes. AppliedFile is written last and
-// removed first, so a set without it is unfinished.
+// A set is a directory with links to one snapshot, and to the log from that snapshot up to the set's last flush. AppliedFile is written
+// last and removed first, so a set without it is unfinished.
 type set struct {
 	disk    fileutil.Disk
 	dir     string
@@ -22,19 +22,19 @@ type set struct {
 	bytes   int64 // the disk space that it takes; see measure
 }
 
-// linkSnapshot links a file at a path below the directory of a group's stores.
-func (s *set) linkSnapshot(stores, path string) error {
+// linkSnapshot hard-links a snapshot file into the set. path is relative to storesDir, the directory of the group's stores.
+func (s *set) linkSnapshot(storesDir, path string) error {
 	dir := filepath.Dir(filepath.Join(s.dir, path))
 	if err := s.disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := s.disk.Link(filepath.Join(stores, path), filepath.Join(s.dir, path)); err != nil {
+	if err := s.disk.Link(filepath.Join(storesDir, path), filepath.Join(s.dir, path)); err != nil {
 		return err
 	}
 	return s.disk.Sync(dir)
 }
 
-// record adds flushes whose entries the set has. skipped names the entries that the group has skipped.
+// record adds flushes to the set, which must already hold their entries. skipped names the entries that the group has skipped.
 func (s *set) record(flushes []Flush, skipped []string) error {
 	var lines []byte
 	for _, f := range flushes {
@@ -83,7 +83,7 @@ func measure(sets []*set) {
 	for _, s := range sets {
 		s.bytes = 0
 		_ = filepath.Walk(s.dir, func(_ string, info fs.FileInfo, err error) error {
-			if err == nil && !info.IsDir() { // what cannot be read is not counted
+			if err == nil && !info.IsDir() { // files that cannot be read are not counted
 				stat := info.Sys().(*syscall.Stat_t)
 				files[stat.Ino] = file{s, info.Size(), uint64(stat.Nlink), files[stat.Ino].found + 1}
 			}

@@ -24,8 +24,8 @@ const (
 	setPrefix = "flush-"
 	// maxSets bounds the work of measure.
 	maxSets = 1000
-	// negligibleBytes is how much space the sets may take even when the disk is nearly full. So a set stays while the node uses all its
-	// large files itself.
+	// negligibleBytes is how much space the sets may take even when the disk is nearly full. So a set is not removed while the node itself
+	// still uses all of the set's large files.
 	negligibleBytes = 64 << 10
 )
 
@@ -50,7 +50,7 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Store has the sets of all groups of a node. They stay when the node gives up a group. Any goroutine may call its methods.
+// Store has the sets of all groups of a node. The sets are kept even when the node leaves a group. Any goroutine may call its methods.
 type Store struct {
 	options Options
 	dir     string
@@ -64,7 +64,7 @@ type Store struct {
 // without its sets.
 func Open(o Options) *Store {
 	s := &Store{options: o, dir: filepath.Join(o.DataDir, dirName)}
-	files, _ := os.ReadDir(s.dir) // it is created with the first set
+	files, _ := os.ReadDir(s.dir) // ignore the error: the directory does not exist until the first set is created
 	for _, f := range files {
 		matched, _ := fmt.Sscanf(f.Name(), setFormat, new(int), new(uint64), new(string))
 		if matched < 3 || !f.IsDir() {
@@ -115,8 +115,8 @@ func (s *Store) keptUpTo(cluster string, group int) (index uint64) {
 	return index
 }
 
-// Trim removes the oldest sets until the rest is within the limits. diskSize is the size of the disk in bytes, or 0 if that is unknown. Trim
-// does nothing while a set is being written.
+// Trim removes the oldest sets until the remaining sets are within the limits. diskSize is the size of the disk in bytes, or 0 if that is
+// unknown. Trim does nothing while a set is being written.
 func (s *Store) Trim(diskSize int64) {
 	if s.Status().Flushes == 0 || !s.mu.TryLock() {
 		return
