@@ -54,8 +54,8 @@ func openCursorFile(path string) (*cursorFile, error) {
 	return f, nil
 }
 
-// resolve follows symbolic links, so that they share the lock of their target and are not replaced. It rejects anything that cannot be a
-// cursor file.
+// resolve follows symbolic links, so that a link shares the lock of its target, and save replaces the target instead of the link. It
+// rejects anything that cannot be a cursor file.
 func resolve(path string) (string, error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return path, nil
@@ -70,8 +70,8 @@ func resolve(path string) (string, error) {
 	return filepath.EvalSymlinks(path)
 }
 
-// read loads the cursor, ignoring a byte order mark or white space that an editor may have added. Only a node can check the
-// cursor itself.
+// read loads the cursor, ignoring a byte order mark or white space that an editor may have added. It checks only the form of the line,
+// because only a node can tell whether the cursor is valid.
 func (f *cursorFile) read() error {
 	content, err := os.ReadFile(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -92,7 +92,7 @@ func isCursor(text string) bool {
 	return text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// save returns once cursor is on disk.
+// save replaces the content of the file with cursor, and returns once that is on disk.
 func (f *cursorFile) save(cursor string) error {
 	if f.path == "" || cursor == f.cursor {
 		return nil

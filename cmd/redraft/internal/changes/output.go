@@ -42,7 +42,7 @@ func endsMidLine(path string, size int64) bool {
 }
 
 // wasClosed reports whether a standard stream was closed when the process started. In that case, Go's runtime opens the null device in its
-// place, for reading and writing. A shell would open it only for writing.
+// place, for reading and writing. That differs from >/dev/null, for which a shell opens the device only for writing.
 func wasClosed(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil {
@@ -68,7 +68,8 @@ func (o *output) print(b batch) error {
 	return o.file.Sync()
 }
 
-// encode returns a line for each change, the last one with the position. Without changes, the position has a line of its own.
+// encode returns a JSON line for each change. The last line also has the cursor and the status of the batch. If there are no changes, these
+// two fields get a line of their own.
 func encode(b batch) []byte {
 	out := []byte{'{'}
 	for i, c := range b.changes {
@@ -110,15 +111,15 @@ func appendArray[E any](out []byte, elements []E, appendElement func([]byte, E) 
 	return append(out, ']')
 }
 
-// appendBytes appends UTF-8 as a string. It escapes invisible characters, which could control a terminal or split the line. Bytes that are
-// not UTF-8 become an object, so that no string can be mistaken for them.
-func appendBytes(out, text []byte) []byte {
-	if !utf8.Valid(text) {
-		return append(base64.StdEncoding.AppendEncode(append(out, `{"base64":"`...), text), `"}`...)
+// appendBytes appends data as a JSON string if it is valid UTF-8. It escapes invisible characters, which could control a terminal or split
+// the line. Any other data is appended as the object {"base64":"..."}, so that it cannot be mistaken for a string.
+func appendBytes(out, data []byte) []byte {
+	if !utf8.Valid(data) {
+		return append(base64.StdEncoding.AppendEncode(append(out, `{"base64":"`...), data), `"}`...)
 	}
 	const digits = "0123456789abcdef"
 	out = append(out, '"')
-	for _, c := range string(text) {
+	for _, c := range string(data) {
 		switch {
 		case c == '"' || c == '\\':
 			out = append(out, '\\', byte(c))

@@ -38,7 +38,8 @@ func code(err error) string {
 	return word
 }
 
-// readBatch reads a reply in RESP2. An error reply is a client.Error. Unlike client.Conn, it accepts values of any size.
+// readBatch reads a reply to RAFT CHANGES in RESP2. It returns an error reply as a client.Error. Unlike client.Conn, it accepts values of
+// any size.
 func readBatch(in *bufio.Reader) (b batch, err error) {
 	p := &parser{in: in}
 	p.require(p.number('*') == 3)

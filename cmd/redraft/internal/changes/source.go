@@ -19,10 +19,10 @@ import (
 const (
 	blockFor    = time.Second // how long a node waits for a change before it answers
 	retryPause  = 100 * time.Millisecond
-	remindEvery = time.Minute // while a node keeps failing
+	remindEvery = time.Minute // how often to report a node that keeps failing
 
-	// shortageRounds is how many times each node is asked, within --timeout, for a change that is too large for its memory. That error is
-	// not final right away, because another node may have more memory, and memory may be freed.
+	// shortageRounds is how many times each node is asked for a change that is too large for its memory. The attempts are spread over
+	// --timeout. An OOM error is not final right away, because another node may have more memory, and memory may be freed.
 	shortageRounds = 5
 )
 
@@ -44,7 +44,8 @@ func newSource(o options, notes io.Writer) *source {
 	return &source{o: o, notes: notes, contacts: contacts{connect: o.server.ConnectAt, timeout: o.timeout, addrs: []string{o.server.Addr}}}
 }
 
-// next returns the reply for a cursor. It tries the nodes in turn, until ctx ends or an error shows that trying again cannot help.
+// next returns the batch of changes that follows cursor. It tries the nodes in turn, until ctx ends or an error shows that trying again
+// cannot help.
 func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	reported := map[string]time.Time{} // when the failure of each node was last reported
 	refusals := 0                      // consecutive rejected connections
@@ -116,7 +117,8 @@ func (s *source) note(format string, args ...any) {
 	_, _ = fmt.Fprintln(s.notes, overview.Printable(fmt.Sprintf(format, args...))) // the changes matter more than the notes
 }
 
-// connect opens a connection unless there is one, and learns the other nodes. The connection is closed when ctx ends.
+// connect opens a connection unless there is one, and learns the addresses of the other nodes. The connection is closed when
+// ctx ends.
 func (s *source) connect(ctx context.Context, addr string) error {
 	if s.conn != nil {
 		return nil
@@ -124,7 +126,7 @@ func (s *source) connect(ctx context.Context, addr string) error {
 	err := s.contacts.learn(ctx, addr)
 	s.reached = s.reached || err == nil || code(err) != ""
 	switch {
-	case code(err) == "NOPERM" || code(err) == "ERR" && isRefusal(err): // INFO is forbidden or renamed, or this is another server
+	case code(err) == "NOPERM" || code(err) == "ERR" && isRefusal(err): // INFO is forbidden or renamed, or the server is not redraft
 		if !s.warned {
 			s.note("warning: cannot learn the other nodes from %s, for a failover: %v", addr, err)
 		}
@@ -140,7 +142,7 @@ func (s *source) connect(ctx context.Context, addr string) error {
 	}
 	ctx, s.hangUp = context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	if !s.warned { // each rejection would add an entry to ACL LOG
+	if !s.warned { // don't keep asking after a rejection: each attempt would add an entry to ACL LOG
 		go s.contacts.keepLearning(ctx, addr)
 	}
 	s.conn = conn

@@ -33,17 +33,17 @@ type Command struct {
 	Files   bool     // shells complete the arguments as paths
 	Words   []string // shells complete the arguments from this list
 
-	// Define declares the flags, and returns the function that runs after they have been parsed. It does nothing else, because help calls
-	// it too. A backquoted word in a flag's help text names its value. Shells complete `file`, `directory` and `path` as paths, and
+	// Define declares the flags, and returns the function that runs after they have been parsed. It must do nothing else, because help
+	// calls it too. A backquoted word in a flag's help text names its value. Shells complete `file`, `directory` and `path` as paths, and
 	// `a|b` as choices.
 	Define func(*pflag.FlagSet) Run
-	// PassOn, if not nil, returns more flags, which the command parses itself. Run then gets all arguments except the flags that Define
+	// PassOn, if not nil, returns additional flags that the command parses itself. Run then gets all arguments except the flags that Define
 	// declares.
 	PassOn func() *pflag.FlagSet
 }
 
-// Run executes a command with the arguments that are not flags. Execute puts the command's name in front of an error, unless it is an
-// *ExitError.
+// Run executes a command with the arguments that are not flags. If it returns an error other than an *ExitError, Execute prefixes the error
+// with the command's name.
 type Run func(args []string) error
 
 // NoFlags returns the Define of a command without flags.

@@ -16,7 +16,7 @@ import (
 //go:embed shells
 var scripts embed.FS
 
-// Paths is the result of Complete that lets the shell complete a path.
+// Paths is what Complete returns to tell the shell to complete a path by itself.
 const Paths = ":paths\n"
 
 // Shells returns the names of the shells that have a script.
@@ -30,34 +30,34 @@ func Script(shell string) ([]byte, error) {
 	return scripts.ReadFile("shells/" + shell)
 }
 
-// Complete returns the completions of the word current. The command line so far is the name of c, the words in before, and current. The
-// result is Paths, or a line for each candidate. A tab and a description may follow a candidate. For --flag=value, the candidates are only
-// the values.
-func (c Command) Complete(before []string, current string) string {
-	if len(before) > 0 {
-		if sub, ok := Find(c.Sub, before[0]); ok {
-			return sub.Complete(before[1:], current)
+// Complete returns the completions of partialWord, the word being typed. prevWords are the words between the name of c and partialWord. The
+// result is either Paths, or one line per candidate. A tab and a description may follow a candidate. For --flag=value, the candidates are
+// only the values.
+func (c Command) Complete(prevWords []string, partialWord string) string {
+	if len(prevWords) > 0 {
+		if sub, ok := Find(c.Sub, prevWords[0]); ok {
+			return sub.Complete(prevWords[1:], partialWord)
 		}
 	}
 	flags := c.Flags()
 	if c.PassOn != nil {
 		flags.AddFlagSet(c.PassOn())
 	}
-	if name, value, ok := strings.Cut(current, "="); ok && strings.HasPrefix(name, "--") {
+	if name, value, ok := strings.Cut(partialWord, "="); ok && strings.HasPrefix(name, "--") {
 		return completeValue(flags.Lookup(name[2:]), value)
 	}
-	if f := awaitsValue(flags, before); f != nil {
-		return completeValue(f, current)
+	if f := awaitsValue(flags, prevWords); f != nil {
+		return completeValue(f, partialWord)
 	}
-	if strings.HasPrefix(current, "-") {
-		if slices.Contains(before, "--") {
+	if strings.HasPrefix(partialWord, "-") {
+		if slices.Contains(prevWords, "--") {
 			return ""
 		}
-		return candidates(flagCandidates(flags), current)
+		return candidates(flagCandidates(flags), partialWord)
 	}
 	found := ""
-	if len(before) == 0 {
-		found = candidates(append(Summaries(c.Sub), wordItems(c.Words)...), current)
+	if len(prevWords) == 0 {
+		found = candidates(append(Summaries(c.Sub), wordItems(c.Words)...), partialWord)
 	}
 	if found == "" && c.Files {
 		return Paths
@@ -84,9 +84,9 @@ func awaitsValue(flags *pflag.FlagSet, words []string) (f *pflag.Flag) {
 	return f
 }
 
-// completeValue completes the value of a flag, which may be nil. The value's name in the help text says whether it is a path or
-// one of a list of choices.
-func completeValue(f *pflag.Flag, current string) string {
+// completeValue completes the value of the flag f, or returns "" if f is nil. The value's name in the help text says whether it is a path
+// or one of a list of choices.
+func completeValue(f *pflag.Flag, partialWord string) string {
 	if f == nil {
 		return ""
 	}
@@ -95,7 +95,7 @@ func completeValue(f *pflag.Flag, current string) string {
 	case name == "file" || name == "directory" || name == "path":
 		return Paths
 	case strings.Contains(name, "|"):
-		return candidates(wordItems(strings.Split(name, "|")), current)
+		return candidates(wordItems(strings.Split(name, "|")), partialWord)
 	}
 	return ""
 }

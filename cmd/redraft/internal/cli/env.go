@@ -21,7 +21,7 @@ type Env struct {
 	Notify func(c chan<- os.Signal, signals ...os.Signal) (stop func())
 	// Network carries all connections of the command; nil means the operating system's network.
 	Network Network
-	// Exclusive says that the command is the only job of the process, so it may change the settings of the process.
+	// Exclusive is set if nothing but the command runs in the process, so the command may change process-wide settings.
 	Exclusive bool
 }
 

@@ -33,7 +33,7 @@ type Section struct {
 	Items []Item
 }
 
-// String returns the section as help, after an empty line. A section without content is left out.
+// String formats the section for help output, preceded by an empty line. It returns "" for a section without content.
 func (s Section) String() string {
 	if s.Text == "" && len(s.Items) == 0 {
 		return ""
@@ -59,7 +59,7 @@ func List(items []Item) string {
 }
 
 // Wrap breaks text into lines of at most Width columns. The first line begins with prefix, and the others are indented to match.
-// It returns nothing for an empty text.
+// It returns "" if text is empty.
 func Wrap(prefix, text string) string {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -85,7 +85,7 @@ func (c Command) Help() string {
 	return text + Section{Title: "Subcommands", Items: Summaries(c.Sub)}.String() + own.String() + shared.String()
 }
 
-// Description returns the summary as a sentence, and the details.
+// Description returns c.Summary as a sentence, followed by c.Details.
 func (c Command) Description() string {
 	_, firstLen := utf8.DecodeRuneInString(c.Summary)
 	return strings.TrimSpace(strings.ToUpper(c.Summary[:firstLen]) + c.Summary[firstLen:] + ". " + c.Details)

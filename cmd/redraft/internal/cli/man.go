@@ -6,10 +6,10 @@ import (
 	"unicode"
 )
 
-// ManPage builds a man page in the macros of man(7). It has no date, so that the same source always gives the same page.
+// ManPage builds a man page with the man(7) macros. The page has no date, so that the same source always gives the same page.
 type ManPage struct{ b strings.Builder }
 
-// NewManPage begins the page of the program. summary follows its name, and each of usages is a line of the synopsis.
+// NewManPage starts the program's man page. summary follows the program's name, and each element of usages is a line of the synopsis.
 func NewManPage(version, summary string, usages ...string) *ManPage {
 	m := new(ManPage)
 	fmt.Fprintf(&m.b, ".TH %s 1 \"\" \"%s %s\" \"User Commands\"\n", strings.ToUpper(program), program, roff(version))

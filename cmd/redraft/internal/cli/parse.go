@@ -88,8 +88,8 @@ func valueProblem(invalid *pflag.InvalidValueError) string {
 	return invalid.Unwrap().Error()
 }
 
-// splitArgs separates the flags of a command, with their values, from the arguments that it passes on. A mistyped flag goes to the side
-// that has the most similar flag name.
+// splitArgs separates a command's own flags, with their values, from the arguments that it passes on. A mistyped flag is treated like the
+// flag with the most similar name, whether that is in flags or in passOn.
 func splitArgs(flags, passOn *pflag.FlagSet, args []string) (own, others []string) {
 	names := append(FlagNames(flags), FlagNames(passOn)...)
 	for i := 0; i < len(args); i++ {
@@ -120,7 +120,7 @@ func FlagNames(flags *pflag.FlagSet) []string {
 	return names
 }
 
-// Redact returns an argument for an error message. It leaves out the user and the password of a URL.
+// Redact returns arg in a form that is safe for an error message: it leaves out the user and the password of a URL.
 func Redact(arg string) string {
 	if at := strings.LastIndex(arg, "@"); at >= 0 && strings.Contains(arg[:at], ":") {
 		return "…" + arg[at:]

@@ -16,8 +16,8 @@ func Suggest(word string, names []string, fallback string) string {
 	return fallback
 }
 
-// closest returns the name that is the fewest edits away from word. If all are too far, it returns the only name that word is a prefix of,
-// or that is a prefix of word. If there is no such name, it returns "".
+// closest returns the name that is the fewest edits away from word. If all names are too far away, it looks for names that begin with word
+// or are a prefix of word. It returns such a name if there is exactly one, and "" otherwise.
 func closest(word string, names []string) string {
 	word = strings.ReplaceAll(strings.ToLower(word), "_", "-")
 	letters := len(strings.TrimLeft(word, "-"))

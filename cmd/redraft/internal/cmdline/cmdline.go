@@ -22,8 +22,8 @@ import (
 
 // Line is the content of a command line, and of the file that it names.
 type Line struct {
-	Node       node.Options  // has no log until OpenLog is called
-	Directives config.Report // the lines of the file and the flags that are parameters, classified
+	Node       node.Options  // has no logger until OpenLog is called
+	Directives config.Report // the classification of each line of the file, and of each flag that sets a parameter
 
 	Help, Version, Check bool // --help, --version and --check-config
 
@@ -49,7 +49,7 @@ func (f *parameterFlag) String() string { return f.Default }
 // Type returns the placeholder that help shows for the value.
 func (f *parameterFlag) Type() string { return valueName(f.Spec) }
 
-// Set keeps a value. It is checked later, together with all others.
+// Set records a value. Parse checks it later, together with the values of all other parameters.
 func (f *parameterFlag) Set(value string) error {
 	*f.given = append(*f.given, config.Flag{Name: f.name, Value: value})
 	return nil
@@ -72,14 +72,14 @@ func newFlags(l *Line) *pflag.FlagSet {
 		"when creating a cluster from a file, skip and count whatever cannot be loaded: unknown types, and AOF commands that fail")
 	for _, p := range l.Node.Config.Parameters() {
 		for _, name := range p.Names() {
-			flags.Var(&parameterFlag{p, name, &l.flags}, name, strings.ReplaceAll(p.Help, "`", "")) // pflag gives backquotes a meaning
+			flags.Var(&parameterFlag{p, name, &l.flags}, name, strings.ReplaceAll(p.Help, "`", "")) // pflag treats backquotes specially
 		}
 	}
 	return flags
 }
 
-// Parse reads the command line of a node, the configuration file that it names, and the environment. If lines or flags
-// are refused, it returns the Line with the error, so that --check-config can print Line.Directives.
+// Parse reads the command line of a node, the configuration file that it names, and the environment. If lines or flags are rejected, it
+// returns the Line as well as the error, so that --check-config can print Line.Directives.
 func Parse(args []string, getenv func(string) string) (*Line, error) {
 	l := newLine()
 	flags := newFlags(l)
@@ -119,16 +119,16 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 // parseFlags sets flags from args.
 func (l *Line) parseFlags(flags *pflag.FlagSet, args []string) error {
 	const advice = "a subcommand comes before its flags, and `redraft --help` lists the flags of a node"
-	known := l.withoutUnknown(joinWords(args, l.Node.Config), flags)
-	err := cli.CheckDashes(flags, known)
+	knownArgs := l.withoutUnknown(joinWords(args, l.Node.Config), flags)
+	err := cli.CheckDashes(flags, knownArgs)
 	if err == nil {
-		err = flags.Parse(known)
+		err = flags.Parse(knownArgs)
 		if err != nil {
-			err = cli.Explain(err, flags, known, advice)
+			err = cli.Explain(err, flags, knownArgs, advice)
 		}
 	}
-	i := slices.Index(known, "-h")
-	looksLikeHostFlag := i >= 0 && i+1 < len(known) && !strings.HasPrefix(known[i+1], "-")
+	i := slices.Index(knownArgs, "-h")
+	looksLikeHostFlag := i >= 0 && i+1 < len(knownArgs) && !strings.HasPrefix(knownArgs[i+1], "-")
 	if err == nil && l.Help && looksLikeHostFlag {
 		err = errors.New("-h does not name a host here; " + advice) // help would exit with status 0, which a script takes for success
 	}

@@ -25,11 +25,12 @@ func (l *Line) readEnvironment(getenv func(string) string) {
 	}
 	l.Node.Testing.WallClock = wallClock(getenv(ClockVariable), time.Now)
 	if d, err := time.ParseDuration(getenv(FirstWaitVariable)); err == nil {
-		l.Node.Testing.FirstWait = cmp.Or(d, -1) // in that field, 0 means the default
+		l.Node.Testing.FirstWait = cmp.Or(d, -1) // FirstWait takes 0 to mean the default, and a negative value to mean no wait
 	}
 }
 
-// wallClock returns the wall clock for the cluster package: now, plus the offset that a test may set.
+// wallClock returns the wall clock for the cluster package. The clock adds an offset to the result of now. offset is the value of
+// ClockVariable.
 func wallClock(offset string, now func() time.Time) func() time.Time {
 	if offset == "" {
 		return now

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// MissingFileError says that the configuration file does not exist. Its name may be a mistyped subcommand.
+// MissingFileError says that the configuration file does not exist. Path may really be a mistyped subcommand.
 type MissingFileError struct{ Path string }
 
 func (e *MissingFileError) Error() string {
@@ -29,5 +29,5 @@ func ErrorText(err error) string {
 	return text.String()
 }
 
-// OneLine replaces the line breaks and control characters in a text with spaces. The text may quote a server or a file.
+// OneLine replaces the line breaks and control characters in s with spaces. It is for messages that may quote a server or a file.
 func OneLine(s string) string { return strings.Join(strings.Fields(resp.OneLine(s)), " ") }

@@ -11,7 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// maxChoicesWidth limits the choices that follow the name of a parameter. Longer lists go into its text.
+// maxChoicesWidth limits the width of the list of choices that help shows after a parameter's name. A longer list goes into the description
+// instead.
 const maxChoicesWidth = 40
 
 // Names returns the names of all flags of a node, without the dashes.
@@ -20,7 +21,7 @@ func Names() (names []string) {
 	return names
 }
 
-// Describe returns the help about a flag of a node. name has no dashes.
+// Describe returns the help for one of a node's flags, given its name without the dashes.
 func Describe(name string) (cli.Item, bool) {
 	f := Flags().Lookup(strings.ToLower(name))
 	if f == nil {

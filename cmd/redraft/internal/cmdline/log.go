@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// OpenLog gives the node its log, which goes to out or to logfile, in the text format of log/slog. It warns about directives that have no
-// effect.
+// OpenLog creates the node's logger, which writes in the text format of log/slog. The output goes to the file named by the logfile
+// parameter, or to out if that is not set. OpenLog also logs a warning about directives that have no effect.
 func (l *Line) OpenLog(out io.Writer) error {
 	if path := l.Node.Config.Get("logfile"); path != "" {
 		file := &logFile{path: path, crashes: daemon.Detached()}
@@ -73,7 +73,7 @@ func (l *logFile) Write(line []byte) (int, error) {
 		return 0, err
 	}
 	if l.crashes {
-		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // this duplicates the descriptor; after an error, the previous one stays
+		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // duplicates f, so f may be closed; on error, the old crash output stays
 	}
 	n, err := f.Write(line)
 	if closeErr := f.Close(); err == nil {

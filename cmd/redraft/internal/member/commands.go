@@ -77,7 +77,7 @@ func withNode(method func(*Operator, context.Context, string) (string, error)) a
 	}
 }
 
-// optional returns an argument, or an empty string if there are too few.
+// optional returns args[i], or an empty string if there are too few arguments.
 func optional(args []string, i int) string {
 	if i < len(args) {
 		return args[i]
@@ -97,7 +97,7 @@ func change(env *cli.Env, minArgs int, act action) func(*pflag.FlagSet) cli.Run 
 	return func(flags *pflag.FlagSet) cli.Run { return define(env, flags, time.Hour, minArgs, act) }
 }
 
-// define declares the flags that all commands have.
+// define declares the flags that all commands have, and returns a Run that checks the arguments and performs act.
 func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action) cli.Run {
 	flags.DurationVar(&timeout, "timeout", timeout, "stop waiting after this `duration`; 0 means no limit")
 	target := remote.AddFlags(env, flags)
@@ -106,7 +106,7 @@ func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs i
 		switch {
 		case err != nil:
 			return err
-		case len(args) < minArgs || slices.Contains(args, ""): // an unset shell variable must not change the meaning
+		case len(args) < minArgs || slices.Contains(args, ""): // don't mistake an unset shell variable for an omitted node
 			return errors.New("name a node by its address or its id; `redraft member list` shows them")
 		case timeout < 0:
 			return errors.New("--timeout must not be negative")

@@ -21,8 +21,8 @@ const (
 // contacts are the nodes through which an Operator reaches its cluster. It uses the first node until it fails, and then the next.
 type contacts struct {
 	connect   overview.Connect
-	addrs     []string // the node that the user gave, and the members seen since
-	answered  bool     // some node has described itself
+	addrs     []string // the address that the user gave, and those of the members seen since
+	answered  bool     // some node has returned an overview
 	clusterID string
 }
 
@@ -69,11 +69,12 @@ func (cs *contacts) reaches(ctx context.Context, n overview.Node) bool {
 	return err == nil && strings.Contains(info, "raft_node_id:"+n.ID+"\r\n")
 }
 
-// lookAt asks one node. It fails if that node may be out of date, but learns the addresses of other members even then.
+// lookAt returns the state of the cluster as the node at addr sees it. It fails if that node may be out of date, but learns the addresses
+// of other members even then.
 func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	_, readyErr := cs.do(ctx, addr, "RAFT", "READY") // it returns when the node has applied what is committed
+	_, readyErr := cs.do(ctx, addr, "RAFT", "READY") // returns once the node has applied all committed entries
 	c, err := overview.Fetch(ctx, cs.connect, addr)
 	if err != nil {
 		return nil, err
@@ -117,12 +118,13 @@ func (cs *contacts) do(ctx context.Context, addr string, words ...string) (strin
 	return text, err
 }
 
-// raft sends a RAFT subcommand. A goal can return its error unchanged.
+// raft sends a RAFT subcommand to the current node. An error that may be temporary is of type waiting or refusal, so a goal can return any
+// error from raft unchanged.
 func (cs *contacts) raft(ctx context.Context, words ...string) error {
 	words = append([]string{"RAFT"}, words...)
 	_, err := cs.do(ctx, cs.addrs[0], words...)
 	code, text := splitReply(err)
-	// This reply means that this node or its leader runs an older version.
+	// The node could not forward the command, for example because it or its leader runs an older version. Ask the leader directly.
 	if _, leader, ok := strings.Cut(text, "ask the leader at "); ok && slices.Contains(cs.addrs, leader) {
 		_, err = cs.do(ctx, leader, words...)
 		code, text = splitReply(err)
@@ -149,8 +151,8 @@ func splitReply(err error) (code, text string) {
 	return code, text
 }
 
-// recallsRemoval reports whether the recent events of any node say that a member at an address or a host was removed. This distinguishes a
-// rerun of a subcommand from a mistyped name.
+// recallsRemoval reports whether the recent events of any node say that the member with the given name, an address or a host, was removed.
+// This distinguishes a rerun of a subcommand from a mistyped name.
 func (cs *contacts) recallsRemoval(ctx context.Context, c *overview.Cluster, name string) bool {
 	names := regexp.QuoteMeta(name)
 	for _, alias := range aliases(name) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// List returns a table of the members, or their JSON. It asks only the first node, and works even without a leader.
+// List returns the members as a table, or as JSON. It gets the overview from the first node only, and works even without a leader.
 func (o *Operator) List(ctx context.Context, asJSON bool) (string, error) {
 	c, err := overview.Fetch(ctx, o.contacts.connect, o.contacts.addrs[0])
 	switch {

@@ -34,7 +34,7 @@ func checkDataGroups(c *overview.Cluster, groups []overview.Group) error {
 	return nil
 }
 
-// checkHostsWithout returns an error unless enough nodes are up to hold the data groups once the given nodes have left them.
+// checkHostsWithout returns an error unless enough nodes are up to host the data groups once the given nodes have left those groups.
 func checkHostsWithout(c *overview.Cluster, ids ...string) error {
 	var hosts []overview.Member
 	up := 0

@@ -1,8 +1,9 @@
 // Package member implements the subcommands that change the shape of a cluster: `redraft member`, `spread`, `drain` and `gather`.
 //
-// They are ordinary clients, and each is a sequence of goals. A goal looks at the cluster as package overview describes it, sends a RAFT
-// command if necessary, and says what it is still waiting for. Each goal is checked repeatedly until it is reached. All progress
-// is stored in the cluster, and every command is safe to execute twice, so a subcommand can continue on another node, or be run again.
+// The subcommands are ordinary clients, and each is a sequence of goals. A goal looks at the cluster as package overview describes it,
+// sends a RAFT command if necessary, and says what it is still waiting for. Each goal is checked repeatedly until it is reached. All
+// progress is stored in the cluster, and every RAFT command is safe to execute twice, so a subcommand can continue on another node, or be
+// run again.
 package member
 
 import (
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	// pollInterval is the pause between two checks of a goal. The facts in an overview can be this old, so the next check sees any change.
+	// pollInterval is the pause between two checks of a goal.
 	pollInterval = 500 * time.Millisecond
 	// refusalPatience is how long a refusal must last before it ends a subcommand. Many refusals go away after an election.
 	refusalPatience = 3 * time.Second
@@ -27,7 +28,7 @@ const (
 type Operator struct {
 	contacts contacts
 	progress progress
-	cluster  *overview.Cluster // the newest state
+	cluster  *overview.Cluster // the most recently fetched state of the cluster
 }
 
 // NewOperator returns an Operator for the cluster of the node at addr. It writes lines about its progress to log.
@@ -124,8 +125,8 @@ func about(member overview.Node, g func(c *overview.Cluster, n *overview.Node) e
 	}
 }
 
-// finish reaches the last goals of a subcommand, and returns its result together with the number of failures that the cluster now
-// tolerates.
+// finish reaches the last goals of a subcommand. It returns the sentence in result, followed by how many nodes the cluster has and how many
+// of them may fail.
 func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (string, error) {
 	if err := o.reach(ctx, goals...); err != nil {
 		return "", err

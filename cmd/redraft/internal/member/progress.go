@@ -25,7 +25,7 @@ func (p *progress) say(line string) {
 	if line != p.last || time.Since(p.at) >= reminderInterval {
 		p.last = line
 		p.at = time.Now()
-		_, _ = fmt.Fprintln(p.out, overview.Printable(line)) // the work does not depend on a reader
+		_, _ = fmt.Fprintln(p.out, overview.Printable(line)) // the work goes on even if nobody reads the output
 	}
 }
 

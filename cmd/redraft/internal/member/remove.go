@@ -25,7 +25,7 @@ func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) 
 	return o.finish(ctx, "Removed "+strings.Join(removed, ", "), o.removed(ctx, ids...), placed())
 }
 
-// resolveLeaving is like resolve, for a node that an earlier run may have removed. For such a node, only Addr is set.
+// resolveLeaving is like resolve, but also accepts a node that an earlier run has already removed. For such a node, only Addr is set.
 func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.Node, error) {
 	n, err := o.resolve(ctx, name)
 	switch {

@@ -67,12 +67,13 @@ func (o *Operator) awaitSuccessor(ctx context.Context, name, advice string) (n o
 	return n, err
 }
 
-// inService returns nil once a new node is a voter or, in a sharded cluster, has its first data group.
+// inService returns nil once a new node has caught up and is a voter or, in a sharded cluster, has its first data group. A read-only
+// replica only has to catch up.
 func inService(c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case !hasCaughtUp(c, n.ID):
 		return catchingUp(c, n)
-	case n.Role == overview.Replica: // a replica only has to catch up
+	case n.Role == overview.Replica:
 	case c.Mode == overview.Spread && len(groupsOf(c, n.ID)) == 0:
 		return waitFor("%s to add its home group", n.Name())
 	case c.Mode != overview.Spread && !n.Voter:

@@ -20,7 +20,7 @@ func (o *Operator) Spread(ctx context.Context) (string, error) {
 
 // balanced returns the goals of Spread.
 func (o *Operator) balanced(ctx context.Context) []goal {
-	var homes []string // the homes at the time RAFT SPREAD was sent
+	var homes []string // the IDs of the data groups' home nodes at the time RAFT SPREAD was sent
 	begin := func(c *overview.Cluster) error {
 		if err := checkDataGroups(c, dataGroups(c)); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (o *Operator) balanced(ctx context.Context) []goal {
 		if slices.Equal(homes, homesOf(c)) {
 			return refusal("the slots are not even: another client has moved slots or cancelled the moves meanwhile")
 		}
-		if err := begin(c); err != nil { // a node got its home group too late
+		if err := begin(c); err != nil { // a node got its home group after RAFT SPREAD was sent, so send it again
 			return err
 		}
 		return waiting("spreading the slots")
@@ -51,7 +51,8 @@ func (o *Operator) balanced(ctx context.Context) []goal {
 	return []goal{homesAdded(), begin, homesAdded(), even}
 }
 
-// homesAdded returns a goal that is reached when newly joined nodes are ready and, in a sharded cluster, have their home groups.
+// homesAdded returns a goal that is reached when newly joined nodes have caught up and, in a sharded cluster, are ready and have their home
+// groups. It waits at most homePatience for the home groups.
 func homesAdded() goal {
 	var homeless stopwatch
 	return func(c *overview.Cluster) error {
@@ -81,7 +82,8 @@ func homesOf(c *overview.Cluster) (ids []string) {
 	return ids
 }
 
-// isEven reports whether the data groups have all slots, in equal shares. Groups whose home is down may have fewer or more.
+// isEven reports whether the data groups have all slots, in shares that differ by at most one slot. It ignores the share of a group whose
+// home node is down.
 func isEven(c *overview.Cluster) bool {
 	var counts []int
 	for _, g := range dataGroups(c) {
@@ -92,7 +94,7 @@ func isEven(c *overview.Cluster) bool {
 	return c.Groups[0].SlotCount == 0 && len(counts) > 0 && slices.Max(counts)-slices.Min(counts) <= 1
 }
 
-// Drain moves the slots of a node to the others, and waits until its groups have replaced it. It stays a member.
+// Drain moves the slots of a node to the other nodes, and waits until its groups have replaced it. The node stays a member of the cluster.
 func (o *Operator) Drain(ctx context.Context, name string) (string, error) {
 	member, err := o.resolve(ctx, name)
 	if err != nil {

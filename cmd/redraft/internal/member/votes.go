@@ -74,10 +74,10 @@ func (o *Operator) Transfer(ctx context.Context, name string) (string, error) {
 
 // otherLeader returns a goal that is reached when the leader has changed since the first check.
 func (o *Operator) otherLeader(ctx context.Context) goal {
-	var first string
+	var initialLeader string
 	return func(c *overview.Cluster) error {
-		first = cmp.Or(first, c.Groups[0].Leader)
-		if c.Groups[0].Leader != first {
+		initialLeader = cmp.Or(initialLeader, c.Groups[0].Leader)
+		if c.Groups[0].Leader != initialLeader {
 			return nil
 		}
 		return o.handOver(ctx, c)
@@ -99,7 +99,8 @@ func (o *Operator) handOver(ctx context.Context, c *overview.Cluster, leaving ..
 	return o.makeLeader(ctx, c, &others[best])
 }
 
-// makeLeader returns nil if n is the leader, and otherwise works towards that. The command names the node, so that it is safe to retry.
+// makeLeader returns nil if n is the leader, and otherwise works towards that. It names n in RAFT TRANSFER, so that the command is safe to
+// retry.
 func (o *Operator) makeLeader(ctx context.Context, c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case c.Groups[0].Leader == n.ID:

@@ -1,8 +1,8 @@
 // Package overview assesses the state of a whole cluster from the facts in INFO overview. `redraft status`, the console, `redraft top` and
 // the membership commands all show this same assessment.
 //
-// Parse reads the section, and Fetch asks a node for it. The JSON form of a Cluster is the output of `redraft status --json`, so its names
-// must not change. Texts have no control characters, but may contain HTML.
+// Parse reads that section of INFO, and Fetch asks a node for it. The JSON form of a Cluster is the output of `redraft status --json`, so
+// its field names must not change. Strings have no control characters, but may contain unescaped HTML.
 package overview
 
 import "cmp"
@@ -26,7 +26,7 @@ type Cluster struct {
 	FeatureLevel int64     `json:"feature_level"`
 	Nodes        []Node    `json:"nodes"`    // ordered by address
 	Groups       []Group   `json:"groups"`   // ordered by number; empty if the asked node has not joined a cluster
-	Work         []Work    `json:"work"`     // what is running
+	Work         []Work    `json:"work"`     // the operations in progress
 	Problems     []Problem `json:"problems"` // the most severe first
 }
 
@@ -51,7 +51,7 @@ type Node struct {
 	Self        bool   `json:"self"`         // this is the node that was asked
 	Role        Role   `json:"role"`
 	Voter       bool   `json:"voter"`
-	Up          bool   `json:"up"`    // it answers the asked node
+	Up          bool   `json:"up"`    // it responds to the node that was asked
 	Ready       bool   `json:"ready"` // clients can use it
 	Draining    bool   `json:"draining"`
 	Lag         int64  `json:"lag"` // in entries; the highest among its groups, or Unknown
@@ -72,7 +72,7 @@ type Node struct {
 	MaxMemory         int64  `json:"maxmemory_bytes"` // 0 for no limit
 	Clients           int64  `json:"clients"`
 	CommandsPerSecond int64  `json:"commands_per_second"`
-	ReadMicros        int64  `json:"read_usec"` // the recent wait of a linearizable read; 0 if unknown
+	ReadMicros        int64  `json:"read_usec"` // how long a recent linearizable read had to wait; 0 if unknown
 }
 
 // Name returns the node's client address. While that is unknown, it returns the node's cluster address, or its ID.

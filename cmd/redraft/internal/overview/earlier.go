@@ -17,7 +17,8 @@ var ErrNotRedraft = errors.New("the server is not a redraft node")
 
 var errOtherNode = errors.New("another node answers at this address")
 
-// readEarlierFacts returns the members and the groups that a node knows. The nodes have no details yet.
+// readEarlierFacts returns the members and the groups that a node of an older version knows. The records of the nodes lack their details,
+// which readDetails adds later.
 func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	info, err := readInfo(conn, "server", "raft", "groups")
 	if err != nil {
@@ -27,7 +28,7 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 		return nil, ErrNotRedraft
 	}
 	f := &facts{cluster: record{"id": info["raft_cluster_id"], "mode": info["groups_mode"], "epoch": info["groups_epoch"]}}
-	if info["raft_node_id"] != "" { // otherwise it is starting
+	if info["raft_node_id"] != "" { // a node without an ID is still starting
 		f.groups = records{{"group": "0", "slots": "0-16383", "leader": info["raft_leader_id"]}}
 		f.nodes, err = readMembers(conn, info["raft_node_id"])
 		if err != nil {
@@ -81,7 +82,8 @@ func readGroups(conn *client.Conn, f *facts) error {
 	return err
 }
 
-// readMoves adds the plans of a sharded cluster.
+// readMoves adds the facts from RAFT MOVES: what a sharded cluster is planning or waiting for, its draining nodes, and its abandoned
+// groups.
 func readMoves(conn *client.Conn, f *facts) error {
 	reply, err := conn.Do("RAFT", "MOVES")
 	moves := recordOf(reply)
@@ -109,8 +111,8 @@ func idOf(f *facts, name string) string {
 	return name
 }
 
-// readDetails adds to a node's record the fields that its report would have had, and returns the records of its copies. After an error, the
-// record is unchanged.
+// readDetails asks a node for the fields that a newer version would have reported for INFO overview, and adds them to the node's record. It
+// returns a record for each group of which the node has a copy. After an error, the node's record is unchanged.
 func readDetails(conn *client.Conn, node record) (records, error) {
 	info, err := readInfo(conn, "default")
 	if err != nil {
@@ -125,7 +127,7 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 		return nil, err
 	}
 	_, reason, _ := strings.Cut(Printable(string(unready)), " ")
-	// If the user lacks the permission, the parameters stay unknown.
+	// Ignore the error: if the user may not run CONFIG GET, the parameters stay unknown.
 	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write", "bootstrap-expect")
 	config := recordOf(parameters)
 	maps.Copy(node, info)
@@ -135,7 +137,8 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 	return earlierCopies(node, earlierRefusal(node, config)), nil
 }
 
-// earlierRefusal returns why a node would reject writes as a leader, or "". It is the value of the "refuses" field of its copies.
+// earlierRefusal returns why a node would reject writes as a leader, or "". The result goes into the "refuses" field of the records that
+// earlierCopies returns.
 func earlierRefusal(node, config record) string {
 	minReplicas := config.number("min-replicas-to-write")
 	switch {
@@ -151,7 +154,7 @@ func earlierRefusal(node, config record) string {
 	return ""
 }
 
-// earlierCopies returns the records of a node's copies, from its fields of INFO.
+// earlierCopies returns a record for each group of which a node has a copy. It derives them from the node's INFO fields.
 func earlierCopies(node record, refuses string) (copies records) {
 	var keys int64
 	for name, value := range node {
@@ -168,8 +171,8 @@ func earlierCopies(node record, refuses string) (copies records) {
 		"applied": node["raft_applied_index"], "keys": fmt.Sprint(keys), "bytes": node["used_memory_dataset"], "current": node["raft_joined"],
 		"refuses": refuses}
 	if line, isSpread := node["group0"]; isSpread {
-		own := parseRecord(line)
-		root["keys"], root["bytes"] = own["keys"], own["bytes"]
+		group0 := parseRecord(line)
+		root["keys"], root["bytes"] = group0["keys"], group0["bytes"]
 	}
 	return append(copies, root)
 }

@@ -38,7 +38,7 @@ func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) {
 	return f.judge(), nil
 }
 
-// use calls work with a connection to addr, whose commands fail when ctx ends.
+// use calls work with a connection to addr. Commands on that connection fail once ctx ends.
 func (connect Connect) use(ctx context.Context, addr string, work func(*client.Conn) error) error {
 	conn, err := connect(ctx, addr)
 	if err != nil {
@@ -50,7 +50,8 @@ func (connect Connect) use(ctx context.Context, addr string, work func(*client.C
 	return work(conn)
 }
 
-// addDetails fetches the details of nodes that are up, but have sent no report. selfAddr is the address that Fetch was given.
+// addDetails fetches the details of nodes that are up, but have not reported their details for INFO overview. selfAddr is the address that
+// Fetch was given.
 func addDetails(ctx context.Context, f *facts, connect Connect, selfAddr string) {
 	ctx, cancel := context.WithTimeout(ctx, detailsTimeout)
 	defer cancel()
@@ -65,7 +66,7 @@ func addDetails(ctx context.Context, f *facts, connect Connect, selfAddr string)
 			continue
 		}
 		asking.Go(func() {
-			// After an error, the node keeps the facts that came over the cluster port.
+			// Ignore the error: the node's record then keeps the facts that the asked node collected over the cluster port.
 			_ = connect.use(ctx, addr, func(conn *client.Conn) (err error) {
 				copies[i], err = readDetails(conn, node)
 				return err

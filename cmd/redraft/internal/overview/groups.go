@@ -74,7 +74,7 @@ func membersOf(f *facts, group int) []Member {
 		measuredLag := follower.numberOr("lag", r.numberOr("lag", Unknown))
 		m.Lag = lagOf(id, copies, measuredLag)
 		current := copies.find("node", id).is("current")
-		if !node.is("detailed") { // a member of a data group becomes a voter when it has caught up
+		if !node.is("detailed") { // without a report, infer it: a data group's member becomes a voter once it has caught up
 			current = node.is("ready") && (group == 0 || m.Voter)
 		}
 		m.CaughtUp = m.Up && current && m.Lag < behindEntries && !follower.is("silent")
@@ -84,27 +84,28 @@ func membersOf(f *facts, group int) []Member {
 	return members
 }
 
-// lagOf returns the lag of a member. measured is what another member measured up to a second ago, or Unknown. The copies' own
-// reports are newer, but were taken at slightly different moments, so under load a small difference between them means nothing.
-func lagOf(id string, copies records, measured int64) int64 {
-	own := copies.find("node", id)
-	if own == nil {
-		return measured
+// lagOf returns the lag of a member. measuredLag is the lag that another member measured up to a second ago, or Unknown. copies holds what
+// each member reported about its own copy of the group. These reports are newer, but were taken at slightly different moments, so under
+// load a small difference between them means nothing.
+func lagOf(id string, copies records, measuredLag int64) int64 {
+	ownCopy := copies.find("node", id)
+	if ownCopy == nil {
+		return measuredLag
 	}
 	var lag int64
 	for _, other := range copies {
-		lag = max(lag, other.number("applied")-own.number("applied"))
+		lag = max(lag, other.number("applied")-ownCopy.number("applied"))
 	}
-	if measured != Unknown && lag < behindEntries {
-		return min(lag, measured)
+	if measuredLag != Unknown && lag < behindEntries {
+		return min(lag, measuredLag)
 	}
 	return lag
 }
 
-// leaderOf returns the ID of a group's leader, or an empty string. known is the leader as far as the asked node knows.
-func leaderOf(f *facts, g *Group, known string) string {
+// leaderOf returns the ID of a group's leader, or an empty string. knownLeader is the leader according to the asked node.
+func leaderOf(f *facts, g *Group, knownLeader string) string {
 	copies := f.copies.of(g.Number)
-	if g.votersUp() < g.majority() { // a leader may not have noticed that yet
+	if g.votersUp() < g.majority() { // ignore any claim to lead: the leader may not have noticed yet that it lost its majority
 		return ""
 	}
 	var claim record
@@ -124,8 +125,8 @@ func leaderOf(f *facts, g *Group, known string) string {
 			return c["leader"]
 		}
 	}
-	if runsOlderVersion(known) {
-		return known
+	if runsOlderVersion(knownLeader) {
+		return knownLeader
 	}
 	return ""
 }
@@ -171,7 +172,7 @@ func checkVoters(j *judgement) {
 	hasSpare := slices.ContainsFunc(j.Nodes, func(n Node) bool { return lacksVote(j, &n) || isDemoted(j, &n) })
 	var numbers []string
 	for _, g := range j.Groups {
-		explained := g.Number == 0 && hasSpare // checkPresence has warned of that node, with better advice
+		explained := g.Number == 0 && hasSpare // checkPresence has warned of the non-voter, with better advice
 		if g.isNeeded() && g.voters() == 2 && !explained {
 			numbers = append(numbers, strconv.Itoa(g.Number))
 		}

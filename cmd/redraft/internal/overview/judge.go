@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A judgement derives a Cluster from facts. The functions whose names begin with check add its problems and its work.
+// A judgement derives a Cluster from facts. The functions whose names begin with "check" add to the Cluster's Problems and Work.
 type judgement struct {
 	*facts
 	Cluster
@@ -49,9 +49,9 @@ func (j *judgement) fail(kind, headline, text string) {
 	j.Headline = cmp.Or(j.Headline, headline)
 }
 
-// warn adds a warning. node is an ID, or empty.
-func (j *judgement) warn(kind, node, text string) {
-	j.Problems = append(j.Problems, Problem{Severity: Warning, Kind: kind, Node: node, Text: text})
+// warn adds a warning. nodeID identifies the node that it concerns, and is empty for a warning about the cluster.
+func (j *judgement) warn(kind, nodeID, text string) {
+	j.Problems = append(j.Problems, Problem{Severity: Warning, Kind: kind, Node: nodeID, Text: text})
 	if j.Severity == OK {
 		j.Severity = Warning
 	}

@@ -9,7 +9,7 @@ import (
 // migrationLagLimit is the lag at which a migration counts as behind its source.
 const migrationLagLimit = 5 * time.Second
 
-// checkMigration describes a live migration. It is always critical, because clients cannot write.
+// checkMigration describes a live migration. A migration always counts as a critical problem, because clients cannot write during it.
 func checkMigration(j *judgement) {
 	r := j.node(j.root().Leader) // only the leader knows the state of the link to the source
 	if !r.is("detailed") {
@@ -60,7 +60,7 @@ func migrationWork(r record) Work {
 		w.Done = r.number("migration_loaded_bytes")
 		w.Total = r.number("migration_total_bytes")
 		w.Unit = "bytes"
-		if w.Total == 0 { // the leader has an estimate
+		if w.Total == 0 { // a diskless source does not announce the size, so use the leader's estimate
 			w.Total = r.number("loading_total_bytes")
 		}
 	case "streaming":

@@ -91,7 +91,8 @@ func nodeHealth(j *judgement, n *Node) (string, Severity) {
 
 func (n *Node) isDiskFull() bool { return n.DiskReserved > 0 && n.DiskFree <= n.DiskReserved }
 
-// isBehind reports whether a node lags in group 0, or in a data group in which it is a voter and is not leaving.
+// isBehind reports whether a node lags in group 0, or in a data group with slots in which it is a voter and is not leaving. Groups without
+// a leader do not count.
 func isBehind(j *judgement, n *Node) bool {
 	for _, g := range j.Groups {
 		lags := func(m Member) bool {
@@ -105,7 +106,7 @@ func isBehind(j *judgement, n *Node) bool {
 	return false
 }
 
-// hasOldAddress reports whether the asked node may still know a node by the address that it had before a move.
+// hasOldAddress reports whether n has changed its address, and the asked node may still know it by the old address.
 func hasOldAddress(j *judgement, n *Node) bool {
 	r := j.node(n.ID)
 	return r.is("moving") || r["own_addr"] != "" && r["own_addr"] != n.Addr
@@ -118,7 +119,7 @@ func isDemoted(j *judgement, n *Node) bool {
 
 // lacksVote reports whether a node should be a voter in group 0, but is not. A sharded cluster needs only some voters there.
 func lacksVote(j *judgement, n *Node) bool {
-	if n.Voter || isDemoted(j, n) || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
+	if n.Voter || isDemoted(j, n) || j.node(n.ID)["replica"] != "0" { // if the field is missing, n may be a replica
 		return false
 	}
 	root := j.root()
@@ -142,7 +143,7 @@ func checkPresence(j *judgement, n *Node) {
 	case !n.Up:
 		j.warn("node-down", n.ID, fmt.Sprintf("%s does not answer. Start it, or check the network to %s. "+
 			"If it is gone for good, use `redraft member replace`.", name, n.ClusterAddr))
-	case !j.Writable && !anyReady(j): // a critical problem says why
+	case !j.Writable && !anyReady(j): // no node is ready, and a critical problem already says why
 	case r.is("moving"):
 		j.warn("node-moving", n.ID, name+" has a new address, which the leader has not confirmed yet. If that lasts, read its log.")
 	case !n.Ready:
@@ -163,7 +164,7 @@ func checkPresence(j *judgement, n *Node) {
 
 func anyReady(j *judgement) bool { return j.nodes.find("ready", "1") != nil }
 
-// checkCertificates warns of a node whose TLS certificates expire, are invalid, or cannot be reloaded.
+// checkCertificates warns of a node whose TLS certificates are about to expire, have expired, are invalid, or cannot be reloaded.
 func checkCertificates(j *judgement, n *Node) {
 	r := j.node(n.ID)
 	subject := fmt.Sprintf("A certificate in %s of %s", r["certificate_parameter"], n.Name())

@@ -23,7 +23,7 @@ func checkMembership(j *judgement) bool {
 	return false
 }
 
-// checkLeaders adds a problem for each group that clients need, and that has no leader.
+// checkLeaders adds a problem for each group that clients need but that has no leader, or was abandoned.
 func checkLeaders(j *judgement) {
 	if j.self().is("moving") && j.root().Leader == "" {
 		j.fail("move-unconfirmed", "This node has a new address, which no leader has confirmed", moveAdvice(j))
@@ -70,7 +70,8 @@ func moveAdvice(j *judgement) string {
 		"them. If a voter is lost for good, see docs/moving.md."
 }
 
-// movedVoter names a voter of g whose new address the group's leader has not confirmed, or returns "".
+// movedVoter returns the name of a voter of g that has a new address which the group's leader has not confirmed. It returns "" if there is
+// no such voter.
 func movedVoter(j *judgement, g *Group) string {
 	for _, m := range g.Members {
 		if m.Voter && j.copyAt(m.ID, g.Number).is("moving") {
@@ -155,7 +156,7 @@ func (j *judgement) failBusy(name string) {
 	j.fail("busy", "Commands are refused at "+name+": a script takes long", name+" answers BUSY. Wait, or send SCRIPT KILL to it.")
 }
 
-// Busy returns what is known of a cluster when the node at addr answers INFO with BUSY: one problem, and neither nodes nor groups.
+// Busy returns what is known about a cluster when the node at addr answers INFO with BUSY: a single problem, and no nodes or groups.
 func Busy(addr string) Cluster {
 	j := judgement{Cluster: Cluster{Pending: addr + " is busy", Nodes: []Node{}, Groups: []Group{}, Work: []Work{}}}
 	j.failBusy(addr)

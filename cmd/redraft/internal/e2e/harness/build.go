@@ -19,7 +19,7 @@ import (
 // version is the version that the nodes of the tests report.
 const version = "test"
 
-// Program returns the path of the redraft binary. The first test that asks for it builds it, unless it is up to date.
+// Program returns the path of the redraft binary. The first call builds the binary, unless it is up to date.
 func (t *T) Program() string {
 	t.Helper()
 	path, err := buildProgram()
@@ -68,11 +68,11 @@ func describeInputs() (string, error) {
 	return hex.EncodeToString(digest.Sum(nil)), nil
 }
 
-// updateProgram builds the program, unless it was built from the same inputs. go build would find that out too, but would take a second for
-// each package of tests.
+// updateProgram builds the program at path, unless it was already built from the same inputs. go build would detect that too, but would
+// cost each test package a second.
 func updateProgram(path, inputs string) error {
 	record := path + ".inputs"
-	recorded, _ := os.ReadFile(record) // it is missing before the first build
+	recorded, _ := os.ReadFile(record) // the file is missing before the first build
 	_, err := os.Stat(path)
 	if err == nil && string(recorded) == inputs {
 		return nil
@@ -88,7 +88,7 @@ func updateProgram(path, inputs string) error {
 	return os.WriteFile(record, []byte(inputs), 0o644)
 }
 
-// buildFlags returns those flags of the test's own build that change the program.
+// buildFlags returns the flags that the test binary was built with, as far as they also affect the program.
 func buildFlags() (flags []string) {
 	info, _ := debug.ReadBuildInfo()
 	for _, s := range info.Settings {
@@ -107,7 +107,8 @@ func programName() string {
 	return "redraft" + strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "")
 }
 
-// build returns the path of a program in .cache/e2e, which the tests of all packages share. A file lock serializes their calls to update.
+// build calls update with the path of the named program in .cache/e2e, and returns that path. The tests of all packages share the
+// directory, so a file lock serializes the calls to update.
 func build(name string, update func(path string) error) (string, error) {
 	path, err := filepath.Abs(filepath.Join(Repository, ".cache", "e2e", name))
 	if err != nil {

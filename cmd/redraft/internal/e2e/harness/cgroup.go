@@ -23,8 +23,8 @@ type Container struct {
 	dir string
 }
 
-// NewContainer creates a cgroup with a limit in bytes and without swap, and removes it at the end of the test. It changes no other cgroup.
-// The test is skipped if that is not possible.
+// NewContainer creates a cgroup with a memory limit in bytes and without swap, and removes it at the end of the test. It changes no other
+// cgroup. The test is skipped if the cgroup cannot be created or limited.
 func NewContainer(t *T, limit int) *Container {
 	t.Helper()
 	parent, isV1, err := memoryCgroup()
@@ -54,14 +54,15 @@ func NewContainer(t *T, limit int) *Container {
 	return c
 }
 
-// memoryCgroup returns the directory of a cgroup whose children can have memory limits. In version 1 it is the cgroup of this process. In
-// version 2 only the root may have both processes and such children, so the result is usually an ancestor of this process's cgroup.
+// memoryCgroup returns the directory of a cgroup whose children can have memory limits. In version 1, that is the cgroup of this process.
+// In version 2, only the root cgroup may both contain processes and limit the memory of its children, so the result is usually an ancestor
+// of this process's cgroup.
 func memoryCgroup() (dir string, isV1 bool, err error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
 		return "", false, fmt.Errorf("this system has no cgroups: %w", err)
 	}
-	own := "/" // in version 2
+	ownCgroup := "/" // the cgroup of this process in version 2
 	for line := range strings.Lines(string(text)) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		switch {
@@ -69,10 +70,10 @@ func memoryCgroup() (dir string, isV1 bool, err error) {
 		case slices.Contains(strings.Split(f[1], ","), "memory"):
 			return filepath.Join(cgroupRoot, "memory", f[2]), true, nil
 		case f[0] == "0":
-			own = f[2]
+			ownCgroup = f[2]
 		}
 	}
-	for dir = filepath.Join(cgroupRoot, own); strings.HasPrefix(dir, cgroupRoot); dir = filepath.Dir(dir) {
+	for dir = filepath.Join(cgroupRoot, ownCgroup); strings.HasPrefix(dir, cgroupRoot); dir = filepath.Dir(dir) {
 		controllers, _ := os.ReadFile(filepath.Join(dir, "cgroup.subtree_control"))
 		if slices.Contains(strings.Fields(string(controllers)), "memory") {
 			return dir, false, nil

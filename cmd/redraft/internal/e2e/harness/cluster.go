@@ -15,8 +15,8 @@ func (t *T) StartCluster(n int, args ...string) []*Node {
 	t.Helper()
 	nodes := []*Node{t.NewNode("node1", args...).Start()}
 	for i := 2; i <= n; i++ {
-		more := append([]string{"--join", nodes[0].Addr}, args...)
-		nodes = append(nodes, t.NewNode("node"+strconv.Itoa(i), more...).Start())
+		joinArgs := append([]string{"--join", nodes[0].Addr}, args...)
+		nodes = append(nodes, t.NewNode("node"+strconv.Itoa(i), joinArgs...).Start())
 	}
 	for _, p := range nodes {
 		p.Ready()
@@ -25,7 +25,7 @@ func (t *T) StartCluster(n int, args ...string) []*Node {
 	return nodes
 }
 
-// StartAlone starts nodes in cluster mode, each with a cluster of its own.
+// StartAlone starts n nodes in cluster mode, each of which forms a single-node cluster.
 func (t *T) StartAlone(n int, args ...string) (nodes []*Node) {
 	t.Helper()
 	for i := range n {
@@ -38,7 +38,8 @@ func (t *T) StartAlone(n int, args ...string) (nodes []*Node) {
 	return nodes
 }
 
-// IdenticalNodes returns three nodes whose flags differ only in the address that they bind. They are not started.
+// IdenticalNodes returns three nodes with the same ports and flags, except for the address that they bind and their data directories. They
+// are not started.
 func (t *T) IdenticalNodes() []*Node {
 	ports := t.FreePorts(2)
 	port := strconv.Itoa(ports[0])

@@ -28,7 +28,7 @@ func (p *Node) Must(words ...string) any {
 	return answer
 }
 
-// MustAll sends commands over one connection. Their words are separated by spaces.
+// MustAll sends commands over one connection, and fails the test if any of them returns an error. Spaces separate the words of a command.
 func (p *Node) MustAll(commands ...string) {
 	p.T.Helper()
 	c, err := p.Connect()
@@ -52,15 +52,16 @@ func (p *Node) MustEventually(words ...string) {
 	})
 }
 
-// ExpectError checks that a node answers a command with an error that contains a text.
-func (p *Node) ExpectError(text string, words ...string) {
+// ExpectError checks that the node answers a command with an error that contains want.
+func (p *Node) ExpectError(want string, words ...string) {
 	p.T.Helper()
 	answer, err := p.Ask(words...)
-	p.checkError(text, words, answer, err)
+	p.checkError(want, words, answer, err)
 }
 
-// ExpectErrorEventually is like ExpectError, but retries the command while the node lacks a leader.
-func (p *Node) ExpectErrorEventually(text string, words ...string) {
+// ExpectErrorEventually is like ExpectError, but retries the command as long as [CertainlyNotApplied] holds for the error, as it does while
+// the node has no leader.
+func (p *Node) ExpectErrorEventually(want string, words ...string) {
 	p.T.Helper()
 	var answer any
 	var err error
@@ -68,13 +69,13 @@ func (p *Node) ExpectErrorEventually(text string, words ...string) {
 		answer, err = p.Ask(words...)
 		return err == nil || !CertainlyNotApplied(err)
 	})
-	p.checkError(text, words, answer, err)
+	p.checkError(want, words, answer, err)
 }
 
-func (p *Node) checkError(text string, words []string, answer any, err error) {
+func (p *Node) checkError(want string, words []string, answer any, err error) {
 	p.T.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		p.T.Errorf("%s: %q: got %v and error %v, want an error with %q", p.Name, words, answer, err, text)
+	if err == nil || !strings.Contains(err.Error(), want) {
+		p.T.Errorf("%s: %q: got %v and error %v, want an error with %q", p.Name, words, answer, err, want)
 	}
 }
 
@@ -91,8 +92,8 @@ func (p *Node) Authorized(words ...string) (any, error) {
 	return c.Do(words...)
 }
 
-// Talk opens a connection. The returned function sends a line on it, and fails the test unless the reply or the error contains the given
-// text.
+// Talk opens a connection. The returned function sends a command line over it, and fails the test unless the reply or the error contains
+// want.
 func (p *Node) Talk() func(line, want string) {
 	p.T.Helper()
 	c, err := p.Connect()
@@ -109,7 +110,7 @@ func (p *Node) Talk() func(line, want string) {
 	}
 }
 
-// Expect reads keys with linearizable consistency, and compares their values.
+// Expect reads keys with linearizable consistency, and compares their values with want.
 func (p *Node) Expect(keys, want []string) {
 	p.T.Helper()
 	c, err := p.Connect()

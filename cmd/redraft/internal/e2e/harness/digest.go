@@ -43,8 +43,8 @@ func Agree(t *T, nodes []*Node) {
 	}
 }
 
-// expectSameState checks that the nodes report the same state digest in an INFO field. It skips nodes without the digest: they
-// run an earlier version, or have received the entry as part of a snapshot.
+// expectSameState checks that the nodes report the same state digest in an INFO field. It skips nodes that report no digest: they run an
+// earlier version, or received a snapshot instead of applying the entry that requested the digest.
 func expectSameState(t *T, nodes []*Node, field string) {
 	t.Helper()
 	byDigest := map[string][]string{}

@@ -58,7 +58,7 @@ func (t *T) embeddedProgram(proc *fakeProcess, variables []string, stdout, stder
 	return &subcommands.Program{Env: env, Version: version, UntilSignal: proc.untilSignal}
 }
 
-// SimulatedProgram returns the redraft program, for a test that changes its environment before it runs a subcommand. The test must use
+// SimulatedProgram returns the redraft program, so that a test can change the program's Env before running a subcommand. The test must use
 // [AlwaysSimulated].
 func (t *T) SimulatedProgram(stdout, stderr io.Writer) *subcommands.Program {
 	proc := newFakeProcess()

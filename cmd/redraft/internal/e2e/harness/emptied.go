@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// AsInProduction makes a node wait as long at its first start as it does outside of tests.
+// AsInProduction makes a new node wait to be contacted by a former cluster before it creates one, as it does in production. By default, the
+// nodes of a test skip that wait.
 func (p *Node) AsInProduction() *Node {
 	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=")
 	return p
@@ -33,9 +34,9 @@ func (p *Node) FirstReply(words ...string) (any, error) {
 	return c.Do(words...)
 }
 
-// ExpectNoWriteAlone writes to an emptied node from the moment it starts until it is ready. The first write that it acknowledges must reach
-// another node.
-func ExpectNoWriteAlone(p, other *Node) {
+// ExpectNoWriteAlone checks that the emptied node p does not acknowledge a write on its own. It sends a write as soon as p listens, and
+// retries until p acknowledges it. The write must then be visible on peer.
+func ExpectNoWriteAlone(p, peer *Node) {
 	p.T.Helper()
 	_, err := p.FirstReply("SET", "early", p.Name)
 	if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
@@ -48,6 +49,6 @@ func ExpectNoWriteAlone(p, other *Node) {
 		return err
 	})
 	p.Ready()
-	other.Ready().Expect([]string{"early"}, []string{p.Name})
-	other.Must("DEL", "early")
+	peer.Ready().Expect([]string{"early"}, []string{p.Name})
+	peer.Must("DEL", "early")
 }

@@ -29,7 +29,8 @@ func newFakeProcess() *fakeProcess {
 	return p
 }
 
-// onKill replaces the way the command is killed. A node would treat the end of its context as a request for an orderly shutdown.
+// onKill sets the function that kills the command. The default cancels ctx, which does not suit a node: the node would take that as a
+// request for an orderly shutdown.
 func (p *fakeProcess) onKill(kill func() error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +49,7 @@ func (p *fakeProcess) notify(c chan<- os.Signal, signals ...os.Signal) (stop fun
 	}
 }
 
-// untilSignal implements subcommands.Program.UntilSignal. It ignores further signals.
+// untilSignal implements subcommands.Program.UntilSignal. Any SIGTERM or SIGINT after the first is ignored.
 func (p *fakeProcess) untilSignal() context.Context {
 	ctx, end := context.WithCancelCause(p.ctx)
 	signals := make(chan os.Signal, 1)

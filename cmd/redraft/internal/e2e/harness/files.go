@@ -45,7 +45,7 @@ func (t *T) WriteFile(name, text string) string {
 	return path
 }
 
-// RDBWith returns an RDB file from another server, in which the key k has the given value.
+// RDBWith returns the content of an RDB file, as another server would write it, in which the key "k" has the given value.
 func RDBWith(value string) string {
 	var b strings.Builder
 	out := snapshot.NewWriter(&b)
@@ -78,16 +78,16 @@ func (p *Node) RemoveDir() *Node {
 	return p
 }
 
-// WantStart starts a node, and checks the value of the key k and a text in the log.
-func (p *Node) WantStart(value any, logged string) *Node {
+// WantStart starts the node, and checks that the key "k" has wantValue and that the node's output contains wantLog.
+func (p *Node) WantStart(wantValue any, wantLog string) *Node {
 	p.T.Helper()
-	if got := p.Start().Ready().Must("GET", "k"); got != value || !strings.Contains(p.LogText(), logged) {
-		p.T.Fatalf("k is %v, want %v, and %q in the log", got, value, logged)
+	if got := p.Start().Ready().Must("GET", "k"); got != wantValue || !strings.Contains(p.LogText(), wantLog) {
+		p.T.Fatalf("k is %v, want %v, and %q in the log", got, wantValue, wantLog)
 	}
 	return p
 }
 
-// dataDir returns a temporary directory for a node. With REDRAFT_PROCESSES=1 it is always on disk.
+// dataDir returns a temporary directory for a node, in memory if possible. With REDRAFT_PROCESSES=1 it is always on disk.
 func (t *T) dataDir() string {
 	if onlyProcesses() {
 		return t.TempDir()

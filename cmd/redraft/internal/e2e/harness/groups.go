@@ -17,7 +17,7 @@ type Group struct {
 	Slots, Incoming          slots.Set
 	Home, Leader             string
 	Members, Voters, Leaving []string
-	Term, Applied, Keys      int64 // applied and keys are -1 if the node has no copy
+	Term, Applied, Keys      int64 // Applied and Keys are -1 if the asked node has no copy of the group
 }
 
 // String describes the group for a failure message.
@@ -53,13 +53,13 @@ func (c *SpreadCluster) Groups() []Group {
 	return groups
 }
 
-// Find returns the first group that matches. what completes the message "no group has ...".
-func (c *SpreadCluster) Find(what string, match func(Group) bool) Group {
+// Find returns the first group that matches. If there is none, it fails the test with "no group has", followed by description.
+func (c *SpreadCluster) Find(description string, match func(Group) bool) Group {
 	c.T.Helper()
 	groups := c.Groups()
 	i := slices.IndexFunc(groups, match)
 	if i < 0 {
-		c.T.Fatalf("no group has %s: %v", what, groups)
+		c.T.Fatalf("no group has %s: %v", description, groups)
 	}
 	return groups[i]
 }

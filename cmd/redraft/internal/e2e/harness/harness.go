@@ -10,9 +10,9 @@
 //		…
 //	}
 //
-// Use [Simulated] if possible, otherwise [Loopback], and [Processes] as a last resort. Each runs the test in parallel with
-// others. Nodes take the same arguments in all three, and with REDRAFT_PROCESSES=1 they are processes. A test in real time fails
-// unless it shows that it needs real time: see [T.NeedsRealTime].
+// Use [Simulated] if possible, otherwise [Loopback], and [Processes] as a last resort. Each runs the test in parallel with others. Nodes
+// take the same arguments in all three modes, and with REDRAFT_PROCESSES=1 they run as processes in all three. A test that runs in real
+// time fails unless it shows that it needs real time: see [T.NeedsRealTime].
 package harness
 
 import (
@@ -72,7 +72,7 @@ func AlwaysSimulated(t *testing.T, test func(*T)) {
 	SimulatedAlone(t, test)
 }
 
-// awaitTurn waits until the caller may keep the CPUs busy.
+// awaitTurn waits until the caller may keep the CPUs busy, by acquiring simulationTurns. The returned function releases the semaphore.
 func awaitTurn() (end func()) {
 	turns := simulationTurns()
 	turns <- struct{}{}
@@ -130,15 +130,15 @@ func (t *T) NeedsRealTime(reason string) {
 	if t.justified == nil {
 		return
 	}
-	known := t.justified.Swap(true)
-	if !known {
+	alreadyJustified := t.justified.Swap(true)
+	if !alreadyJustified {
 		t.Log("in real time for", reason)
 	}
 }
 
 func onlyProcesses() bool { return os.Getenv("REDRAFT_PROCESSES") == "1" }
 
-// defaultEnv lets a new node create its cluster at once. AsInProduction undoes that.
+// defaultEnv returns the environment variables that let a new node create its cluster without waiting. AsInProduction undoes that.
 func defaultEnv() []string {
 	if _, set := os.LookupEnv(cmdline.FirstWaitVariable); set {
 		return nil
@@ -178,7 +178,7 @@ func (t *T) Name() string {
 	return t.T.Name()
 }
 
-// Cleanup registers a function for the end of the test or subtest.
+// Cleanup registers a function to be called at the end of the test or subtest.
 func (t *T) Cleanup(f func()) {
 	if t.subtest != nil {
 		t.subtest.cleanups = append(t.subtest.cleanups, f)

@@ -63,19 +63,19 @@ func (p *Node) GetPath(path string) (status int, body string, err error) {
 	return response.StatusCode, string(b), err
 }
 
-// AwaitPath waits until a path has a status, and a body that contains text.
-func (p *Node) AwaitPath(path string, want int, text string) {
+// AwaitPath waits until a request for path returns wantStatus, and a body that contains wantText.
+func (p *Node) AwaitPath(path string, wantStatus int, wantText string) {
 	p.T.Helper()
-	redistest.Eventually(p.T, fmt.Sprintf("%s of %s to answer %d %q", path, p.Name, want, text), func() error {
+	redistest.Eventually(p.T, fmt.Sprintf("%s of %s to answer %d %q", path, p.Name, wantStatus, wantText), func() error {
 		status, body, err := p.GetPath(path)
-		if err == nil && (status != want || !strings.Contains(body, text)) {
+		if err == nil && (status != wantStatus || !strings.Contains(body, wantText)) {
 			err = fmt.Errorf("the answer is %d %.200q", status, body)
 		}
 		return err
 	})
 }
 
-// ExpectConsolePage waits until a URL has a status, and its page contains all of want. It returns the page.
+// ExpectConsolePage waits until a request for url returns the given status, and a page that contains all of want. It returns the page.
 func ExpectConsolePage(t *T, url string, status int, want ...string) (page string) {
 	t.Helper()
 	redistest.Eventually(t, url, func() error {
@@ -94,7 +94,7 @@ func ExpectConsolePage(t *T, url string, status int, want ...string) (page strin
 	return page
 }
 
-// Metrics are the values of /metrics by their names with labels, without "redraft_", such as `keys{db="0"}`.
+// Metrics holds the values of /metrics. A key is a metric's name with its labels but without the prefix "redraft_", such as `keys{db="0"}`.
 type Metrics map[string]float64
 
 // ScrapeText returns the text of /metrics.
@@ -112,7 +112,7 @@ func (p *Node) Scrape() Metrics {
 	p.T.Helper()
 	values := Metrics{}
 	for line := range strings.Lines(p.ScrapeText()) {
-		if line, own := strings.CutPrefix(line, "redraft_"); own {
+		if line, isRedraft := strings.CutPrefix(line, "redraft_"); isRedraft {
 			at := strings.LastIndex(line, " ")
 			value, err := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
 			if err != nil {
@@ -124,7 +124,7 @@ func (p *Node) Scrape() Metrics {
 	return values
 }
 
-// AwaitMetrics waits until one scrape has all these values, and returns that scrape.
+// AwaitMetrics waits until a single scrape has all the values in want, and returns that scrape.
 func (p *Node) AwaitMetrics(want Metrics) (got Metrics) {
 	p.T.Helper()
 	redistest.Eventually(p.T, "the metrics of "+p.Name, func() error {

@@ -67,7 +67,7 @@ func (p *Node) Figure(section, name string) int64 {
 	return 0
 }
 
-// AwaitInfo waits until a field of INFO has a value.
+// AwaitInfo waits until the named field of INFO equals want.
 func (p *Node) AwaitInfo(name, want string) {
 	p.T.Helper()
 	redistest.Eventually(p.T, fmt.Sprintf("%s to report %s:%s", p.Name, name, want), func() error {
@@ -79,7 +79,7 @@ func (p *Node) AwaitInfo(name, want string) {
 	})
 }
 
-// AwaitArchived waits until the archive of a node has what the node has applied so far.
+// AwaitArchived waits until the node's archive contains every entry that the node has applied so far.
 func (p *Node) AwaitArchived() {
 	p.T.Helper()
 	want, _ := strconv.Atoi(p.AppliedIndex())

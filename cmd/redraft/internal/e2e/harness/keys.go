@@ -20,13 +20,14 @@ func (c *SpreadCluster) Fill(n int) {
 	c.EachKey(c.Running()[0], n, func(key, value string) ([]string, any) { return []string{"SET", key, value}, "OK" })
 }
 
-// Verify checks through a node that the cluster has the n keys of Fill. The node must not be in cluster mode.
+// Verify reads through p to check that the cluster has the n keys that Fill wrote. p must not be in cluster mode.
 func (c *SpreadCluster) Verify(p *Node, n int) {
 	c.T.Helper()
 	c.EachKey(p, n, func(key, value string) ([]string, any) { return []string{"GET", key}, value })
 }
 
-// EachKey sends a command for each of n keys, and checks the replies. It retries commands that fail because a group has no leader.
+// EachKey sends p a command for each of the first n keys of the series, and checks the replies. It retries a command after any error, for
+// up to redistest.Timeout, because a group may have no leader.
 func (c *SpreadCluster) EachKey(p *Node, n int, request func(key, value string) (words []string, want any)) {
 	c.T.Helper()
 	const clients = 8

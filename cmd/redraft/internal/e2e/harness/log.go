@@ -17,7 +17,7 @@ func (p *Node) LogText() string {
 	return string(b[min(int64(len(b)), p.from):])
 }
 
-// Logs returns a condition for redistest.Eventually, which holds once the output of the current run contains a text.
+// Logs returns a condition for redistest.Eventually that holds once the output of the current run contains the given text.
 func (p *Node) Logs(text string) func() error {
 	return func() error {
 		p.ExpectRunning()
@@ -28,7 +28,7 @@ func (p *Node) Logs(text string) func() error {
 	}
 }
 
-// LogsTimes is like Logs, for a text that must occur n times.
+// LogsTimes is like Logs, for a text that must occur exactly n times.
 func (p *Node) LogsTimes(text string, n int) func() error {
 	return func() error {
 		if found := strings.Count(p.LogText(), text); found != n {
@@ -38,11 +38,11 @@ func (p *Node) LogsTimes(text string, n int) func() error {
 	}
 }
 
-// AwaitOutput waits until the output of a node contains a text the given number of times.
-func (p *Node) AwaitOutput(text string, times int) {
+// AwaitOutput waits until the node's output contains the given text at least n times.
+func (p *Node) AwaitOutput(text string, n int) {
 	p.T.Helper()
 	redistest.Eventually(p.T, p.Name+" to print "+text, func() error {
-		if strings.Count(p.LogText(), text) < times {
+		if strings.Count(p.LogText(), text) < n {
 			return errors.New(p.LogText())
 		}
 		return nil

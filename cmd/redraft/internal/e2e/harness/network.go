@@ -14,7 +14,7 @@ import (
 // firstSimulatedPort is the first port of an in-memory network.
 const firstSimulatedPort = 7001
 
-// FreePorts returns n consecutive ports that belong to the test, as do the ports 10000 above them.
+// FreePorts returns n consecutive ports that are reserved for the test. So are the ports 10000 above them, the default cluster ports.
 func (t *T) FreePorts(n int) (ports []int) {
 	t.Helper()
 	var first int
@@ -66,10 +66,10 @@ func (t *T) Listen() net.Listener {
 // Connect connects a client to a server. The connection times out after redistest.Timeout.
 func (t *T) Connect(addr string) (*client.Conn, error) { return connect(t, addr, nil) }
 
-func connect(dialer client.Dialer, addr string, secure *tls.Config) (*client.Conn, error) {
+func connect(dialer client.Dialer, addr string, tlsConfig *tls.Config) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
 	defer cancel()
-	return client.Dial(ctx, dialer, addr, secure)
+	return client.Dial(ctx, dialer, addr, tlsConfig)
 }
 
 // HTTP returns a client for the network of the test. It opens a new connection for each request.

@@ -21,8 +21,8 @@ import (
 type Node struct {
 	T       *T
 	Name    string
-	Bin     string // the program; empty for a node of this version, started in or out of process, as the test chose
-	Level   uint64 // the newest feature level that it announces, or 0 for this version's; needs [AlwaysSimulated]
+	Bin     string // the program to run; empty for this version of redraft, embedded or as a process, depending on T
+	Level   uint64 // the newest feature level to announce; 0 for the default, any other value needs [AlwaysSimulated]
 	Args    []string
 	Env     []string    // variables in addition to those of the test
 	WorkDir string      // empty for the test's working directory
@@ -89,7 +89,7 @@ func (p *Node) Start() *Node {
 	return p
 }
 
-// launch starts a run. If it is still going when the test ends, it is killed.
+// launch starts a run of the node. If the node is still running when the test ends, it is killed.
 func (p *Node) launch(args []string, stdout, stderr io.Writer) *run {
 	p.T.Helper()
 	start := p.startProcess
@@ -121,7 +121,7 @@ func (p *Node) Ready() *Node {
 	return p
 }
 
-// Exited reports whether the node, or its Parent, was started and has exited.
+// Exited reports whether the node was started and has exited. If the test has not started the node itself, it reports on the Parent.
 func (p *Node) Exited() bool {
 	if p.run == nil {
 		return p.Parent != nil && p.Parent.Exited()

@@ -13,14 +13,15 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Pipeline is a connection. In the commands that it sends, @ stands for the hash tag, and _ for a space within an argument.
+// Pipeline is a connection for sending pipelined commands. In these commands, @ stands for Tag, a hash tag, and _ for a space within an
+// argument. In replies, Tag is turned back into @.
 type Pipeline struct {
 	*client.Conn
 	t   *T
 	Tag string
 }
 
-// NewPipeline connects to a node until the end of the test.
+// NewPipeline connects to a node. The connection is closed at the end of the test.
 func NewPipeline(t *T, p *Node, tag string) Pipeline {
 	t.Helper()
 	conn, err := p.Connect()
@@ -31,7 +32,7 @@ func NewPipeline(t *T, p *Node, tag string) Pipeline {
 	return Pipeline{conn, t, tag}
 }
 
-// Send sends inline commands in one write.
+// Send encodes each line as a RESP command, and sends them all in one write.
 func (c Pipeline) Send(lines ...string) {
 	c.t.Helper()
 	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
@@ -52,7 +53,7 @@ func Encode(lines ...string) (b []byte) {
 	return b
 }
 
-// appendCommand appends one command as Encode returns it.
+// appendCommand appends one command to b, in the format of Encode.
 func appendCommand(b []byte, line string) []byte {
 	words := strings.Split(line, " ")
 	b = fmt.Appendf(b, "*%d\r\n", len(words))
@@ -91,7 +92,7 @@ func (c Pipeline) Expect(replies ...string) {
 	}
 }
 
-// Run sends commands at once, and checks their replies. Commands and replies alternate.
+// Run sends commands in one write, and checks their replies. In pairs, each command is followed by its expected reply.
 func (c Pipeline) Run(pairs ...string) {
 	c.t.Helper()
 	var lines, replies []string
@@ -102,7 +103,8 @@ func (c Pipeline) Run(pairs ...string) {
 	c.Expect(replies...)
 }
 
-// Check is like Run, but any goroutine may call it. An expected reply of "" means that the command gets no reply.
+// Check is like Run, but returns a wrong reply as an error, so that other goroutines can use it. A failure to send is still fatal to the
+// test. An expected reply of "" means that the command gets no reply.
 func (c Pipeline) Check(pairs ...string) error {
 	var lines []string
 	for pair := range slices.Chunk(pairs, 2) {

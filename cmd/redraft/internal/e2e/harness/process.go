@@ -17,7 +17,7 @@ import (
 // Machine is an environment, such as a container, in which a test can start processes and connect to them.
 type Machine interface {
 	client.Dialer
-	// Start starts a process there.
+	// Start starts a process on the machine.
 	Start(*exec.Cmd) error
 }
 

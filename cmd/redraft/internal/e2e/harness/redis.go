@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// NewRedis returns a redis-server with its own directory, which exists, and a free port. The server is not started.
+// NewRedis returns a redis-server with a free port, and creates a directory for it. The server is not started.
 func (t *T) NewRedis(args ...string) *Node {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "redis")
@@ -27,7 +27,7 @@ func (t *T) StartRedis(args ...string) *Node {
 	return t.NewRedis(args...).Start().Loaded()
 }
 
-// StartReference is like StartRedis, for a later Redis or for Valkey. It skips the test where that server is missing.
+// StartReference is like StartRedis, for a later Redis or for Valkey. It skips the test if that server is missing.
 func (t *T) StartReference(r redistest.Reference, args ...string) *Node {
 	t.Helper()
 	p := t.NewRedis(args...)

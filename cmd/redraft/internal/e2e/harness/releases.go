@@ -65,7 +65,8 @@ func (t *T) OldProgram(release Release) string {
 	return path
 }
 
-// noInlining saves a quarter of the time that a release takes to compile. It leaves the dependencies alone, which are compiled already.
+// noInlining is a build flag that saves a quarter of the time that a release takes to compile. It does not apply to the dependencies,
+// because they are already compiled.
 const noInlining = "-gcflags=github.com/redraftdb/redraft/...=-dwarf=false -l"
 
 func requireCommit(t *T, commit string) {

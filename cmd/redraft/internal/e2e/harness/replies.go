@@ -9,7 +9,7 @@ import (
 // AsText returns a reply as text that can be stored in JSON.
 func AsText(answer any) string { return strings.ToValidUTF8(fmt.Sprint(answer), "\uFFFD") }
 
-// SortedTexts returns the strings of an array in order.
+// SortedTexts returns the strings of an array reply, sorted.
 func SortedTexts(array any) (texts []string) {
 	for _, element := range array.([]any) {
 		texts = append(texts, element.(string))

@@ -11,7 +11,7 @@ import (
 // Nightly reports whether tests are to run their long forms.
 func Nightly() bool { return os.Getenv("REDRAFT_NIGHTLY") == "1" }
 
-// SkipIfShort skips a test with -short.
+// SkipIfShort skips the test if go test was run with -short.
 func SkipIfShort(t *T) {
 	t.Helper()
 	if testing.Short() {
@@ -50,8 +50,8 @@ func PythonWithRedis(t *T) string {
 	return ""
 }
 
-// RequireOperations skips a test unless `make test-operations` runs it. Such tests use the programs of operators and applications, and
-// take longer than the others.
+// RequireOperations skips a test unless `make test-operations` runs it. Such tests run the programs that operators and applications use,
+// and take longer than the others.
 func RequireOperations(t *T) {
 	t.Helper()
 	if os.Getenv("REDRAFT_OPERATIONS") != "1" {
@@ -59,8 +59,8 @@ func RequireOperations(t *T) {
 	}
 }
 
-// ChangesAddresses skips a test under the race detector. hashicorp/raft reads the record of a member without its lock, while a change of
-// the member's address writes it. `make test` runs the test.
+// ChangesAddresses marks a test that changes the address of a member, and skips it under the race detector. hashicorp/raft reads a member's
+// record without holding its lock, which races with the change of address. `make test` still runs the test.
 func ChangesAddresses(t *T) {
 	t.Helper()
 	if RaceDetector {

@@ -13,11 +13,11 @@ import (
 // SettleTimeout is how long Settle waits.
 const SettleTimeout = 2 * redistest.Timeout
 
-// Settle waits until the controllers have nothing left to do, and all running nodes have the same map:
+// Settle waits until the controllers have nothing left to do, and all running nodes have the same cluster map:
 //
 //   - No slots are waiting to move. In a sharded cluster, group 0 has no slots.
 //   - Each running node has a home group and leads it, or is drained and in no data group. This does not hold for read-only replicas.
-//   - Each data group has a running leader. It has three members if possible, all are voters, and the running ones have caught up.
+//   - Each data group has a running leader. It has three members if possible. All are voters, and those that run have caught up.
 func (c *SpreadCluster) Settle() {
 	c.T.Helper()
 	for deadline := time.Now().Add(SettleTimeout); ; time.Sleep(50 * time.Millisecond) {

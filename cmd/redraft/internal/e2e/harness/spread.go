@@ -94,7 +94,8 @@ func (c *SpreadCluster) Gather() {
 	c.Settle()
 }
 
-// Add starts a node that joins, with more flags, and waits until it is ready. It does not wait for its groups.
+// Add starts a node that joins the cluster, with args in addition to c.Args, and waits until it is ready. It does not wait for the node to
+// get its data groups.
 func (c *SpreadCluster) Add(args ...string) *Node {
 	c.T.Helper()
 	c.Added++
@@ -103,17 +104,17 @@ func (c *SpreadCluster) Add(args ...string) *Node {
 	return p
 }
 
-// Move moves slots such as "0-99,200" to the home group of a node, and waits until the cluster has settled.
-func (c *SpreadCluster) Move(set string, to *Node) {
+// Move moves slots such as "0-99,200" to the home group of target, and waits until the cluster has settled.
+func (c *SpreadCluster) Move(set string, target *Node) {
 	c.T.Helper()
-	c.Admin("RAFT", "MOVE", set, "TO", to.Addr)
+	c.Admin("RAFT", "MOVE", set, "TO", target.Addr)
 	c.Settle()
-	if want, err := slots.Parse(set); err != nil || !want.Minus(c.Home(to).Slots).IsEmpty() {
-		c.T.Fatalf("slots %s have not moved to %s: %v", set, to.Name, to.Must("RAFT", "MOVES"))
+	if want, err := slots.Parse(set); err != nil || !want.Minus(c.Home(target).Slots).IsEmpty() {
+		c.T.Fatalf("slots %s have not moved to %s: %v", set, target.Name, target.Must("RAFT", "MOVES"))
 	}
 }
 
-// Drain waits until a node has left all data groups.
+// Drain sends RAFT DRAIN for a node, and waits until the node has left all data groups.
 func (c *SpreadCluster) Drain(p *Node) {
 	c.T.Helper()
 	c.Admin("RAFT", "DRAIN", p.Addr)
@@ -128,7 +129,8 @@ func (c *SpreadCluster) Remove(p *Node) {
 	c.Settle()
 }
 
-// AwaitRemoval sends RAFT REMOVE until a node is no longer a member. A failed attempt may still have removed it.
+// AwaitRemoval sends RAFT REMOVE until a node is no longer a member. A failed attempt may still have removed the node, so the reply
+// noSuchMember counts as success after a failure.
 func (c *SpreadCluster) AwaitRemoval(p *Node) {
 	c.T.Helper()
 	failed := false

@@ -69,7 +69,7 @@ func (t *T) MustRun(args ...string) string {
 	return out
 }
 
-// MustRefuse runs a subcommand that has to fail with a text.
+// MustRefuse runs a subcommand that has to fail, with want in its standard error.
 func (t *T) MustRefuse(want string, args ...string) {
 	t.Helper()
 	out, errs, status := t.Redraft(args...)
@@ -78,7 +78,8 @@ func (t *T) MustRefuse(want string, args ...string) {
 	}
 }
 
-// ExpectRun runs the program. Its output must contain each of want. ExpectRun returns the output.
+// ExpectRun runs redraft with the space-separated args, and checks that it exits with the given status and that its output contains each of
+// want. It returns the standard error, followed by the standard output.
 func (t *T) ExpectRun(status int, args string, want ...string) string {
 	t.Helper()
 	stdout, stderr, got := t.Redraft(strings.Fields(args)...)
@@ -110,7 +111,7 @@ func StartImport(t *T, from string, to *Node, flags ...string) *Node {
 	return p
 }
 
-// EndImport sends a signal to an import, and waits for its exit status.
+// EndImport sends a signal to an import, and checks that the import exits with the given status.
 func (p *Node) EndImport(signal syscall.Signal, status int) {
 	p.T.Helper()
 	p.Signal(signal)
@@ -119,7 +120,7 @@ func (p *Node) EndImport(signal syscall.Signal, status int) {
 	}
 }
 
-// ExpectNoWait runs `redraft ping --wait`, which must fail at once with a text.
+// ExpectNoWait runs `redraft ping --wait`, which must fail without waiting, and print want.
 func ExpectNoWait(t *T, flags, want string) {
 	t.Helper()
 	if out := t.ExpectRun(1, "ping --wait 3s "+flags, want); strings.Contains(out, "waiting: ") {

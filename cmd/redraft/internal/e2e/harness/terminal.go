@@ -34,7 +34,7 @@ func (term *Terminal) Tmux(args ...string) string {
 	return out
 }
 
-// Screen returns what the terminal shows. All white space becomes one space.
+// Screen returns what the terminal shows. Each run of white space becomes one space.
 func (term *Terminal) Screen() string {
 	time.Sleep(100 * time.Millisecond)
 	return strings.Join(strings.Fields(term.Tmux("capture-pane", "-p")), " ")

@@ -9,10 +9,11 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// SecureFlags returns the TLS flags of a node. Its certificate comes from issuer, and it trusts certificates from trusted.
-func SecureFlags(issuer, trusted *authority.Authority, name string) []string {
-	cert, key := issuer.Issue(authority.Leaf{Name: name, Until: time.Now().AddDate(1, 0, 0)}) // too far off for a warning
-	return []string{"--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", trusted.File,
+// SecureFlags returns the TLS flags of a node. The node's certificate is signed by issuerCA, and the node trusts certificates that are
+// signed by trustedCA.
+func SecureFlags(issuerCA, trustedCA *authority.Authority, name string) []string {
+	cert, key := issuerCA.Issue(authority.Leaf{Name: name, Until: time.Now().AddDate(1, 0, 0)}) // far enough off to avoid an expiry warning
+	return []string{"--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", trustedCA.File,
 		"--tls-cluster", "yes", "--tls-replication", "yes", "--cluster-secret", "the same on all nodes"}
 }
 

@@ -20,7 +20,7 @@ func StartWatched(t *T) []*Node {
 	return nodes
 }
 
-// StartLightLoad reads and writes at a node until the test ends.
+// StartLightLoad sends reads and writes to a node in the background, until the test ends.
 func StartLightLoad(t *T, p *Node) {
 	var load sync.WaitGroup
 	t.Cleanup(load.Wait)
@@ -43,8 +43,8 @@ func LeaderOtherThanLast(t *T, nodes []*Node) (at int) {
 	return at
 }
 
-// AwaitLeaderShown waits until the text returned by overview shows the running nodes' current leader, its election, and every
-// string in want.
+// AwaitLeaderShown waits until the text returned by overview shows the current leader of the running nodes, that leader's election and
+// term, and every string in want.
 func AwaitLeaderShown(t *T, running []*Node, overview func() string, want ...string) {
 	t.Helper()
 	redistest.Eventually(t, "the overview", func() error {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// Wire is a connection that records replies in the form of transcripts.
+// Wire is a connection that records replies in the format that transcript tests use.
 type Wire struct {
 	T    *T
 	Conn net.Conn
@@ -55,7 +55,7 @@ func (w *Wire) Do(words ...string) string {
 	return w.Out.String()
 }
 
-// Expect checks that the reply to a command contains a text.
+// Expect checks that the reply to a command contains want.
 func (w *Wire) Expect(line, want string) {
 	w.T.Helper()
 	if got := w.Do(strings.Fields(line)...); !strings.Contains(got, want) {
@@ -63,7 +63,7 @@ func (w *Wire) Expect(line, want string) {
 	}
 }
 
-// ExpectPushed checks that the next message contains a text.
+// ExpectPushed checks that the next message from the server contains want.
 func (w *Wire) ExpectPushed(want string) {
 	w.T.Helper()
 	_ = w.Conn.SetDeadline(time.Now().Add(redistest.Timeout))

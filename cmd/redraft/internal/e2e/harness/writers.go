@@ -14,14 +14,14 @@ import (
 )
 
 // Writers are clients that write concurrently and record the acknowledged writes. Each of them writes its own keys, and
-// increments a common counter. After an error, a writer continues on another node.
+// increments a common counter. If its connection fails, a writer continues on another node.
 type Writers struct {
 	nodes   []*Node
 	end     atomic.Bool
 	running sync.WaitGroup
 	Unknown atomic.Int64 // how many writes have an unknown outcome
 	counted atomic.Int64 // how many increments of the counter were acknowledged
-	started atomic.Int64 // how many increments of the counter were sent, without those that were certainly not applied
+	started atomic.Int64 // how many increments of the counter were sent, excluding those that were certainly not applied
 
 	mu     sync.Mutex
 	keys   []string
@@ -163,14 +163,14 @@ func (w *Writers) Stop(t *T) {
 	}
 }
 
-// Gap returns the longest period without an acknowledged write after the given time.
-func (w *Writers) Gap(after time.Time) time.Duration {
+// Gap returns the longest wait for an acknowledged write since start. The time after the last acknowledgement does not count.
+func (w *Writers) Gap(start time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	longest := time.Duration(0)
-	last := after
+	last := start
 	for _, at := range w.times {
-		if at.After(after) {
+		if at.After(start) {
 			longest = max(longest, at.Sub(last))
 			last = at
 		}

@@ -1,6 +1,7 @@
 // Package limits tries each row of docs/limits.md just within its limit and just beyond it, with caps on the nodes' memory and time.
 //
-// A limit that has a parameter is lowered, unless the test runs as in `make test-timed`. The real sizes need 15 GB of memory:
+// If a limit can be set with a parameter, the test lowers it, except in a run like that of `make test-timed`. The real limits need 15 GB of
+// memory:
 //
 //	REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 go test -v -timeout 30m ./cmd/redraft/internal/e2e/limits
 //

@@ -1,2 +1,3 @@
-// Package operations tests the commands of the manual, and the packages. Its tests run in network namespaces, so they need Linux and root.
+// Package operations tests the commands that the manual shows, and the distribution packages. Its tests run in network namespaces, so they
+// need Linux and root.
 package operations
