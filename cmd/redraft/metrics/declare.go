@@ -45,16 +45,16 @@ type series struct {
 	out  chan<- prometheus.Metric
 }
 
-// add adds a value of a gauge or a counter, with the values of the metric's labels.
-func (s series) add(value float64, labels ...string) {
+// add emits one value of a gauge or a counter. labelValues has a value for each of the metric's labels.
+func (s series) add(value float64, labelValues ...string) {
 	valueType := prometheus.GaugeValue
 	if s.kind == counter {
 		valueType = prometheus.CounterValue
 	}
-	s.send(prometheus.NewConstMetric(s.desc, valueType, value, labels...))
+	s.send(prometheus.NewConstMetric(s.desc, valueType, value, labelValues...))
 }
 
-// send emits the result of a Prometheus metric constructor. After an error, the scrape lacks only this value.
+// send emits the result of a Prometheus metric constructor. If err is not nil, the scrape omits this value but still succeeds.
 func (s series) send(m prometheus.Metric, err error) {
 	if err != nil {
 		m = prometheus.NewInvalidMetric(s.desc, err)

@@ -10,11 +10,11 @@ import (
 
 func (s *sample) isSpread() bool { return s.Spread != nil }
 
-// perGroup declares a gauge with a value for each data group. If ofCopy is true, it covers only the groups that this node stores.
-func perGroup[T int | int64 | uint64 | float64](name, help string, ofCopy bool, value func(*server.GroupFigures) T) metric {
+// perGroup declares a gauge with a value for each data group. If localOnly is true, it covers only the groups that this node stores.
+func perGroup[T int | int64 | uint64 | float64](name, help string, localOnly bool, value func(*server.GroupFigures) T) metric {
 	return metric{gauge, name, help, []string{"group"}, func(s *sample, out series) {
 		for _, g := range s.Spread.Groups[1:] {
-			if g.Copy || !ofCopy {
+			if g.Copy || !localOnly {
 				out.add(float64(value(&g)), strconv.Itoa(g.Number))
 			}
 		}
@@ -23,7 +23,7 @@ func perGroup[T int | int64 | uint64 | float64](name, help string, ofCopy bool, 
 
 func groupMetrics() []metric {
 	type figures = server.GroupFigures
-	const all, ofCopy = false, true
+	const all, localOnly = false, true
 	return []metric{
 		number(gauge, "cluster_map_epoch", "Number of times the cluster map has changed.",
 			func(s *sample) uint64 { return s.Spread.Map.Epoch }),
@@ -39,20 +39,20 @@ func groupMetrics() []metric {
 			func(g *figures) int64 { return g.Bytes }),
 		perGroup("group_ready",
 			"1 if this node's copy has caught up. Only nodes with a copy of the group export this metric and the ones below.",
-			ofCopy, func(g *figures) float64 { return oneIf(g.Current) }),
-		perGroup("group_keys", "Keys in a group; 0 until the copy has caught up.", ofCopy,
+			localOnly, func(g *figures) float64 { return oneIf(g.Current) }),
+		perGroup("group_keys", "Keys in a group; 0 until the copy has caught up.", localOnly,
 			func(g *figures) int { return g.Keys }),
-		perGroup("group_leader", "1 if this node leads the group.", ofCopy,
+		perGroup("group_leader", "1 if this node leads the group.", localOnly,
 			func(g *figures) float64 { return oneIf(g.Leads()) }),
-		perGroup("group_has_leader", "1 if this node knows of a leader for the group.", ofCopy,
+		perGroup("group_has_leader", "1 if this node knows of a leader for the group.", localOnly,
 			func(g *figures) float64 { return oneIf(g.Raft.LeaderID != "") }),
-		perGroup("group_term", "The group's current term.", ofCopy,
+		perGroup("group_term", "The group's current term.", localOnly,
 			func(g *figures) uint64 { return g.Raft.Term }),
-		perGroup("group_commit_index", "Index of the group's last entry that this node knows to be committed.", ofCopy,
+		perGroup("group_commit_index", "Index of the group's last entry that this node knows to be committed.", localOnly,
 			func(g *figures) uint64 { return g.Raft.Commit }),
-		perGroup("group_applied_index", "Index of the group's last entry that this node has applied.", ofCopy,
+		perGroup("group_applied_index", "Index of the group's last entry that this node has applied.", localOnly,
 			func(g *figures) uint64 { return g.Raft.Applied }),
-		perGroup("group_log_size_bytes", "Size of the group's log files.", ofCopy,
+		perGroup("group_log_size_bytes", "Size of the group's log files.", localOnly,
 			func(g *figures) int64 { return g.LogBytes }),
 	}
 }

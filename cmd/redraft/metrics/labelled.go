@@ -46,7 +46,7 @@ func (s *sample) peerAddresses() []string {
 	return list
 }
 
-// voters returns the number of voters, and of those that are not down. Both include this node.
+// voters returns the number of voters, and how many of them are not down. Both counts include this node if it is a voter.
 func (s *sample) voters() (all, reachable int) {
 	if s.raft.Voter {
 		all, reachable = 1, 1
@@ -84,8 +84,8 @@ func perCommand(name, help string, value func(server.CommandFigures) uint64) met
 	}}
 }
 
-// commandDurations converts the server's fine-grained histograms to coarser ones. The server cannot tell durations of 1 s and more apart,
-// so all bounds are below that.
+// commandDurations converts the server's fine-grained histograms to coarser ones. The server cannot distinguish durations of 1 s or more,
+// so all bounds are below 1 s.
 func commandDurations(s *sample, out series) {
 	const µs, ms = time.Microsecond, time.Millisecond
 	bounds := []time.Duration{µs, 5 * µs, 10 * µs, 25 * µs, 100 * µs, 250 * µs, ms, 5 * ms, 10 * ms, 25 * ms, 100 * ms, 500 * ms}

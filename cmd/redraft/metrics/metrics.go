@@ -1,6 +1,7 @@
 // Package metrics serves the metrics of a node in the Prometheus format.
 //
-// Each metric is declared once, in table.go or groups.go. The list in docs/reference/metrics.md is generated from these declarations.
+// Each metric is declared once, in table.go, groups.go or migration.go. The list in docs/reference/metrics.md is generated from these
+// declarations.
 //
 // A scrape takes one sample of the counters that the server and the cluster already keep, and each metric reads its value from
 // the sample, so commands do no extra work for the metrics. The only exceptions are four histograms about the log, which the
@@ -28,7 +29,7 @@ import (
 const (
 	group = 0 // the group that the unlabelled consensus metrics describe
 
-	machineWait   = time.Second     // how long a scrape waits for the machine's lock
+	machineWait   = time.Second     // how long a scrape waits for the state machine's lock
 	scrapeTimeout = 8 * time.Second // below Prometheus' default timeout, so that Prometheus gets an answer
 	maxScrapes    = 8
 )
@@ -62,7 +63,8 @@ func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
 	return m
 }
 
-// Observe makes the cluster report its writes to the log and its commits. Hooks that are already set are still called.
+// Observe sets hooks in o so that the cluster records its log writes and its commits in the histograms. Hooks that are already set are
+// still called.
 func (m *Metrics) Observe(o *cluster.Options) {
 	if m == nil {
 		return
@@ -85,7 +87,7 @@ func (m *Metrics) Observe(o *cluster.Options) {
 	}
 }
 
-// Attach adds the metrics that need the cluster.
+// Attach enables the metrics that are read from the cluster node.
 func (m *Metrics) Attach(node *cluster.Node) {
 	if m != nil {
 		m.node.Store(node)
@@ -98,7 +100,7 @@ func (m *Metrics) Handler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
-		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // most errors are about clients that have gone
+		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // most errors are just clients that disconnected
 		ErrorHandling:       promhttp.ContinueOnError,
 		Timeout:             scrapeTimeout,
 		MaxRequestsInFlight: maxScrapes,
@@ -109,7 +111,7 @@ func (m *Metrics) Handler() http.Handler {
 type sample struct {
 	server.Figures
 	machine server.MachineFigures
-	stale   bool // machine is from an earlier scrape, or empty
+	stale   bool // the machine field is from an earlier scrape, or is empty
 	ready   bool
 	safe    bool // the node is safe to stop
 	version string
@@ -119,7 +121,7 @@ type sample struct {
 	certificates                      map[string]time.Time // when they expire, by parameter
 	certificateInvalid, reloadFailing bool
 
-	attached bool // the following fields are set
+	attached bool // Attach has been called, so raft and disk are set
 	raft     cluster.Status
 	disk     cluster.DiskStatus
 }

@@ -11,7 +11,7 @@ type slowValue[T any] struct {
 
 	mu      sync.Mutex
 	last    T
-	reading chan struct{} // closed when last has been set; nil while nobody reads
+	reading chan struct{} // closed when the read in progress has finished; nil if there is no such read
 }
 
 // get returns the value. If reading takes longer than wait, it returns the previous value or the zero value, and sets stale.
@@ -26,7 +26,8 @@ func (v *slowValue[T]) get(wait time.Duration) (value T, stale bool) {
 	return v.last, stale
 }
 
-// startReading starts a goroutine that reads the value, unless one is running. It returns a channel that the goroutine closes.
+// startReading starts a goroutine that reads the value, unless one is already running. It returns a channel that is closed when the read
+// has finished.
 func (v *slowValue[T]) startReading() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// table returns all metrics, in the order of docs/reference/metrics.md. It creates the histograms of o.
+// table returns all metrics, in the order of docs/reference/metrics.md. It also creates the histograms, and stores them in o.
 func table(o *observed) []section {
 	attached := func(s *sample) bool { return s.attached }
 	return []section{

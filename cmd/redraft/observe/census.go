@@ -25,7 +25,7 @@ const (
 type census struct {
 	memory    map[string]int64 // bytes, by name
 	nameBytes int
-	partial   bool // a limit ended the census before the last key
+	partial   bool // the census hit a limit before it had seen all keys
 }
 
 // takeCensus measures up to about maxKeys keys with a prefix. Like Conn.scan, it pauses for other clients.
@@ -58,7 +58,8 @@ func takeCensus(c *Conn, prefix string, maxKeys int) (*census, error) {
 	return s, nil
 }
 
-// add measures the keys that are new. The last SCAN of a stripe also returns keys of the next stripe.
+// add measures the named keys, except those already in the census. Duplicates occur because the last SCAN of a stripe also returns keys of
+// the next stripe.
 func (s *census) add(c *Conn, names []value) error {
 	keys, err := c.measure(slices.DeleteFunc(names, func(name value) bool { return s.memory[name.text] != 0 }))
 	for _, k := range keys {

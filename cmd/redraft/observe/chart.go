@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Chart shows how figures have changed.
+// A Chart shows how figures have changed over time.
 type Chart struct {
 	Title       string
 	Span        string // the time that it covers, such as "15 minutes"
@@ -19,10 +19,10 @@ type Chart struct {
 type Series struct {
 	Name  string
 	Now   string    // the newest value
-	Lines [][]Point // more than one if there are times without a value
+	Lines [][]Point // one line for each run of known values, so unknown values leave gaps
 }
 
-// A Point is a place in a chart. X goes from 0, which is one Span ago, to 1, the newest sample. Y goes from 0 at the bottom to 1.
+// A Point is a position in a chart. X runs from 0 (one Span ago) to 1 (the newest sample). Y runs from 0 (bottom) to 1 (top).
 type Point struct{ X, Y float64 }
 
 // An axis maps values to heights from 0 to 1.

@@ -1,8 +1,8 @@
 // Package observe reads the state of a cluster as an ordinary client, and describes it as tables and charts. The web console and `redraft
 // top` both draw these, so they show the same information.
 //
-// [Open] logs in. [Conn.Sample] takes a snapshot of the figures, and a [History] turns them into charts. [Views] lists the other things to
-// look at. Only [Conn.Do] can change data. The node applies the user's ACL rules to each command.
+// [Open] logs in. [Conn.Sample] reads the current figures, and a [History] turns them into charts. [Views] lists the other pages, such as
+// the slow log and the keys. Only [Conn.Do] can change data. The node applies the user's ACL rules to each command.
 //
 // All text in tables, charts and facts is printable: it is valid UTF-8, and contains no control characters.
 package observe
@@ -27,8 +27,8 @@ const (
 	replyTimeout = 5 * time.Second
 	replyBytes   = 8 << 20 // memory for all replies
 	valueCost    = 96      // bytes of memory for a value, besides its text
-	replyDepth   = 16      // arrays within arrays
-	textBytes    = 4 << 20 // how much of a text reply, such as INFO's, is kept
+	replyDepth   = 16      // maximum nesting of arrays
+	textBytes    = 4 << 20 // how much of the reply to INFO events or CLIENT LIST is kept
 )
 
 var (
@@ -67,7 +67,7 @@ type command []string
 // A value is a reply in RESP2, or an element of one.
 type value struct {
 	kind ReplyKind
-	text string // a string or a number; only the beginning if the string is long
+	text string // a string or a number; a long string is truncated
 	size int64  // length of the whole string
 	list []value
 	err  error // a Refusal
@@ -93,10 +93,10 @@ func (v value) field(name string) value {
 
 func (v value) number() int64 { return number(v.text) }
 
-// isCut reports whether text is only the beginning of the string.
+// isCut reports whether the string was truncated, so that v.text is only its beginning.
 func (v value) isCut() bool { return v.size > int64(len(v.text)) }
 
-// number parses a decimal number. Other texts count as 0.
+// number parses a decimal integer. It returns 0 if text is not a number.
 func number(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
@@ -128,8 +128,8 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 	}
 	replies, err := c.pipeline(itemBytes, commands...)
 	if len(replies) > 0 {
-		// An ACL may deny the setup commands, which is harmless. The first reply matters only if it is about the login, or if the node
-		// has closed the connection, in which case it says why.
+		// An ACL may deny the setup commands, which is harmless. An error in the first reply matters only if it is about the login, or if
+		// the node then closed the connection, in which case the error says why.
 		first := replies[0].err
 		firstMatters := err != nil || login != Login{} || NeedsLogin(first)
 		if first != nil && firstMatters {
@@ -145,9 +145,9 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 
 func (c *Conn) auth() command { return command{"AUTH", c.login.Name(), c.login.Password} }
 
-// CheckLogin returns an error if the password is no longer right. The node itself does not disconnect a client for that reason.
+// CheckLogin returns an error if the password has become invalid. The node itself does not disconnect a client when its password changes.
 func (c *Conn) CheckLogin() error {
-	if c.starting { // AUTH might block during startup, when the node checks the password with every command anyway
+	if c.starting { // AUTH might block during startup, and a starting node checks the password on every command anyway
 		return nil
 	}
 	_, err := c.do(itemBytes, c.auth()...)
@@ -160,27 +160,28 @@ func (c *Conn) Close() {
 	_ = c.conn.Close()
 }
 
-// do sends one command, and keeps the first keep bytes of each string in the reply. An error reply is returned as an error.
-func (c *Conn) do(keep int64, words ...string) (value, error) {
-	replies, err := c.pipeline(keep, words)
+// do sends one command, and truncates each string in the reply to maxBytes. An error reply is returned as an error.
+func (c *Conn) do(maxBytes int64, words ...string) (value, error) {
+	replies, err := c.pipeline(maxBytes, words)
 	if err != nil {
 		return value{}, err
 	}
 	return replies[0], replies[0].err
 }
 
-// pipeline sends commands together. keep is as for do. With an error it returns the replies so far.
-func (c *Conn) pipeline(keep int64, commands ...command) (replies []value, err error) {
+// pipeline sends commands in one batch, and truncates each string in the replies to maxBytes. If it fails, it returns the replies that it
+// has read so far along with the error.
+func (c *Conn) pipeline(maxBytes int64, commands ...command) (replies []value, err error) {
 	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout))
 	sent := make(chan struct{})
-	go func() { // the node may answer before it has read everything
+	go func() { // write concurrently, because the node may answer before it has read all commands
 		defer close(sent)
 		_, _ = c.conn.Write(encode(commands)) // if this fails, so does a read
 	}()
 	defer func() { <-sent }()
 	c.budget = replyBytes
 	for range commands {
-		v, err := c.read(keep, 0)
+		v, err := c.read(maxBytes, 0)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = errTimeout
 		}
@@ -203,8 +204,8 @@ func encode(commands []command) (b []byte) {
 	return b
 }
 
-// read reads a value. depth is the number of arrays around it.
-func (c *Conn) read(keep int64, depth int) (v value, err error) {
+// read reads one value. depth is the number of arrays that enclose it.
+func (c *Conn) read(maxBytes int64, depth int) (v value, err error) {
 	raw, err := c.in.ReadSlice('\n')
 	if err != nil {
 		return v, err
@@ -229,11 +230,11 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	case n < 0: // null
 		return v, nil
 	case kind == '$':
-		return c.readString(n, min(n, keep))
+		return c.readString(n, min(n, maxBytes))
 	}
 	v.kind = ArrayReply
 	for range n {
-		element, err := c.read(keep, depth+1)
+		element, err := c.read(maxBytes, depth+1)
 		if err != nil {
 			return v, err
 		}
@@ -242,16 +243,16 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	return v, nil
 }
 
-// readString reads a string of size bytes and the end of its line, and keeps the first keep bytes.
-func (c *Conn) readString(size, keep int64) (value, error) {
-	c.budget -= keep
+// readString reads a string of size bytes and the CRLF after it, and keeps only the first maxBytes bytes.
+func (c *Conn) readString(size, maxBytes int64) (value, error) {
+	c.budget -= maxBytes
 	if c.budget < 0 {
 		return value{}, errTooLarge
 	}
-	b := make([]byte, keep)
+	b := make([]byte, maxBytes)
 	if _, err := io.ReadFull(c.in, b); err != nil {
 		return value{}, err
 	}
-	_, err := io.CopyN(io.Discard, c.in, size-keep+int64(len("\r\n")))
+	_, err := io.CopyN(io.Discard, c.in, size-maxBytes+int64(len("\r\n")))
 	return value{kind: StringReply, text: string(b), size: size}, err
 }

@@ -15,8 +15,8 @@ const (
 	Window = time.Hour
 )
 
-// A History holds the figures of a cluster during the last Window. The nodes record them, so one sample fills it. The zero value is empty.
-// Several goroutines may use it.
+// A History holds a cluster's figures for the last Window. The nodes record these figures themselves, so a single Sample fills the History.
+// The zero value is empty. It is safe for concurrent use.
 type History struct{ past atomic.Pointer[past] }
 
 // Add replaces the figures with those of a sample.
@@ -27,7 +27,7 @@ func (h *History) newest() *past { return cmp.Or(h.past.Load(), &past{}) }
 // Charts returns the charts of the whole cluster, the most important first. They cover less than Window while the history is short.
 func (h *History) Charts() []Chart { return h.ChartsOfLast(h.newest().length().Round(time.Minute)) }
 
-// ChartsOfLast is like Charts, but the charts cover a given time, from two minutes to Window.
+// ChartsOfLast is like Charts, but the charts cover span, which is clamped to the range from two minutes to Window.
 func (h *History) ChartsOfLast(span time.Duration) []Chart {
 	p := h.newest()
 	t := timeAxis{min(max(span, 2*time.Minute), Window), p.step}

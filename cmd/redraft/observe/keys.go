@@ -14,7 +14,7 @@ const (
 	pageRows    = 50      // keys or elements per page; a SCAN may return a few more
 	pageBytes   = 1 << 20 // roughly how much the node is asked to send for a page of large elements
 	itemBytes   = 512     // how much of an element is shown
-	keyBytes    = 4 << 10 // how much of a key's name is shown; a key with a longer name cannot be opened
+	keyBytes    = 4 << 10 // how much of a key's name is read; a key with a longer name cannot be opened
 	stringBytes = 4 << 10 // how much of a string is shown per page
 	scanCount   = 250     // keys that one SCAN looks at in a search
 	bigRows     = 25
@@ -45,7 +45,7 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 		k := keyInfo{name: name, kind: replies[3*i], ttl: replies[3*i+1], memory: replies[3*i+2]}
 		t, known := types[k.kind.text]
 		switch {
-		case isKeyDenied(k.kind.err): // for a truncated name, the ACL was checked against its beginning
+		case isKeyDenied(k.kind.err): // if the name is truncated, the node has checked only its beginning against the ACL
 			continue
 		case name.isCut(): // the truncated name was sent, so the replies describe a different key
 			k = keyInfo{name: name}
@@ -120,14 +120,14 @@ func (c *Conn) selectDB(db int) error {
 	return err
 }
 
-// scan calls visit with the names from each SCAN, until visit returns false, the time is up, or there are no more keys. It
-// returns the query that continues the scan, or nil at the end. Between two calls it pauses for as long as it worked, so that
-// other clients get their share.
-func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
+// scan calls visit with the names from each SCAN, until visit returns false, timeLimit has passed, or there are no more keys. It returns
+// the query that continues the scan, or nil if the scan is complete. It pauses between two SCAN commands, so that other clients get their
+// share.
+func (c *Conn) scan(q Query, count int, timeLimit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
 	if err := c.selectDB(q.DB); err != nil {
 		return nil, err
 	}
-	for end := time.Now().Add(limit); ; {
+	for end := time.Now().Add(timeLimit); ; {
 		began := time.Now()
 		reply, err := c.do(keyBytes, "SCAN", cmp.Or(q.Cursor, "0"), "MATCH", cmp.Or(q.Pattern, "*"), "COUNT", strconv.Itoa(count))
 		if err != nil {
@@ -145,8 +145,8 @@ func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []
 	}
 }
 
-// pause waits about as long as a step of a scan took.
-func pause(began time.Time) { time.Sleep(min(time.Since(began), 10*time.Millisecond)) }
+// pause sleeps for as long as the scan step that started at stepStart took, but for at most 10 ms.
+func pause(stepStart time.Time) { time.Sleep(min(time.Since(stepStart), 10*time.Millisecond)) }
 
 // measure returns keys with their memory usage. It leaves out keys that are gone, whose names are truncated, or that the user is not
 // allowed to read.
@@ -166,7 +166,7 @@ func (c *Conn) measure(names []value) (keys []keyInfo, err error) {
 	return keys, err
 }
 
-// browse lists a page of keys, or of the value of one key.
+// browse lists a page of keys or, if q names a key, a page of that key's value.
 func browse(c *Conn, q Query) (t Table, err error) {
 	if q.HasKey {
 		return readKey(c, q)
@@ -228,7 +228,7 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	return t, err
 }
 
-// isKeyDenied reports whether the user may run a command, but not on this key.
+// isKeyDenied reports whether err says that the ACL denies access to the key, rather than to the command.
 func isKeyDenied(err error) bool {
 	if !Refused(err, "NOPERM") {
 		return false

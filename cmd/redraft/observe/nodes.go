@@ -20,7 +20,7 @@ func (s *Sample) Nodes() Table {
 	return t
 }
 
-// details returns the cells for what a node has said about itself.
+// details returns the cells for the figures that a node has reported about itself.
 func details(n overview.Node) []Cell {
 	memory := formatBytes(float64(n.Memory))
 	if n.MaxMemory > 0 {
@@ -43,7 +43,7 @@ func (s *Sample) Problems() Table {
 	return t
 }
 
-// Work returns what is running, such as a migration or a move of slots. Usually it has no rows.
+// Work returns the work in progress, such as a migration or a slot move. Usually the table has no rows.
 func (s *Sample) Work() Table {
 	t := Table{Title: "In progress", Columns: []Column{{"Kind", Label}, {"Work", Prose}, {"Progress", Figure}}}
 	for _, w := range s.cluster.Work {

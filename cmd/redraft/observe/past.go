@@ -10,8 +10,8 @@ import (
 
 // A past holds the content of INFO history. It is immutable.
 type past struct {
-	read  time.Time
-	step  time.Duration // 0 if the node keeps no history
+	read  time.Time     // when the history was requested
+	step  time.Duration // the time between two values of a curve; 0 if the node keeps no history
 	nodes []nodePast    // sorted by name
 }
 
@@ -62,7 +62,7 @@ func (p *past) isOutdated(now time.Time) bool {
 // length returns the time that the longest curve covers.
 func (p *past) length() time.Duration { return time.Duration(len(p.sum("memory"))) * p.step }
 
-// sum returns the sum of figures over all nodes.
+// sum adds up the named figures of all nodes, step by step.
 func (p *past) sum(figures ...string) curve {
 	return p.combine(func(a, b float64) float64 { return a + b }, figures...)
 }
@@ -95,7 +95,7 @@ func (p *past) rate(figure string) curve {
 	return c
 }
 
-// per returns c divided by counts. A step without a count has no value.
+// per returns c divided by counts, step by step. The result is NaN at each step whose count is 0.
 func (c curve) per(counts curve) curve {
 	c = c.where(counts)
 	for i := range c {

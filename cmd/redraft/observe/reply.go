@@ -17,14 +17,14 @@ const (
 type Reply struct {
 	Kind     ReplyKind
 	Text     string // as the node sent it, so it may not be printable
-	Omitted  int64  // bytes of a string that follow Text
+	Omitted  int64  // how many bytes of a long string were cut off after Text
 	Elements []Reply
 }
 
-// Do sends any command, and keeps the first keep bytes of each string in the reply. An error reply is also returned as a Refusal. Do
-// fails if the reply takes more than five seconds, or more than a few megabytes of memory.
-func (c *Conn) Do(keep int64, words ...string) (Reply, error) {
-	v, err := c.do(keep, words...)
+// Do sends any command, and truncates each string in the reply to maxBytes. An error reply is also returned as a Refusal. Do fails if the
+// reply takes more than five seconds, or more than a few megabytes of memory.
+func (c *Conn) Do(maxBytes int64, words ...string) (Reply, error) {
+	v, err := c.do(maxBytes, words...)
 	return v.reply(), err
 }
 

@@ -20,7 +20,7 @@ type Sample struct {
 	past    *past
 }
 
-// Sample asks the node for the state of its cluster. That may take seconds while nodes do not answer.
+// Sample asks the node for the state of its cluster. That may take seconds if other nodes do not answer.
 func (c *Conn) Sample() (*Sample, error) {
 	request := command{"INFO", "server", "keyspace", "raft", "overview"}
 	now := time.Now()
@@ -70,7 +70,7 @@ func (c *Conn) earlierOverview() (overview.Cluster, error) {
 	return cluster, err
 }
 
-// A borrowed connection ignores Close.
+// A borrowed connection ignores Close, so that overview.Fetch can use the connection of a Conn without closing it.
 type borrowed struct{ net.Conn }
 
 func (borrowed) Close() error { return nil }
@@ -102,7 +102,7 @@ func (s *Sample) Others() []string {
 	return append(up, down...)
 }
 
-// rated returns a text in the tone of a severity.
+// rated returns a cell with text, in the tone that corresponds to the severity s.
 func rated(text string, s overview.Severity) Cell {
 	return Cell{Printable(text), map[overview.Severity]Tone{overview.OK: Good, overview.Warning: Warning, overview.Critical: Bad}[s]}
 }

@@ -17,7 +17,7 @@ func readStream(c *Conn, key, cursor string, count, _ int64) (rows []Row, next s
 	return rows, "", err
 }
 
-// consumerGroups lists the consumer groups of a stream, and their consumers. An error becomes a note.
+// consumerGroups lists the consumer groups of a stream, and their consumers. An error is shown as the table's Note.
 func consumerGroups(c *Conn, key string) []Table {
 	t := Table{Title: "Consumer groups", Columns: []Column{{"Group", Data}, {"Consumers", Figure}, {"Pending", Figure}, {"Lag", Figure},
 		{"Last delivered", Word}}}

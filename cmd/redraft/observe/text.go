@@ -29,7 +29,7 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// shown returns a string for a table. A truncated string is followed by its length.
+// shown returns the printable form of v, for a table cell. A truncated string is followed by its full length.
 func (v value) shown() string {
 	if v.isCut() {
 		return Printable(v.text) + "… (" + formatBytes(float64(v.size)) + ")"
@@ -37,7 +37,7 @@ func (v value) shown() string {
 	return Printable(v.text)
 }
 
-// joined returns strings for one cell of a table, with spaces between them. It leaves out what follows the first itemBytes.
+// joined joins words with spaces, for one table cell. Once the text exceeds itemBytes, it only says how many more words there are.
 func joined(words []value) string {
 	var b strings.Builder
 	for i, w := range words {

@@ -87,7 +87,8 @@ func (t tree) split(parent branch) (branches []branch) {
 	return branches
 }
 
-// rows returns the largest branches of a parent, up to limit, and one row for the rest.
+// rows returns a row for each of parent's largest branches, up to limit, and one row for the rest. levels is the number of tree levels to
+// return, including this one.
 func (t tree) rows(parent branch, limit, levels int) (rows []Row) {
 	if levels == 0 {
 		return nil

@@ -15,7 +15,8 @@ type dataType struct {
 	read    reader
 }
 
-// A reader returns about count rows of a key with the given length, starting at cursor. next is the cursor of the following rows, or empty.
+// A reader returns about count rows of a key's value, starting at cursor. length is the length of the whole value. next is the cursor for
+// the following page, or empty on the last page.
 type reader func(c *Conn, key, cursor string, count, length int64) (rows []Row, next string, err error)
 
 // dataTypes returns the types, keyed by the names that TYPE returns.
@@ -73,7 +74,7 @@ func readKey(c *Conn, q Query) (Table, error) {
 	return t, err
 }
 
-// indexCursor returns the cursor of an index; empty if the index is past the end.
+// indexCursor returns the cursor for the page that starts at index, or "" if index is past the end of the value.
 func indexCursor(index, length int64) string {
 	if index >= length {
 		return ""
@@ -112,7 +113,7 @@ func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
 	return []Row{{Cells: []Cell{plain(beginning.shown())}, JSON: formatJSON(text)}}, "", nil
 }
 
-// readFilter returns the properties of a Bloom filter. A filter does not store its items.
+// readFilter returns the properties of a Bloom filter. It cannot list the items, because a filter does not store them.
 func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err error) {
 	info, err := c.do(itemBytes, "BF.INFO", key)
 	for i := 0; i < len(info.list); i += 2 {
@@ -121,10 +122,10 @@ func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err e
 	return rows, "", err
 }
 
-// rowsOf returns one row for every width values. The first value of a row names the element.
-func rowsOf(values []value, width int) (rows []Row) {
-	for group := range slices.Chunk(values[:len(values)-len(values)%width], width) {
-		row := Row{JSON: formatJSON(group[width-1])}
+// rowsOf divides values into rows of valuesPerRow cells. The first value of a row names the element.
+func rowsOf(values []value, valuesPerRow int) (rows []Row) {
+	for group := range slices.Chunk(values[:len(values)-len(values)%valuesPerRow], valuesPerRow) {
+		row := Row{JSON: formatJSON(group[valuesPerRow-1])}
 		if group[0].size <= itemBytes {
 			row.Element = &group[0].text
 		}
@@ -136,18 +137,18 @@ func rowsOf(values []value, width int) (rows []Row) {
 	return rows
 }
 
-// byIndex returns a reader for a command that takes a range of indexes, and returns width values for each.
-func byIndex(width int, verb string, options ...string) reader {
+// byIndex returns a reader for a command that takes a range of indexes, and replies with valuesPerRow values for each index.
+func byIndex(valuesPerRow int, verb string, options ...string) reader {
 	return func(c *Conn, key, cursor string, count, length int64) ([]Row, string, error) {
 		from := min(max(0, number(cursor)), length)
 		reply, err := c.do(stringBytes, append(command{verb, key, fmt.Sprint(from), fmt.Sprint(from + count - 1)}, options...)...)
 		if err != nil {
 			return nil, "", err
 		}
-		rows := rowsOf(reply.list, width)
+		rows := rowsOf(reply.list, valuesPerRow)
 		for i := range rows {
 			rows[i].Cells = slices.Insert(rows[i].Cells, 0, Cell{formatCount(from + int64(i)), Faint})
-			if width == 1 { // the elements of a list have no other name
+			if valuesPerRow == 1 { // a list element is identified by its index
 				rows[i].Element = new(fmt.Sprint(from + int64(i)))
 			}
 		}
@@ -155,14 +156,14 @@ func byIndex(width int, verb string, options ...string) reader {
 	}
 }
 
-// byScan returns a reader for a command like SCAN that returns width values for each element.
-func byScan(width int, verb string) reader {
+// byScan returns a reader for a SCAN-like command that replies with valuesPerRow values for each element.
+func byScan(valuesPerRow int, verb string) reader {
 	return func(c *Conn, key, cursor string, count, _ int64) ([]Row, string, error) {
 		reply, err := c.do(stringBytes, verb, key, cmp.Or(cursor, "0"), "COUNT", fmt.Sprint(count))
 		next := reply.at(0).text
 		if next == "0" {
 			next = ""
 		}
-		return rowsOf(reply.at(1).list, width), next, err
+		return rowsOf(reply.at(1).list, valuesPerRow), next, err
 	}
 }

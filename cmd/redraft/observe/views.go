@@ -47,11 +47,11 @@ type Column struct {
 // A Row has a cell for each column.
 type Row struct {
 	Cells []Cell
-	Opens *Query // the key or the prefix that the row is about; nil for none
+	Opens *Query // the query that opens the row's key or prefix; nil if the row cannot be opened
 	URL   string // the console of the node that the row is about; may be empty
 
 	Share    *float64 // from 0 to 1, for a bar beside the last cell; nil for none
-	Children []Row    // in a tree
+	Children []Row    // the nested rows, in the tree view
 	JSON     []string // the last cell as formatted lines, if it is JSON
 	// Element names an element of a value: a field, a member, an index or an ID. It need not be printable. It is nil if the name is
 	// truncated.
@@ -64,10 +64,10 @@ type Table struct {
 	Columns []Column
 	Rows    []Row
 	Note    string // a sentence about the rows, or why there are none
-	Next    *Query // the following rows; nil if there are none
+	Next    *Query // the query for the next page; nil on the last page
 
 	Partial bool    // the figures come from a sample, as Note explains
-	Type    string  // as TYPE names it, if the rows are the value of a key
+	Type    string  // if the rows show a key's value, the key's type as TYPE reports it
 	Details []Table // further tables about that key
 }
 
@@ -83,7 +83,7 @@ type Query struct {
 
 // A View is a page of the console, and a tab of `redraft top`.
 type View struct {
-	Name  string // in URLs
+	Name  string // identifies the view in URLs
 	Title string
 	// Live is set if the view is cheap, and is loaded again every Interval. The other views are about keys, and use the Query.
 	Live bool
@@ -91,7 +91,7 @@ type View struct {
 	OnRequest bool
 	// Tree is set if the view selects keys by Query.Prefix instead of a pattern, and has nested rows. Loading it can take seconds.
 	Tree bool
-	// Load reads the view's table. With an error, the table has its title and no rows.
+	// Load reads the view's table. If it fails, the table has its title and no rows.
 	Load func(*Conn, Query) (Table, error)
 }
 
@@ -111,7 +111,7 @@ func Views() []View {
 // Numbers of rows.
 const (
 	recentRows = 6
-	listRows   = 200 // for the slow log and the clients
+	listRows   = 200 // for the slow log, the clients, and a stream's consumers
 )
 
 func (t *Table) add(cells ...Cell) { t.Rows = append(t.Rows, Row{Cells: cells}) }

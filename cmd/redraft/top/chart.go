@@ -21,7 +21,7 @@ func seriesColour(i int) string {
 }
 
 // drawCharts draws charts in two columns, in at most height lines. If space is short, it leaves out the last charts. If there is no room
-// for plots, it draws only the current figures.
+// for plots, it draws one line per chart with only the current figures, which may exceed height.
 func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	const extraLines = 3                                 // title, legend and the empty line below
 	rowsThatFit := height / (extraLines + tallestPlot/2) // with plots of half the full height
@@ -66,7 +66,8 @@ func drawLegend(c observe.Chart, width, maxLines int) []string {
 	return lines
 }
 
-// drawChart returns plotHeight+2 lines. A long legend takes lines from the plot, which keeps at least two.
+// drawChart returns plotHeight+2 lines: the title, the legend and the plot. A legend of several lines shrinks the plot, but never below two
+// lines.
 func drawChart(c observe.Chart, width, plotHeight int) []string {
 	legend := drawLegend(c, width, plotHeight/2)
 	plotHeight -= len(legend) - 1
@@ -120,7 +121,7 @@ func (p plot) connect(from, to observe.Point, colour string) {
 	bits := [4][2]rune{{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}} // the bit of each dot, by row and column
 	right, bottom := float64(2*len(p[0])-1), float64(4*len(p)-1)
 	steps := math.Ceil(max(1, math.Abs(to.X-from.X)*right, math.Abs(to.Y-from.Y)*bottom))
-	dot := func(share, last float64) int { return int(math.Round(min(max(share, 0), 1) * last)) }
+	dot := func(share, maxDot float64) int { return int(math.Round(min(max(share, 0), 1) * maxDot)) }
 	for step := 0.0; step <= steps; step++ {
 		x := dot(from.X+(to.X-from.X)*step/steps, right)
 		y := dot(1-from.Y-(to.Y-from.Y)*step/steps, bottom)

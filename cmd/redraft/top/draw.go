@@ -130,7 +130,7 @@ func drawProblems(t observe.Table, width int) (lines []string) {
 	return lines
 }
 
-// drawHelp returns the last line: the keys that work now.
+// drawHelp returns the last line of the screen, which lists the available keystrokes, or shows the filter that is being typed.
 func (m *model) drawHelp() string {
 	filter, text := m.filter()
 	if m.editing {
@@ -172,20 +172,20 @@ func drawTable(t observe.Table, selected, width, height int) []string {
 	}
 	lines = append(lines, drawRow(t.Columns, widths, heading))
 	var rows []string
-	first := 0
+	firstVisible := 0
 	for i, row := range t.Rows {
 		if i != selected {
 			rows = append(rows, drawRow(t.Columns, widths, row.Cells))
 			continue
 		}
 		rows = append(rows, drawSelected(t.Columns, widths, row.Cells)...)
-		first = min(i, max(0, len(rows)+len(lines)-height))
+		firstVisible = min(i, max(0, len(rows)+len(lines)-height))
 	}
-	return append(lines, rows[first:min(len(rows), first+max(0, height-len(lines)))]...)
+	return append(lines, rows[firstVisible:min(len(rows), firstVisible+max(0, height-len(lines)))]...)
 }
 
-// columnWidths returns the widths that the columns need. If their sum exceeds width, it narrows the widest columns of long texts. The edge
-// of the screen cuts off what still does not fit.
+// columnWidths returns the widths that the columns need. If their sum exceeds width, it narrows the widest Data and Prose columns. The edge
+// of the screen cuts off whatever still does not fit.
 func columnWidths(t observe.Table, width int) []int {
 	const narrowest = 12
 	widths := make([]int, len(t.Columns))
@@ -227,7 +227,7 @@ func drawRow(columns []observe.Column, widths []int, cells []observe.Cell) strin
 
 // drawSelected draws a highlighted row, wrapping long cells instead of truncating them.
 func drawSelected(columns []observe.Column, widths []int, cells []observe.Cell) (lines []string) {
-	var parts [][]observe.Cell // for each line
+	var parts [][]observe.Cell // the cells of each screen line
 	for i, c := range cells {
 		for n, text := range strings.Split(ansi.Hardwrap(c.Text, widths[i], true), "\n") {
 			if n == len(parts) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// A model is the state of the program. Only the goroutine of Update and View uses it.
+// A model is the state of the program. Only the goroutine that calls Update and View uses it.
 type model struct {
 	ctx           context.Context
 	options       Options
@@ -23,7 +23,7 @@ type model struct {
 	viewState
 }
 
-// nodeState is what the samples have shown.
+// nodeState holds the watcher, and what its samples have shown about the node.
 type nodeState struct {
 	watcher       *watcher
 	wantsNextNode bool
@@ -38,23 +38,23 @@ type viewState struct {
 	current int // index into observe.Views
 	place
 	earlier []place            // the places that Esc goes back to
-	request int                // counts the changes of view and query; the table of an earlier request is dropped
-	cancel  context.CancelFunc // ends the command that loads the table
+	request int                // incremented when the view or query changes, so that outdated tables can be dropped
+	cancel  context.CancelFunc // cancels the command that loads the table
 	editing bool               // the user is typing a pattern
 	input   string
 }
 
-// A place is a table, with the query for it.
+// A place is a page in the user's browsing history: a query, its table, and the selected row.
 type place struct {
 	query    observe.Query
 	table    observe.Table
 	selected int // index of a row
 }
 
-// placesKept is how far Esc can go back.
+// placesKept limits how far Esc can go back: to the previous place, and to this many places before it.
 const placesKept = 100
 
-// newModel connects to the node.
+// newModel connects to the node, and returns the initial model.
 func newModel(ctx context.Context, o Options) (*model, error) {
 	conn, err := o.connect(ctx, o.Addr)
 	if err != nil && !observe.Refused(err, "LOADING") {
@@ -148,20 +148,20 @@ func (m *model) press(key string) tea.Cmd {
 	return nil
 }
 
-// pressInBrowser handles the keystrokes that only the views about keys have.
+// pressInBrowser handles the keystrokes that work only in the views that list database keys.
 func (m *model) pressInBrowser(key string) tea.Cmd {
-	first := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern, Prefix: m.query.Prefix}
+	firstPage := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern, Prefix: m.query.Prefix}
 	switch {
 	case key == "/":
 		_, text := m.filter()
 		m.editing = true
 		m.input = text
 	case key == "+":
-		first.DB++
-		return m.start(first)
-	case key == "-" && first.DB > 0:
-		first.DB--
-		return m.start(first)
+		firstPage.DB++
+		return m.start(firstPage)
+	case key == "-" && firstPage.DB > 0:
+		firstPage.DB--
+		return m.start(firstPage)
 	case key == "r":
 		m.goTo(place{query: m.query})
 		return m.loadCommand()
@@ -177,7 +177,7 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	return nil
 }
 
-// filter returns how the current view selects keys.
+// filter returns the kind of filter that the current view selects keys by, "Prefix" or "Pattern", and its current text.
 func (m *model) filter() (name, text string) {
 	if m.view().Tree {
 		return "Prefix", m.query.Prefix

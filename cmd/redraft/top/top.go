@@ -44,7 +44,7 @@ func Run(ctx context.Context, o Options) error {
 func (o Options) connect(ctx context.Context, addr string) (*observe.Conn, error) {
 	conn, err := o.Dial(ctx, addr)
 	if err != nil {
-		return nil, errors.New(observe.Printable(err.Error())) // it may quote a certificate of the other side
+		return nil, errors.New(observe.Printable(err.Error())) // the error may quote the server's certificate, so escape it
 	}
 	return observe.Open(ctx, conn, "redraft-top", o.Login)
 }
@@ -105,7 +105,7 @@ type loaded struct {
 	table   observe.Table
 }
 
-// load reads the table of a view. An error becomes its note.
+// load reads the table of a view. An error is shown as the table's Note.
 func load(conn *observe.Conn, view observe.View, q observe.Query, request int) loaded {
 	table, err := view.Load(conn, q)
 	if err != nil {

@@ -31,21 +31,21 @@ type Added struct {
 	Expired   int64    // keys left out because they, or all their fields, had expired
 	Skipped   int      // keys that redraft cannot represent, with SkipUnsupported
 	Bytes     int64    // total payload size of the restored keys
-	FirstKept []string // describes a few kept keys; safe to print
+	FirstKept []string // printable descriptions of the first few kept keys
 
 	RestoredLibraries, KeptLibraries int
 }
 
 // A source provides the keys and libraries for Add.
 type source interface {
-	// survey finds out what is selected. It writes nothing to the target.
+	// survey reports what the selection covers in this source. It writes nothing to the target.
 	survey(ctx context.Context) (contents, error)
 	// addKeys writes the selected keys to the target.
 	addKeys(ctx context.Context) error
 	close()
 }
 
-// contents describes what is selected in a source.
+// contents describes the part of a source that the selection covers.
 type contents struct {
 	keys      int64 // used only for progress reports, so it may be too high
 	libraries librarySet
@@ -142,7 +142,7 @@ func (a *adder) checkEmpty(ctx context.Context) error {
 	return err
 }
 
-// readClock sets clockOffset. Otherwise a wrong local clock could make live keys look expired.
+// readClock sets clockOffset from the target's clock. Without that correction, a wrong local clock could make live keys look expired.
 func (a *adder) readClock(ctx context.Context) {
 	reply, err := a.target.database(0).do(ctx, "TIME")
 	if err != nil {
@@ -155,22 +155,22 @@ func (a *adder) readClock(ctx context.Context) {
 // now returns the time of the target, in ms since the epoch.
 func (a *adder) now() int64 { return time.Now().UnixMilli() + a.clockOffset }
 
-// addLibraries loads the libraries whose names the target lacks. It leaves out a library if another library already defines one of its
-// functions.
-func (a *adder) addLibraries(ctx context.Context, from librarySet) (restored, kept int, err error) {
-	if len(from) == 0 {
+// addLibraries loads the libraries whose names the target lacks. It skips a library if another library already defines one of its
+// functions. With SkipUnsupported, it also skips a library that the target rejects with ERR.
+func (a *adder) addLibraries(ctx context.Context, libraries librarySet) (restored, kept int, err error) {
+	if len(libraries) == 0 {
 		return 0, 0, nil
 	}
 	existing, err := readLibraries(ctx, a.target)
 	if err != nil {
 		return 0, 0, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(from)) {
+	for _, name := range slices.Sorted(maps.Keys(libraries)) {
 		if _, exists := existing[name]; exists {
 			kept++
 			continue
 		}
-		_, err := a.target.database(0).do(ctx, "FUNCTION", "LOAD", from[name])
+		_, err := a.target.database(0).do(ctx, "FUNCTION", "LOAD", libraries[name])
 		switch {
 		case err == nil:
 			restored++

@@ -26,7 +26,7 @@ type facts struct {
 	nodes, groups, members, copies, followers, waits records
 }
 
-// parseFacts reads the section. It skips what it does not understand, because a later version may add lines.
+// parseFacts reads the overview section of an INFO reply. It skips unknown lines, because a later version may add new kinds.
 func parseFacts(info string) *facts {
 	f := new(facts)
 	lists := map[string]*records{"overview_node": &f.nodes, "overview_group": &f.groups, "overview_member": &f.members,
@@ -42,7 +42,7 @@ func parseFacts(info string) *facts {
 	return f
 }
 
-// A record holds the fields of a line. A field that is missing is empty, 0 or false.
+// A record holds the fields of one line, by name. A missing field reads as "", 0 or false.
 type record map[string]string
 
 // parseRecord reads fields in the form a=1,b=2.
@@ -58,7 +58,7 @@ func parseRecord(text string) record {
 	return r
 }
 
-// Printable replaces the characters that could control a terminal.
+// Printable replaces each unprintable character with U+FFFD, so that the result cannot control a terminal.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

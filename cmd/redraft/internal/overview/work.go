@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// Describe returns one line with the work, its progress, and what it waits for.
+// Describe returns one line that names the work, its progress, and what it is waiting for.
 func (w Work) Describe() string {
 	text := w.Text
 	done := fmt.Sprint(w.Done)
@@ -27,7 +27,7 @@ func (w Work) Describe() string {
 	return text
 }
 
-// checkPlacement describes the moves, the drains and the changes of groups in a sharded cluster.
+// checkPlacement adds the work of a sharded cluster to j: slot moves, drains, and changes to the groups.
 func checkPlacement(j *judgement) {
 	if j.Mode == Single {
 		return
@@ -57,13 +57,13 @@ func checkPlacement(j *judgement) {
 	j.Work = append(j.Work, w)
 }
 
-// checkMoves describes the slots that are waiting to move.
+// checkMoves adds the pending slot moves to j.Work, and warns if a move has failed.
 func checkMoves(j *judgement) {
 	left := 0
 	for _, g := range j.Groups {
 		left += g.IncomingCount
 	}
-	// The cluster map keeps a failure even after a later attempt has succeeded.
+	// The cluster map keeps a failure even after a later attempt has succeeded, so warn only while there is still work to do.
 	if reason := j.cluster["move_failure"]; reason != "" && (left > 0 || len(j.waits) > 0) {
 		j.warn("move-failed", "", "A move has failed: "+reason+". If the moves do not advance, remove that cause.")
 	}
@@ -78,7 +78,7 @@ func checkMoves(j *judgement) {
 	j.Work = append(j.Work, w)
 }
 
-// checkNodeWork describes long-running work on individual nodes.
+// checkNodeWork adds the long-running work of individual nodes to j.Work.
 func checkNodeWork(j *judgement) {
 	migrating := slices.ContainsFunc(j.Work, func(w Work) bool { return w.Kind == Migration })
 	for _, n := range j.Nodes {
@@ -89,7 +89,7 @@ func checkNodeWork(j *judgement) {
 		if r.number("master_sync_total_bytes") > 0 {
 			add(SnapshotTransfer, " receives a snapshot", "master_sync_read_bytes", "master_sync_total_bytes", "bytes")
 		}
-		if r.number("loading_total_bytes") > 0 && !migrating { // during a migration, all nodes show the leader's load
+		if r.number("loading_total_bytes") > 0 && !migrating { // in a migration, every node reports the leader's loading progress
 			add(Load, " loads its data", "loading_loaded_bytes", "loading_total_bytes", "bytes")
 		}
 		if r.number("download_total_bytes") > 0 {

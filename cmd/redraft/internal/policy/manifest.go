@@ -20,8 +20,8 @@ const manifestHead = `# Three nodes that form a cluster by themselves, for those
 # "make manifest" generates this file from the chart. Checksum of both: %.8x
 `
 
-// Manifest returns the text of ManifestFile for the objects that Helm has rendered. Its head has a checksum of them and of the chart in a
-// repository, so a test without Helm sees a change of either side.
+// Manifest returns the contents of ManifestFile, given the objects that Helm has rendered. The header contains a checksum of those objects
+// and of the chart under the directory repository, so a test can detect a change to either without running Helm.
 func Manifest(repository, rendered string) (string, error) {
 	all := []byte(ManifestValues + rendered)
 	chart := os.DirFS(filepath.Join(repository, "docs/deploy/chart"))

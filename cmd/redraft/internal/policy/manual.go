@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// BrokenLinks returns "page: link" for each relative link or image in the Markdown files of root whose file or anchor is not in root.
+// BrokenLinks checks the relative links and images in the Markdown files of root. It returns "page: link" for each link to a file or an
+// anchor that does not exist.
 func BrokenLinks(root fs.FS) ([]string, error) {
 	m, err := loadManual(root)
 	return m.brokenLinks(), err
@@ -18,7 +19,7 @@ func BrokenLinks(root fs.FS) ([]string, error) {
 // A manual is the Markdown files of a repository, and the files in docs/deploy.
 type manual struct {
 	root  fs.FS
-	names []string // the keys of files, in the order of the directories
+	names []string // the keys of files, in the order in which fs.WalkDir visits them
 	files map[string]manualFile
 }
 
@@ -36,7 +37,7 @@ func loadManual(root fs.FS) (manual, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", ".cache", "data", "dist"}, name): // make writes the last three
+		case d.IsDir() && slices.Contains([]string{".git", ".cache", "data", "dist"}, name): // the last three are output of make
 			return fs.SkipDir
 		case d.IsDir() || !isPage && !strings.HasPrefix(name, "docs/deploy/"):
 			return nil
@@ -79,7 +80,7 @@ func headingAnchors(prose string) (anchors []string) {
 	return anchors
 }
 
-// resolveLink returns the file and the anchor to which a link on a page leads.
+// resolveLink returns the file and the anchor that a link on page points to.
 func resolveLink(page, link string) (file, anchor string) {
 	file, anchor, _ = strings.Cut(link, "#")
 	if file == "" {

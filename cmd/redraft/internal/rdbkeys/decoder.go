@@ -18,17 +18,18 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// Auxiliary fields, which docs/internals/formats/snapshot.md describes.
+// The names of auxiliary fields, and the highest supported value of auxFormat. See docs/internals/formats/snapshot.md.
 const (
 	auxFormat    = "redraft-format"
 	auxOwnership = "redraft-ownership"
 	newestFormat = fsm.NewestLevel + 1
 )
 
-// scratchBytes is the size above which the scratch database is replaced, so that a large value does not keep its memory.
+// scratchBytes is the size above which the scratch database is replaced, so that the memory of a large value is released. The scratch
+// database holds the one key that is being decoded.
 const scratchBytes = 16 << 20
 
-// A decoder reads a file once.
+// A decoder reads an RDB file in a single pass, and passes its contents to a Visitor.
 type decoder struct {
 	in      *snapshot.Reader
 	visitor Visitor
@@ -36,7 +37,7 @@ type decoder struct {
 	limits  keyspace.Limits
 	refused error // the first error that Visitor.Unsupported returned
 
-	owned slots.Set // a group's snapshot may have stale or incomplete keys of other slots
+	owned slots.Set // the slots to read from database 0; a group's snapshot may have stale or incomplete keys in other slots
 	db    int       // the database that the file has selected
 
 	// A key waits in the scratch database until the auxiliary fields after it have been read.

@@ -14,8 +14,8 @@ func HasModuleType(name string) bool {
 	return fsm.ModuleCodecs(fsm.NewestLevel).Accepts(snapshot.ModuleID{Name: name})
 }
 
-// Canonical returns the payload of a module's value in a form in which equal values have equal bytes. A payload that it cannot
-// read is returned as it is.
+// Canonical converts the DUMP payload of a module's value to a form in which equal values have equal bytes. A payload that it cannot read
+// is returned unchanged.
 func Canonical(payload []byte) []byte {
 	in, typ, ok := snapshot.OpenPayloadOptionalSum(payload)
 	if !ok || typ != snapshot.TypeModule2 {
@@ -42,8 +42,8 @@ func Canonical(payload []byte) []byte {
 	return withSortedMembers(canonical)
 }
 
-// withSortedMembers returns the text of a JSON document with the members of objects sorted, and any other payload as it is. Redis reorders
-// an object when it deletes a member, and redraft does not.
+// withSortedMembers returns the JSON text of a payload that holds a JSON document, with each object's members sorted. Any other payload is
+// returned unchanged. Sorting is needed because Redis reorders an object when it deletes a member, and redraft does not.
 func withSortedMembers(payload []byte) []byte {
 	in, typ, _ := snapshot.OpenPayload(payload)
 	in.AcceptModules(func(id snapshot.ModuleID) bool { return id.Name == "ReJSON-RL" })
@@ -56,6 +56,6 @@ func withSortedMembers(payload []byte) []byte {
 	if in.CheckType(typ, nil) != nil || in.ReadModule(decode) != nil {
 		return payload
 	}
-	text, _ := json.Marshal(document) // it was decoded from JSON
+	text, _ := json.Marshal(document) // cannot fail: document was decoded from JSON
 	return text
 }

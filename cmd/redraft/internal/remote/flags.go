@@ -47,14 +47,14 @@ func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
 	return f
 }
 
-// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and
-// --pass. The flag's default, value, must denote the default host and port.
-func (f *Flags) AddAddress(name, value string) {
+// AddAddress declares an additional flag that names the server, as host:port or as a URL. A user or password in that URL overrides --user
+// or --pass. defaultValue is only shown in the help, so it must match the defaults of -h and -p.
+func (f *Flags) AddAddress(name, defaultValue string) {
 	f.addrFlag = name
-	f.set.StringVar(&f.addrText, name, value, "`address` of a node, instead of -h and -p: host:port, or a URL")
+	f.set.StringVar(&f.addrText, name, defaultValue, "`address` of a node, instead of -h and -p: host:port, or a URL")
 }
 
-// Server returns the server that the parsed flags name. It fails if they contradict each other, or if the files for TLS cannot be read.
+// Server returns the server that the parsed flags name. It fails if they contradict each other, or if the TLS files cannot be read.
 func (f *Flags) Server() (Server, error) {
 	e, err := f.endpoint()
 	if err != nil {
@@ -76,16 +76,16 @@ func (f *Flags) Server() (Server, error) {
 	return s, err
 }
 
-// Target is like Server, for a subcommand that also talks to a second server, source. The certificate flags apply to both.
-// variable names an environment variable that may hold the target's password. --tls and PasswordVariable could be meant for the
-// source, so they count only together with -h, -p or -u.
-func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endpoint, error) {
+// Target is like Server, but for a subcommand that also talks to a second server, source. The certificate flags apply to both servers.
+// passwordVariable names an environment variable that may hold the target's password. The user may have meant --tls and REDISCLI_AUTH for
+// the source, so they apply to the target only if -h, -p or -u is given.
+func (f *Flags) Target(source transfer.Endpoint, passwordVariable string) (transfer.Endpoint, error) {
 	e, err := f.endpoint()
 	if err != nil {
 		return e, err
 	}
-	e.Password = cmp.Or(e.Password, f.env.Getenv(variable))
-	e.PasswordVariable = variable
+	e.Password = cmp.Or(e.Password, f.env.Getenv(passwordVariable))
+	e.PasswordVariable = passwordVariable
 	if len(f.given("host", "port", "uri")) > 0 {
 		e.Password = cmp.Or(e.Password, f.env.Getenv(PasswordVariable))
 		e.Secure = e.Secure || f.tls.on
@@ -99,7 +99,7 @@ func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endp
 	return e, nil
 }
 
-// given returns the named flags that were set on the command line.
+// given returns those of the named flags that were set on the command line.
 func (f *Flags) given(names ...string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !f.set.Changed(name) })
 }
@@ -170,7 +170,7 @@ func (h *hostValue) String() string { return string(*h) }
 
 func (h *hostValue) Type() string { return "string" }
 
-// Set rejects anything that cannot be a host, before a network error can echo it.
+// Set rejects anything that cannot be a host. Such a value may be a URL with a password, which a network error would echo.
 func (h *hostValue) Set(text string) error {
 	switch {
 	case strings.HasPrefix(text, "-"):

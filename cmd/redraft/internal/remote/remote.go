@@ -1,4 +1,4 @@
-// Package remote lets all subcommands name a server in the same way, with the flags of redis-cli, and connects to it.
+// Package remote gives all subcommands the same flags for naming a server, those of redis-cli, and connects to that server.
 //
 // A subcommand declares the flags with [AddFlags]. After parsing, [Flags.Server] checks them and returns a [Server]. No error from this
 // package contains a password.
@@ -35,7 +35,7 @@ type Server struct {
 	User, Password string // empty for the default user, and for no password
 	PasswordInEnv  bool   // Password came from PasswordVariable, not from the command line
 
-	socket string                                 // the value of Addr that means a Unix socket
+	socket string                                 // the path from --socket, if any; Addr is a Unix socket if it equals this path
 	tls    func(host string) (*tls.Config, error) // nil without TLS
 	dialer client.Dialer                          // nil for the operating system's network
 }
@@ -122,7 +122,7 @@ func (s Server) Login(c *client.Conn) error {
 		return nil
 	}
 	_, err := c.Do("AUTH", cmp.Or(s.User, defaultUser), s.Password)
-	if hasPrefix(err, "ERR unknown command") { // this reply echoes the arguments
+	if hasPrefix(err, "ERR unknown command") { // this reply echoes the password, so do not pass it on
 		return errors.New("the server does not know AUTH")
 	}
 	return err
@@ -136,8 +136,8 @@ func Advise(err error) error {
 	return err
 }
 
-// Explain is like Advise, for the first request to s. If the server hangs up or is silent, it also names the likely mistake. The text omits
-// the local port, so it is the same for each attempt.
+// Explain is like Advise, but for an error from the first request to s. If the server hangs up or does not answer, Explain also names the
+// likely mistake. That message omits the local port, so it is the same for each attempt.
 func (s Server) Explain(err error) error {
 	advice := "if that is its tls-port, add --tls"
 	if s.Secure() {

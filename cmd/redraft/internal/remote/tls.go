@@ -29,19 +29,19 @@ func (s *tlsFlags) define(flags *pflag.FlagSet) {
 // TLS returns the configuration for connections to host that use TLS. The first call warns of malformed CA certificates.
 func (f *Flags) TLS(host string) (*tls.Config, error) {
 	s := f.tls
-	own, err := identity.Load(identity.Options{Own: identity.Pair{Cert: s.cert, Key: s.key}, CAFile: s.caFile, CADir: s.caDir})
+	certs, err := identity.Load(identity.Options{Own: identity.Pair{Cert: s.cert, Key: s.key}, CAFile: s.caFile, CADir: s.caDir})
 	if err != nil {
 		return nil, err
 	}
 	f.warned.Do(func() {
-		for _, file := range own.MalformedCAFiles() {
+		for _, file := range certs.MalformedCAFiles() {
 			f.env.Notef("warning: %s has a malformed certificate, which is not trusted\n", file)
 		}
 	})
 	if s.serverName != "" {
 		host = s.serverName
 	}
-	c := own.ClientConfig(host)
+	c := certs.ClientConfig(host)
 	if s.insecure {
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = nil

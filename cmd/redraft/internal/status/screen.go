@@ -14,7 +14,7 @@ import (
 
 const (
 	unknown   = "-" // stands for a figure that is not known
-	textWidth = 100 // columns at which sentences are wrapped
+	textWidth = 100 // the column at which sentences are wrapped
 )
 
 // screen returns the state of a cluster as human-readable text.
@@ -42,7 +42,7 @@ func screen(c *overview.Cluster) string {
 	return strings.Join(parts, "\n")
 }
 
-// summary returns the line below the headline, or nothing if the node knows no cluster.
+// summary returns the line below the headline, or "" if the node does not know of a cluster.
 func summary(c *overview.Cluster) string {
 	if len(c.Groups) == 0 {
 		return ""
@@ -62,7 +62,7 @@ func summary(c *overview.Cluster) string {
 		keys += max(0, g.Keys)
 	}
 	level := c.FeatureLevel
-	if level == 0 && !c.Writable { // a node applies its log only when it has a leader
+	if level == 0 && !c.Writable { // without a leader, the node may not have applied its log, so 0 means unknown
 		level = overview.Unknown
 	}
 	return fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %s\n", up, len(c.Nodes), c.MayFail, figure(keys),

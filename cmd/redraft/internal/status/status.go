@@ -34,8 +34,8 @@ type Options struct {
 	Addr     string                                          // the address of the node that Fetch asks
 	JSON     bool
 	Wait     time.Duration // how long to wait for a healthy cluster; 0 checks only once
-	Out      io.Writer     // gets the state
-	Progress io.Writer     // gets a line whenever the reason for waiting changes
+	Out      io.Writer     // receives the report on the cluster
+	Progress io.Writer     // receives a line whenever the reason for waiting changes
 }
 
 // Run prints the state of a cluster, and returns the exit status. It returns an error if the last attempt to fetch the state failed.
@@ -74,8 +74,8 @@ func obstacle(c *overview.Cluster) string {
 	return c.Pending
 }
 
-// await polls the cluster until it is healthy or the time is up, and returns the last result. The node may be restarting, so most errors
-// are a reason to wait.
+// await polls the cluster until it is healthy or the time is up, and returns the last result. The node may be restarting, so await retries
+// after most errors.
 func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 	deadline := time.Now().Add(o.Wait)
 	shown := ""

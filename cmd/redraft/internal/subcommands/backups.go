@@ -78,7 +78,8 @@ type download struct {
 	transient bool         // the last request failed, but a retry may succeed
 }
 
-// run writes a backup to path. After a failure it must start over, because the snapshots that it was reading are gone.
+// run writes a backup to path, and retries after transient failures. Each retry starts from the beginning, because the snapshots that the
+// failed attempt was reading are gone.
 func (d *download) run(ctx context.Context, path string) error {
 	pause := time.Second
 	for left := d.retries; ; left-- {
@@ -101,7 +102,7 @@ func (d *download) attempt(ctx context.Context, path string) error {
 	defer cancel()
 	conn, err := d.connect(connectCtx)
 	if err != nil {
-		d.transient = d.client != nil // otherwise the address or the password is probably wrong
+		d.transient = d.client != nil // if no attempt has connected yet, the address or the password is probably wrong
 		return err
 	}
 	defer func() { _ = conn.Close() }()
@@ -112,7 +113,7 @@ func (d *download) attempt(ctx context.Context, path string) error {
 	return d.save(path)
 }
 
-// isTransient reports whether the error of a request may go away without an operator.
+// isTransient reports whether the error of a request may go away without an operator's help.
 func isTransient(err error) bool {
 	reply, isReply := errors.AsType[client.Error](err)
 	if !isReply {
@@ -192,7 +193,7 @@ func (d *download) Read(p []byte) (int, error) {
 		}
 		d.piece, _ = answer.(string)
 		if d.piece == "" {
-			return 0, io.EOF // a sharded cluster announces more than it sends; backup.Write notices if the end is missing
+			return 0, io.EOF // for a sharded cluster, the announced size is only an upper bound; backup.Write detects truncation
 		}
 	}
 	n := copy(p, d.piece)
@@ -200,8 +201,9 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// printProgress wraps a reader of size bytes. Until stop is called, it prints to the standard error how many of them have been read.
-func printProgress(env *cli.Env, from io.Reader, size int64, step string) (_ io.Reader, stop func()) {
+// printProgress wraps src, which has size bytes. Until stop is called, it prints the number of bytes read so far to the standard error,
+// labelled with step.
+func printProgress(env *cli.Env, src io.Reader, size int64, step string) (_ io.Reader, stop func()) {
 	m := meter.New(size, meter.Bytes)
-	return m.Reader(from), m.Report(func(r meter.Reading) { env.Notef("%s: %v\n", step, r) })
+	return m.Reader(src), m.Report(func(r meter.Reading) { env.Notef("%s: %v\n", step, r) })
 }

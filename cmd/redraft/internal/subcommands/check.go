@@ -21,7 +21,7 @@ func checkCommand(env *cli.Env) cli.Command {
 	}
 }
 
-// check checks snapshot files.
+// check verifies the RDB files at paths, and stops at the first file that fails.
 func check(env *cli.Env, paths []string) error {
 	if len(paths) == 0 {
 		return errors.New("no file given; " + snapshotFiles)

@@ -43,18 +43,18 @@ func (p *Program) printCompletionScript(args []string) error {
 	return err
 }
 
-// complete is the cli.Command.Complete function for the whole program.
-func (p *Program) complete(before []string, current string) string {
+// complete is cli.Command.Complete for the whole program. current is the word to complete, and precedingWords are the arguments before it.
+func (p *Program) complete(precedingWords []string, current string) string {
 	program := cli.Command{Sub: p.Commands(), PassOn: cmdline.Flags, Files: true}
-	dashes := slices.Index(before, "--")
+	dashes := slices.Index(precedingWords, "--")
 	switch {
-	case len(before) > 0 && before[0] == "help":
+	case len(precedingWords) > 0 && precedingWords[0] == "help":
 		program.Words = append(cmdline.Names(), parametersTopic)
 		program.Files = false
-		before = before[1:]
-	case dashes > 0 && before[0] == "dev": // the flags of a node follow
+		precedingWords = precedingWords[1:]
+	case dashes > 0 && precedingWords[0] == "dev": // the flags of a node follow
 		program.Sub = nil
-		before = before[dashes+1:]
+		precedingWords = precedingWords[dashes+1:]
 	}
-	return program.Complete(before, current)
+	return program.Complete(precedingWords, current)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// Main executes a command line without the name of the program, prints any error, and returns the exit status.
+// Main executes a command line, prints any error, and returns the exit status. args does not include the program's name.
 func (p *Program) Main(args []string) (status int) {
 	err := p.dispatch(args)
 	if err == nil {
@@ -29,7 +29,7 @@ func (p *Program) Main(args []string) (status int) {
 	return status
 }
 
-// dispatch runs a subcommand, or a node if args do not start with one.
+// dispatch runs the subcommand that args starts with. Without a subcommand, it runs a node.
 func (p *Program) dispatch(args []string) error {
 	if len(args) > 0 {
 		sub, ok := cli.Find(p.Commands(), args[0])
@@ -66,7 +66,8 @@ func (p *Program) serve(args []string) error {
 	return p.RunNode(line)
 }
 
-// checkConfig completes --check-config. It runs the checks that a node runs at startup, and prints the result.
+// checkConfig implements the part of --check-config that follows parsing. It runs the checks that a node runs at startup, and prints the
+// result.
 func (p *Program) checkConfig(o node.Options) error {
 	o.Network = p.Network
 	warnings, err := o.Check()
@@ -97,8 +98,9 @@ func (p *Program) subcommandAdvice(word string) string {
 	return cli.Suggest(word, cli.Names(p.Commands()), fallback)
 }
 
-// isConfigFile reports whether args, which begin with the name of a subcommand, would have started a node before that subcommand existed.
-// Such a command line keeps its meaning. The file must contain a directive; otherwise `redraft version > version` would start a node.
+// isConfigFile reports whether args[0], which is the name of a subcommand, should be read as a configuration file instead. That is the case
+// if a release without that subcommand would start a node from args: adding a subcommand must not break such a command line. The file must
+// contain a directive; otherwise `redraft version > version` would start a node.
 func (p *Program) isConfigFile(args []string) bool {
 	// These names have always meant a subcommand, never a file.
 	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"}

@@ -28,7 +28,7 @@ type export struct {
 	dirs    []string
 	cluster string
 	list    bool
-	flush   string // "last", the name of an entry, or empty
+	flush   string // the value of --before-flush: "last", an entry as --list shows it, or empty
 	point   *pointFlags
 }
 
@@ -52,7 +52,7 @@ func (e *export) define(flags *pflag.FlagSet) cli.Run {
 	return e.run
 }
 
-// check checks the flags and the arguments.
+// check validates the flags and the arguments.
 func (e *export) check(args []string) error {
 	const example = "; for example: redraft export --dir data --before-flush last before.rdb"
 	modesGiven := e.point.given() + countTrue(e.list, e.flush != "")
@@ -114,7 +114,7 @@ func (e *export) awaitFiles() {
 
 // write rebuilds the state, and writes it to path.
 func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string) error {
-	defaults, err := cmdline.Parse(nil, func(string) string { return "" }) // the log has all parameters that matter
+	defaults, err := cmdline.Parse(nil, func(string) string { return "" }) // defaults suffice: the relevant parameters are in the log
 	if err != nil {
 		return err
 	}
@@ -198,5 +198,6 @@ func printFlushes(env *cli.Env, all []*backup.Flush) error {
 	return w.Flush()
 }
 
-// yieldToNode asks Linux to kill this process, rather than the node next to it, if memory runs out. Other systems have no such file.
+// yieldToNode asks Linux to kill this process, rather than a node on the same machine, if memory runs out. The error is ignored because
+// other systems have no such file.
 func yieldToNode() { _ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) }

@@ -44,7 +44,7 @@ func (p *Program) printHelp(args []string) error {
 	return err
 }
 
-// helpAbout returns the help about a topic, or the short help for an empty one.
+// helpAbout returns the help about a topic, or the short help if topic is empty.
 func (p *Program) helpAbout(topic string) (string, error) {
 	switch topic {
 	case "":

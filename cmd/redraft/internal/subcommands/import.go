@@ -19,7 +19,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 )
 
-// The environment variables that hold the passwords for import and compare. A command line is visible to other users of the machine.
+// The environment variables that hold the passwords for import and compare. They exist because other users of the machine can see a command
+// line.
 const (
 	sourcePasswordVariable = "REDRAFT_SOURCE_PASSWORD"
 	targetPasswordVariable = "REDRAFT_TARGET_PASSWORD"
@@ -69,7 +70,7 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 	return o, nil
 }
 
-// targetHelp ends the help of import and compare.
+// targetHelp is the last part of the help text of import and compare.
 const targetHelp = "The connection flags refer to the redraft node, whose password can also be set in " + targetPasswordVariable +
 	". The certificate flags apply to both sides."
 
@@ -122,7 +123,7 @@ func (f *importFlags) run(args []string) error {
 	return importData(f.env, transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
 }
 
-// sources returns the options, and the files that --from and the arguments name. Without files, the source is a server.
+// sources returns the transfer options, and the files named by --from and by the arguments. If files is empty, the source is a server.
 func (f *importFlags) sources(args []string) (o transfer.Options, files []string, err error) {
 	switch {
 	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "://") }):
@@ -141,8 +142,8 @@ func (f *importFlags) sources(args []string) (o transfer.Options, files []string
 	return o, args, err
 }
 
-// isAddress reports whether the value of --from is meant as a server, even if it is not a valid URL. It may contain a password, which the
-// error for a missing file would reveal.
+// isAddress reports whether the value of --from is meant as a server, even if it is not a valid URL. Such a value must not be treated as a
+// path: it may contain a password, which the error for a missing file would reveal.
 func isAddress(source string) bool {
 	_, err := os.Stat(source)
 	return err != nil && strings.ContainsAny(source, ":@")
@@ -212,8 +213,9 @@ func importData(env *cli.Env, o transfer.ImportOptions, follow bool) error {
 	return nil
 }
 
-// importSignals handles signals until release is called. A signal ends ctx, so that the import can restore the source's configuration.
-// After a call of awaitStop, the first SIGINT does not end ctx: it closes the channel that awaitStop has returned.
+// importSignals handles signals until release is called. A signal cancels ctx instead of killing the process, so that the import can
+// restore the source's configuration. Once awaitStop has been called, the first SIGINT closes the channel that awaitStop returned, and does
+// not cancel ctx.
 func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancelCause(env.Context)
 	signals := make(chan os.Signal, 1)

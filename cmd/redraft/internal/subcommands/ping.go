@@ -95,7 +95,8 @@ func (p *pinger) repeat() error {
 // isPasswordError reports whether err is a reply that says that the password is wrong or missing.
 func isPasswordError(err error) bool { return hasCode(err, "WRONGPASS", "NOAUTH") }
 
-// mayHaveOldPassword reports whether the node has not caught up or cannot reach a leader, so that it may not know of a new password.
+// mayHaveOldPassword reports whether the node may have missed a password change, because it has not caught up or cannot reach a leader. It
+// also returns true if it cannot connect to the node.
 func (p *pinger) mayHaveOldPassword() bool {
 	ctx, cancel := context.WithTimeout(p.env.Context, p.timeout)
 	defer cancel()
@@ -122,8 +123,8 @@ func (p *pinger) attempt() error {
 			return err
 		}
 	} else if p.safeToStop {
-		// Logging in only makes the reply name the nodes involved. The password from the environment may be another user's, so a
-		// failed login is ignored.
+		// The only benefit of logging in is that the reply to RAFT SAFETOSTOP then names the nodes involved. The password from the
+		// environment may be another user's, so a failed login is ignored.
 		_ = p.server.Login(c)
 	}
 	if p.ready || !p.safeToStop {
@@ -145,9 +146,9 @@ func (p *pinger) attempt() error {
 	return nil
 }
 
-// probe prints PONG if the node is running. With ready, it prints READY if the node can serve clients.
-func probe(env *cli.Env, c *client.Conn, ready bool) error {
-	if ready {
+// probe prints PONG if the node is running. If checkReady is set, it instead prints READY if the node can serve clients.
+func probe(env *cli.Env, c *client.Conn, checkReady bool) error {
+	if checkReady {
 		if _, err := c.Do("RAFT", "READY"); err != nil {
 			return fmt.Errorf("the node is not ready: %w", err)
 		}
@@ -170,8 +171,8 @@ func probe(env *cli.Env, c *client.Conn, ready bool) error {
 	return nil
 }
 
-// withWaitReason adds to a LOADING error the reason why the node cannot join, if the node reports one. The reply to PING never includes
-// that reason.
+// withWaitReason extends a LOADING error with the reason why the node cannot join, if RAFT STATUS reports one. The reply to PING never
+// includes that reason.
 func withWaitReason(c *client.Conn, loading error) error {
 	status, _ := c.Do("RAFT", "STATUS") // nil after an error
 	if reason := replyField[string](status, "wait_reason"); reason != "" {

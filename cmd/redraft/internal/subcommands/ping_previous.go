@@ -18,7 +18,7 @@ import (
 // second round, it has applied everything that any copy had applied in the first.
 
 const (
-	roundTimeout = 1500 * time.Millisecond // for the answers of all nodes
+	roundTimeout = 1500 * time.Millisecond // how long one round waits for all nodes to answer
 	roundPause   = 200 * time.Millisecond  // lets followers catch up between the rounds
 )
 
@@ -42,7 +42,7 @@ func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	if errors.Is(err, errPreviousRemoved) {
 		return nil // as RAFT SAFETOSTOP would answer
 	}
-	if err != nil { // an old cluster map may lack groups
+	if err != nil { // a node that is not ready may have an outdated cluster map that lacks some groups
 		return err
 	}
 	self, err := ownAddress(c)
@@ -53,38 +53,39 @@ func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	if err != nil {
 		return err
 	}
-	first := p.askForGroups(ctx, groups[0].members)
+	firstRound := p.askForGroups(ctx, groups[0].members)
 	time.Sleep(roundPause)
-	second := p.askForGroups(ctx, groups[0].members)
+	secondRound := p.askForGroups(ctx, groups[0].members)
 	for number, g := range groups {
 		if !g.hasSlots && number != 0 {
 			continue
 		}
-		if err := cluster.CheckMajority(int(number), reportedVoters(number, g, first, second), self); err != nil {
+		if err := cluster.CheckMajority(int(number), reportedVoters(number, g, firstRound, secondRound), self); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// reportedVoters returns the voters of a group with their states, or nil if its leader has not answered.
-func reportedVoters(number int64, g groupReport, first, second map[string]map[int64]groupReport) (voters []cluster.Voter) {
-	if own, ok := first[g.leader][number]; !ok || own.applied < 0 {
+// reportedVoters returns the voters of a group with their states, given the results of two calls to askForGroups. It returns nil if the
+// group's leader did not report a ready copy in the first round.
+func reportedVoters(number int64, g groupReport, firstRound, secondRound map[string]map[int64]groupReport) (voters []cluster.Voter) {
+	if report, ok := firstRound[g.leader][number]; !ok || report.applied < 0 {
 		return nil
 	}
 	var highestApplied int64
-	for _, groups := range first {
+	for _, groups := range firstRound {
 		highestApplied = max(highestApplied, groups[number].applied)
 	}
 	for _, addr := range g.voters {
 		v := cluster.Voter{ID: addr, Name: addr, State: cluster.VoterCurrent}
-		own, ok := second[addr][number]
+		report, ok := secondRound[addr][number]
 		switch {
 		case !ok:
 			v.State = cluster.VoterSilent
-		case own.applied < 0:
+		case report.applied < 0:
 			v.State = cluster.VoterNoCopy
-		case own.applied < highestApplied:
+		case report.applied < highestApplied:
 			v.State = cluster.VoterBehind
 		}
 		voters = append(voters, v)
@@ -92,7 +93,8 @@ func reportedVoters(number int64, g groupReport, first, second map[string]map[in
 	return voters
 }
 
-// askForGroups returns the groups as each node sees them, by its address. Nodes that do not answer are left out.
+// askForGroups returns each node's view of the groups, keyed by the node's address and then by group number. Nodes that do not answer are
+// left out.
 func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]map[int64]groupReport {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -116,7 +118,7 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]ma
 	return all
 }
 
-// ownAddress returns the client address by which the cluster knows a node.
+// ownAddress returns the client address by which the cluster knows the node at the other end of c.
 func ownAddress(c *client.Conn) (string, error) {
 	status, err := c.Do("RAFT", "STATUS")
 	if err != nil {

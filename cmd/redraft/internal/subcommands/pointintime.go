@@ -25,7 +25,7 @@ type pointInTime struct {
 	from     []string
 	cluster  string
 	point    *pointFlags
-	nodeArgs []string // the file and the flags with which the new node runs
+	nodeArgs []string // the new node's configuration file and flags
 }
 
 func (p *Program) restoreCommand() cli.Command {
@@ -48,7 +48,7 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 			return errors.New("give one of --to-time, --to-index (1 or more) and --to-latest; " +
 				"to load one RDB file or AOF, run `redraft --restore FILE` instead")
 		}
-		if _, err := p.point.target(); err != nil { // before the directory is touched
+		if _, err := p.point.target(); err != nil { // reject a bad target before touching the directory
 			return err
 		}
 		ctx, stop := p.program.Interruptible()
@@ -57,7 +57,7 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	}
 }
 
-// nodeOptions reads the file and the flags of the new node.
+// nodeOptions parses the new node's configuration file and flags.
 func (p *pointInTime) nodeOptions() (node.Options, error) {
 	line, err := cmdline.Parse(p.nodeArgs, p.program.Getenv)
 	switch {
@@ -122,7 +122,7 @@ func (p *pointInTime) findCatalog(o node.Options) (*backup.Catalog, error) {
 	return backup.Find(from, p.cluster)
 }
 
-// rebuild writes the state at the target to a file in r.Dir.
+// rebuild writes the state at the requested point in time to a file in r.Dir.
 func (p *pointInTime) rebuild(ctx context.Context, r *rebuild) (path string, groups []backup.Result, err error) {
 	if err := errors.Join(os.RemoveAll(r.Dir), os.Mkdir(r.Dir, 0o700)); err != nil { // an earlier attempt may have been killed
 		return "", nil, err

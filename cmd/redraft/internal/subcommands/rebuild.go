@@ -48,7 +48,7 @@ func countTrue(conditions ...bool) (n int) {
 	return n
 }
 
-// target returns the state that the flags name. At most one of them may be set.
+// target returns the point in history that the flags select. At most one of the flags may be set.
 func (f *pointFlags) target() (t backup.Target, err error) {
 	switch {
 	case f.time != "":
@@ -81,7 +81,7 @@ type rebuild struct {
 	stopLoading func()
 }
 
-// newRebuild returns a rebuild with a temporary directory. The caller has to call close, which removes the directory.
+// newRebuild returns a rebuild that keeps its temporary files in dir. The caller must call close, which removes dir.
 func newRebuild(env *cli.Env, offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
 	r := &rebuild{env: env, printed: time.Now(), stopLoading: func() {}}
 	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
@@ -95,8 +95,8 @@ func warnOfDamage(env *cli.Env, errs ...error) {
 	}
 }
 
-// to rebuilds the state that the flags name. In a sharded cluster, it rejects an index without a group, because INFO shows the index of
-// group 0, whose last entry may be hours old.
+// to rebuilds the state that the flags select. In a sharded cluster, it rejects an index without a group: the user has probably taken it
+// from INFO, which shows the index of group 0, and the last entry of that group may be hours old.
 func (r *rebuild) to(ctx context.Context, f *pointFlags) (*backup.State, error) {
 	target, err := f.target()
 	if err != nil {

@@ -26,8 +26,8 @@ func (p *Program) recoverCommand() cli.Command {
 	}
 }
 
-// recoverCluster turns a node into a new cluster when a majority of the voters is permanently lost. args are the flags with which the node
-// runs. It first shows what is left of the cluster, and changes nothing unless --force-new-cluster names the cluster.
+// recoverCluster turns a node into a new cluster when a majority of the voters is permanently lost. args are the node's usual flags. It
+// first shows what is left of the cluster, and changes nothing unless --force-new-cluster names the cluster.
 func (p *Program) recoverCluster(args []string) error {
 	line, err := cmdline.Parse(args, p.Getenv)
 	if err != nil {
@@ -70,8 +70,9 @@ func (p *Program) recoverCluster(args []string) error {
 	return err
 }
 
-// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. The result is empty if no data
-// group has slots. The new cluster drops the groups without slots by itself, and RAFT ABANDON rejects a group that is gone.
+// stepsForGroups returns instructions for recovering the data groups in m after a new cluster has been created. It lists only the groups
+// that have slots, because the new cluster drops the others by itself, and RAFT ABANDON rejects a group that is gone. The result is empty
+// if no data group has slots.
 func stepsForGroups(m *clustermap.Map) string {
 	var numbers []string
 	for _, g := range m.Groups[1:] {
@@ -90,7 +91,7 @@ and salvage each of these groups with RAFT SALVAGE. docs/recovery.md describes t
 `, strings.Join(numbers, " "))
 }
 
-// recoveryAdvice follows the survey. Its argument is the id of the cluster.
+// recoveryAdvice is printed after the table of members. It is a format string whose argument is the cluster ID.
 const recoveryAdvice = `
 Nothing has been changed. You can make this node a new cluster of its own.
 - Writes that only the lost nodes had will be missing, also acknowledged ones.
@@ -106,7 +107,7 @@ Nothing has been changed. This node can go on with the data that it can read. Ac
 To do it, repeat this command with --force-new-cluster %s
 `
 
-// stepsAfterCreation returns the last output of a command that has turned this node into a new cluster for other nodes to join.
+// stepsAfterCreation returns the instructions to print after this node has been turned into a new cluster that other nodes will join.
 func stepsAfterCreation(c *config.Config) string {
 	if c.Int("bootstrap-expect") != 0 { // such a node needs --join, and never creates a cluster alone
 		return "Start it and the other nodes with their usual flags, the others with empty directories.\n"
@@ -117,7 +118,7 @@ When they have joined, put --join back in this node's flags if it had it.
 `
 }
 
-// newOffline returns the node.Offline of a command line. It logs only errors.
+// newOffline returns a node.Offline for the node with options o. The Offline logs only errors.
 func (p *Program) newOffline(o node.Options) (*node.Offline, error) {
 	o.Log = cmdline.NewLog(p.Stderr, slog.LevelError)
 	o.Process.Version = p.Version
@@ -125,13 +126,14 @@ func (p *Program) newOffline(o node.Options) (*node.Offline, error) {
 	return node.NewOffline(o)
 }
 
-// refuseRecovery returns an error if no new cluster is needed, or if another node has more data than this one.
+// refuseRecovery returns an error if no new cluster is needed, if this node has no readable data, or if another node has or may have more
+// data.
 func refuseRecovery(s *cluster.Survey) error {
 	if s.HasMajority() {
 		return errors.New("a majority of the voters is left, and nothing has to be given up: start this node as always")
 	}
-	own := &s.Members[0]
-	if own.Last == 0 {
+	self := &s.Members[0]
+	if self.Last == 0 {
 		return errors.New("this node has no data that can be read: choose another one. If there is none, start with an empty directory")
 	}
 	for _, m := range s.Members[1:] {
@@ -143,7 +145,7 @@ func refuseRecovery(s *cluster.Survey) error {
 			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it says how much it has. "+
 				"If it waits to join with an empty directory, stop it; otherwise see its log", m.ID, m.Addr)
 		}
-		if m.Compare(own) > 0 {
+		if m.Compare(self) > 0 {
 			return fmt.Errorf("node %s at %s has more data than this one: stop it, and run this command there", m.ID, m.Addr)
 		}
 	}
@@ -175,10 +177,10 @@ func surveyText(s *cluster.Survey) string {
 	fmt.Fprintf(out, "cluster %s\n\n", s.ClusterID)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, err := w.Write([]byte(rows.String()))
-	_ = errors.Join(err, w.Flush()) // out returns no errors
-	if own := s.Members[0]; s.Reached > own.Last {
+	_ = errors.Join(err, w.Flush()) // writing to a strings.Builder cannot fail
+	if self := s.Members[0]; s.Reached > self.Last {
 		fmt.Fprintf(out, "\nThis node has lost the entries from %d to at least %d. Their writes are missing if you go on with this node.\n",
-			own.Last+1, s.Reached)
+			self.Last+1, s.Reached)
 	}
 	return out.String()
 }

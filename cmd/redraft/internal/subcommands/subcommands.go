@@ -1,7 +1,7 @@
 // Package subcommands executes the command line of redraft. It contains the table of subcommands, and implements most of them.
 //
-// A [Program] reaches its process only through a [cli.Env]. Package main gives it the real process. Tests of whole nodes give it an
-// in-memory network, and run it in simulated time.
+// A [Program] accesses the operating system process only through a [cli.Env]. Package main gives it the real process. Tests of whole nodes
+// give it an in-memory network, and run it in simulated time.
 package subcommands
 
 import (
