@@ -9,29 +9,30 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A Target loads the records of pages. All that it keeps between two pages is in the keys.
+// A Target loads the records in the pages of a slot move. It has no state of its own: whatever must last from one page to the next is
+// stored in the keys.
 type Target struct {
 	DB       *keyspace.Database
 	Slots    *slots.Set       // the arriving slots; no other key is changed
-	Commands *command.Table   // of the machine
+	Commands *command.Table   // the machine's commands
 	Level    uint64           // the machine's feature level
-	Codecs   module.Codecs    // of that level
+	Codecs   module.Codecs    // the codecs available at that level
 	Changed  func(key []byte) // is called with the key of each record; may be nil
 }
 
-// A record is a record of a page while it is loaded. Its Reader has the content.
+// A record is one record of a page, while it is being loaded. The embedded Reader reads its content.
 type record struct {
 	wire.Reader
 	kind     kind
 	db       *keyspace.Database
 	key      []byte
-	ref      keyspace.Ref // of the key before the record
-	deadline int64        // of the key, in a piece
+	ref      keyspace.Ref // the key as it was before this record
+	deadline int64        // the key's deadline; set only if the record is a piece of a large key
 	work     int64
 }
 
-// Load applies the records of a page, and returns their work. ok is false if they are damaged, or do not give the keys that the source has.
-// Some may have been applied then, and the arrival must be cancelled.
+// Load applies the records of a page, and returns the work that they took. ok is false if the records are damaged, or if a resulting key
+// differs from the key at the source. In that case some records may have been applied, and the caller must cancel the arrival.
 func (t *Target) Load(records []byte) (work int64, ok bool) {
 	for len(records) > 0 {
 		head := wire.NewReader(records)
@@ -82,8 +83,8 @@ func (t *Target) load(r *record) bool {
 	return load(r)
 }
 
-// loaderOf returns the function that loads a kind of piece, and the type of its key. The function is nil for an unknown kind. It leaves
-// the key either valid or absent, even if it returns false because the piece is damaged.
+// loaderOf returns the type of key that a kind of piece belongs to, and the function that loads the piece. The function is nil for an
+// unknown kind. It leaves the key either valid or absent, even if it returns false because the piece is damaged.
 func (t *Target) loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 	switch k {
 	case kindString:
@@ -110,7 +111,7 @@ func (t *Target) loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 	return 0, nil
 }
 
-// each calls load for each element that is left, until it returns false.
+// each calls load once for each element that is left in the record. It stops and returns false as soon as load returns false.
 func (r *record) each(load func() bool) bool {
 	for r.Len() > 0 {
 		r.work += call.WorkStore

@@ -1,7 +1,7 @@
 // Package once keeps the tokens of RAFT ONCE with their replies.
 //
-// The client's node makes a Token of fixed size from the client's token, its user and its commands. A Recorder encodes the reply while
-// the command runs. The Store keeps both as a record:
+// The node to which the client is connected makes a fixed-size Token from the client's token, the user and the commands. A Recorder
+// encodes the reply while the command runs. The Store keeps the Token and the reply as a record:
 //
 //	30 bytes      the Token
 //	8 bytes       the machine's clock when the command ran, little-endian

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A record is a valid record, as the package comment describes it.
+// A record is a Token with its time and reply, in the format that the package comment describes. The methods assume that it is valid.
 type record []byte
 
 const headSize = tokenSize + 8

@@ -12,8 +12,8 @@ import (
 // MaxReply is the size in bytes of the largest encoded reply that is kept.
 const MaxReply = 1 << 20
 
-// An encoded reply is the sequence of the calls of reply.Sink, so it can be written in either protocol. Each call is one of these
-// tags, followed by its arguments.
+// An encoded reply is the sequence of calls that were made to a reply.Sink, so it can be replayed in either RESP2 or RESP3. Each call is
+// one of these tags, followed by its arguments.
 const (
 	tagStatus    = '+' // a byte string
 	tagError     = '-'
@@ -31,7 +31,7 @@ const (
 	tagPush      = '>'
 )
 
-// A Recorder is a reply.Sink that encodes a reply, and passes it on. What it encodes does not depend on Out.
+// A Recorder is a reply.Sink that encodes a reply, and passes it on to Out. What it encodes does not depend on Out.
 type Recorder struct {
 	Out reply.Sink
 
@@ -40,12 +40,12 @@ type Recorder struct {
 	tooLarge bool
 }
 
-// Reset prepares the Recorder for a reply to a client with a protocol.
+// Reset prepares the Recorder for a new reply, which it will pass on to out. resp3 says whether the client uses RESP3.
 func (r *Recorder) Reset(out reply.Sink, resp3 bool) {
 	*r = Recorder{Out: out, resp3: resp3, encoded: r.encoded[:0]}
 }
 
-// Encoded returns the reply, which is valid until Reset. It is empty if it exceeds MaxReply.
+// Encoded returns the encoded reply, or nil if the encoding exceeds MaxReply. The result is valid until the next Reset.
 func (r *Recorder) Encoded() []byte {
 	if !r.fits(0) {
 		return nil
@@ -53,7 +53,7 @@ func (r *Recorder) Encoded() []byte {
 	return r.encoded
 }
 
-// ErrorText returns the text of the reply if that is an error, and otherwise nil.
+// ErrorText returns the text of an error reply, or nil if the reply is not an error.
 func (r *Recorder) ErrorText() []byte {
 	if in := wire.NewReader(r.encoded); in.Byte() == tagError {
 		return in.Bytes()
@@ -162,7 +162,7 @@ func (r *Recorder) Push(n int) {
 // RESP3 implements reply.Sink.
 func (r *Recorder) RESP3() bool { return r.resp3 }
 
-// Double implements reply.Sink. It replaces every NaN with the same NaN, because their bits depend on the CPU.
+// Double implements reply.Sink. It replaces every NaN with the same NaN, because the bits of a NaN depend on the CPU.
 func (r *Recorder) Double(f float64) {
 	if math.IsNaN(f) {
 		f = math.NaN()
@@ -218,7 +218,7 @@ func Replay(encoded []byte, out reply.Sink) bool {
 	return in.Done()
 }
 
-// replayCall makes one call of the sink, and returns the number of elements that it announces.
+// replayCall decodes one call and makes it on out. If the call begins an aggregate, it returns the number of elements that follow.
 func replayCall(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
 	tag := in.Byte()
 	switch tag {

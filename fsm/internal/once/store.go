@@ -13,35 +13,35 @@ import (
 
 const (
 	blockSize  = 16 << 10 // a longer record has a block of its own
-	indexBytes = 12       // what an entry of the index counts for
+	indexBytes = 12       // the bytes that Store.Bytes counts for each record's place in the index
 	refMask    = 1<<31 - 1
 )
 
 // A Store holds the records of a group, in the order in which they were added. The zero value is empty. It has one writer at a time, or
 // any number of readers. Times are in ms since the epoch.
 type Store struct {
-	blocks [][]byte    // bytes within their lengths are never written again. The first one is not empty
-	first  int         // the number of blocks[0]
-	index  table.Table // leads from a token to its block. No block has two records with the same fragment
-	seed   uint64      // of the index, so that clients cannot choose tokens that collide
+	blocks [][]byte    // append-only: bytes that were written never change. blocks[0] is not empty
+	first  int         // the sequence number of blocks[0]; blocks are numbered consecutively
+	index  table.Table // maps a token's hash (see fragment) to its block. No block has two records with the same hash
+	seed   uint64      // seeds that hash, so that clients cannot choose tokens that collide
 	inSlot *[NoSlot + 1]int
 	bytes  int64
 	swept  *sweep // nil before the first Sweep
 }
 
-// A sweep remembers that the blocks before a number have no records of some slots.
+// A sweep remembers how far Sweep has got: blocks with a sequence number below sweep.before have no records in sweep.slots.
 type sweep struct {
 	slots  slots.Set
 	before int
 }
 
-// New returns an empty Store. No result depends on the seed.
+// New returns an empty Store. The seed affects only the layout in memory, and not the result of any method.
 func New(seed uint64) Store { return Store{seed: seed} }
 
 // Len returns the number of records.
 func (s *Store) Len() int { return s.index.Len() }
 
-// Bytes returns the memory of the records. It depends on nothing else, so it is the same on all nodes.
+// Bytes returns the memory that the records take. It depends only on the records, so it is the same on all nodes.
 func (s *Store) Bytes() int64 { return s.bytes }
 
 // InSlot returns the number of records in a slot.
@@ -52,7 +52,7 @@ func (s *Store) InSlot(slot int) int {
 	return s.inSlot[slot]
 }
 
-// Oldest returns the time of the record that Expire removes next. The Store must not be empty.
+// Oldest returns the creation time of the record that Expire removes next. The Store must not be empty.
 func (s *Store) Oldest() int64 { return record(s.blocks[0]).createdAt() }
 
 // fragment returns the 32-bit hash under which the index stores a token.
@@ -68,13 +68,13 @@ type Use int
 const (
 	Unused    Use = iota
 	ForOthers     // for other commands, or by another user
-	ForThis
+	ForThis       // for the same commands, by the same user
 )
 
-// Find looks for a token among the records that are newer than the time cutoff. With ForThis it returns the encoded reply.
+// Find looks for a token among the records that were created after cutoff. If the result is ForThis, it also returns the encoded reply.
 //
-// Several records may have the client's token: two groups may have taken it before their slots came together, or it was used again after
-// it had expired. The newest one with the same commands counts.
+// Several records may have the client's token: two groups may each have accepted it before their slots moved to the same group, or the
+// client used it again after it had expired. Find chooses the newest record that has the same user and commands.
 func (s *Store) Find(t *Token, cutoff int64) (encoded []byte, use Use) {
 	newest := cutoff
 	s.index.Find(s.fragment(t), func(ref uint32) bool {
@@ -113,7 +113,7 @@ func (s *Store) Add(t *Token, createdAt int64, encoded []byte) {
 	s.bytes += int64(len(s.blocks[last]) - before + indexBytes)
 }
 
-// addBlock adds a block with room for size bytes. It frees the unused end of the last one.
+// addBlock adds a block with room for at least size bytes. If much of the previous block is unused, it frees that space.
 func (s *Store) addBlock(size int) {
 	if s.inSlot == nil {
 		s.inSlot = new([NoSlot + 1]int)
@@ -140,8 +140,8 @@ func (s *Store) trim() {
 	}
 }
 
-// Expire removes at most limit records from the front whose time is cutoff or earlier. So a record from another group cannot expire
-// before the records that were already here.
+// Expire removes at most limit records from the front, and stops at the first record that was created after cutoff. So a record that has
+// arrived from another group is not removed before the records that were already here, even if it is older.
 func (s *Store) Expire(cutoff int64, limit int) {
 	for ; limit > 0 && len(s.blocks) > 0 && s.Oldest() <= cutoff; limit-- {
 		var r record
@@ -159,7 +159,7 @@ func (s *Store) count(set *slots.Set) (n int) {
 	return n
 }
 
-// Sweep removes the first records of a set of slots, at most limit of them.
+// Sweep removes at most limit records that belong to a set of slots, starting at the front.
 func (s *Store) Sweep(set *slots.Set, limit int) {
 	if s.Len() == 0 {
 		return
@@ -198,8 +198,8 @@ func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 
 var errDamaged = errors.New("the record of a token is damaged")
 
-// Load adds records of a View or an Outbox. Unless allowed is nil, they must belong to the slots in it. After an error it may have
-// added some.
+// Load adds records that come from a View or an Outbox. If allowed is not nil, every record must belong to one of its slots. If Load
+// returns an error, it may have added some of the records.
 func (s *Store) Load(records []byte, allowed *slots.Set) error {
 	for len(records) > 0 {
 		if !beginsWithRecord(records) || allowed != nil && !record(records).token().in(allowed) {

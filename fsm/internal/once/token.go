@@ -11,11 +11,11 @@ import (
 // A Token identifies a write that is applied at most once. Its numbers are little-endian:
 //
 //	16 bytes   a hash of the client's token
-//	4 bytes    a hash of the user's name and identity. It is separate, so that no choice of arguments gets the reply of another user
+//	4 bytes    a hash of the user's name and identity. It is separate, so that crafted arguments cannot obtain another user's reply
 //	8 bytes    a hash of the user and the commands
 //	2 bytes    the slot, or NoSlot
 //
-// A retry may come through a node of another version, so the hashes never change.
+// A retry may come through a node of another version, so the hash functions must never change.
 type Token [tokenSize]byte
 
 const (
@@ -28,9 +28,9 @@ const (
 // NoSlot is the slot of a Token whose commands name no key of database 0. Such a token stays in group 0.
 const NoSlot = command.Slots
 
-// NewToken returns a Token without commands. identity is acl.User.Identity.
-func NewToken(name []byte, user string, identity uint64) (t Token) {
-	id, userHash := xxh3.Hash128(name), xxh3.HashStringSeed(user, identity)
+// NewToken returns a Token to which no commands have been added yet. identity is the result of acl.User.Identity.
+func NewToken(clientToken []byte, user string, identity uint64) (t Token) {
+	id, userHash := xxh3.Hash128(clientToken), xxh3.HashStringSeed(user, identity)
 	binary.LittleEndian.PutUint64(t[:], id.Lo)
 	binary.LittleEndian.PutUint64(t[8:], id.Hi)
 	binary.LittleEndian.PutUint32(t[userAt:], uint32(userHash))
@@ -39,7 +39,7 @@ func NewToken(name []byte, user string, identity uint64) (t Token) {
 	return t
 }
 
-// ParseToken returns the Token that b holds. It refers to b.
+// ParseToken returns the Token that b holds. The result shares its memory with b.
 func ParseToken(b []byte) (t *Token, ok bool) {
 	if len(b) != tokenSize {
 		return nil, false
@@ -48,7 +48,7 @@ func ParseToken(b []byte) (t *Token, ok bool) {
 	return t, t.Slot() <= NoSlot
 }
 
-// AddCommand adds a command in a database. args excludes the command's name.
+// AddCommand adds a command, and the number of the database in which it runs, to the token's hash. args excludes the command's name.
 func (t *Token) AddCommand(db int, name string, args [][]byte) {
 	sum := xxh3.HashStringSeed(name, binary.LittleEndian.Uint64(t[commandsAt:])^uint64(db)<<32^uint64(len(args)))
 	for _, a := range args {
@@ -57,7 +57,7 @@ func (t *Token) AddCommand(db int, name string, args [][]byte) {
 	binary.LittleEndian.PutUint64(t[commandsAt:], sum)
 }
 
-// AddKey adds a key of database 0, or a shard channel. The first one decides the slot.
+// AddKey notes that a command names a key of database 0, or a shard channel. The first such call decides the token's slot.
 func (t *Token) AddKey(key []byte) {
 	if t.Slot() == NoSlot {
 		binary.LittleEndian.PutUint16(t[slotAt:], command.Slot(key))

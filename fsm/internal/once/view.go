@@ -6,13 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A View has the records of a Store at one moment. One goroutine may read it while the Store changes. It needs no release.
+// A View has the records of a Store at one moment. One goroutine may read it while the Store changes. It need not be released.
 type View struct{ blocks [][]byte }
 
-// Freeze returns a View. It copies one slice header for several hundred records.
+// Freeze returns a View. That is cheap: it copies only one slice header per block, and a block typically holds several hundred records.
 func (s *Store) Freeze() View { return View{slices.Clone(s.blocks)} }
 
-// Encode passes all records to write, in pieces for Store.Load. The pieces are the same on all nodes, and valid during the call.
+// Encode passes all records to write, in pieces that Store.Load accepts. The pieces are the same on all nodes. Each piece is valid only
+// until write returns.
 func (v View) Encode(write func(records []byte)) {
 	const pieceSize = 64 << 10
 	v.blocks = slices.Clone(v.blocks)
@@ -42,8 +43,9 @@ func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 	return dst
 }
 
-// An Outbox has the records that the target of a move lacks. Its backlog is what waited at the start of the current round, and the fresh
-// records were added since. TakeBacklog may run in parallel with Add. Nothing else is synchronized.
+// An Outbox holds the records that the target of a slot move has not received yet. A move sends them in rounds. The backlog is the records
+// that were waiting when the current round began, and the fresh records are those that have been added since. TakeBacklog may run in
+// parallel with Add. No other methods may run concurrently.
 type Outbox struct {
 	slots      slots.Set
 	cutoff     int64
@@ -63,7 +65,7 @@ func (s *Store) Outbox(set slots.Set, cutoff int64) *Outbox {
 	return o
 }
 
-// Add is called after Store.Add. It ignores tokens of other slots.
+// Add adds a fresh record, unless its token belongs to a slot that is not moving. It is called after Store.Add, with the same arguments.
 func (o *Outbox) Add(t *Token, createdAt int64, encoded []byte) {
 	if !t.in(&o.slots) {
 		return
@@ -103,5 +105,5 @@ func (o *Outbox) EndRound() {
 	o.fresh, o.freshBytes = View{}, 0
 }
 
-// Pending returns about how many bytes wait.
+// Pending returns roughly how many bytes are waiting to be sent.
 func (o *Outbox) Pending() int64 { return o.unsent + o.freshBytes }

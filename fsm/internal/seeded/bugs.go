@@ -3,6 +3,7 @@
 // value.
 package seeded
 
-// EarlyTokenExpiry is a bug in which expired tokens are removed only when a deadline is due. That happens earlier in a copy that
-// has loaded a snapshot while slots were paused.
+// EarlyTokenExpiry is a bug in which expired tokens are removed only by entries at which some deadline is due, instead of by every entry. A
+// node that has loaded a snapshot while slots were paused sees deadlines that the other nodes have set aside, so it removes tokens earlier
+// than they do.
 const EarlyTokenExpiry = "early-token-expiry"

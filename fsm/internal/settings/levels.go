@@ -7,15 +7,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// Two feature levels change what a default means. Below them, a cluster stores a value for every parameter, whether somebody has set it or
-// not. So a parameter that still has its default counts as never set, both when the level is raised and when an older backup is loaded.
+// Two feature levels change what a default means. Below them, a cluster stores a parameter's value whether or not anybody has set it, so
+// the two cases look the same. A parameter that still has its default therefore counts as never set, both when the level is raised and
+// when an older backup is loaded.
 //
-//   - From call.LevelSafeguards on, it matters whether a parameter with the flag parameter.Explicit was ever set. Until then it has no
-//     value, and snapshots and the shared state leave it out.
+//   - From call.LevelSafeguards on, it matters whether a parameter with the flag parameter.Explicit was ever set. Until it is set, it
+//     has no value, and snapshots and the shared state leave it out.
 //   - At call.LevelSizes, the defaults of three limits rise. An empty machine has the earlier defaults, so that an old log still refuses
 //     what it refused when it was written.
 //
-// Data groups get the new values with the shared state.
+// Data groups get the new values with the shared state, which is the state that every group copies from group 0.
 
 // earlierDefault returns the default of a parameter below call.LevelSizes, or "" if it is the same at all levels.
 func earlierDefault(name string) string {
@@ -54,7 +55,8 @@ func (v *Values) WasSet(level uint64, name string) bool {
 	return level >= call.LevelSafeguards || !v.isExplicitDefault(name, v.texts[i])
 }
 
-// WithoutDefaults returns the values for call.LevelSafeguards: a parameter with the flag parameter.Explicit that has its default is unset.
+// WithoutDefaults returns the values after an upgrade to call.LevelSafeguards. It unsets each parameter with the flag parameter.Explicit
+// that still has its default.
 func (v Values) WithoutDefaults() Values {
 	v.texts = slices.Clone(v.texts)
 	for i, spec := range v.table.specs {
@@ -67,7 +69,8 @@ func (v Values) WithoutDefaults() Values {
 	return v
 }
 
-// WithRaisedDefaults returns the values for call.LevelSizes: today's defaults replace the earlier ones.
+// WithRaisedDefaults returns the values after an upgrade to call.LevelSizes. A parameter that still has its earlierDefault gets the default
+// in its declaration instead.
 func (v Values) WithRaisedDefaults() Values {
 	v.texts = slices.Clone(v.texts)
 	for i, spec := range v.table.specs {

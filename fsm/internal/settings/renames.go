@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// Renames is the replicated parameter that renames and disables commands. Its value is a text for command.ParseRenames.
+// Renames is the replicated parameter that renames and disables commands. command.ParseRenames parses its value.
 const Renames = "rename-command"
 
-// renamesParameter declares Renames. Clients can neither read nor change it, or they could undo the renaming.
+// renamesParameter declares Renames. Clients can neither read nor change it, because otherwise they could undo the renaming.
 func renamesParameter() *parameter.Spec {
 	return &parameter.Spec{Name: Renames, Level: call.LevelRedis8, Usage: "command name", Line: renameLine, Check: checkRenames,
 		Flags: parameter.Immutable | parameter.Secret | parameter.Sensitive | parameter.Partial,

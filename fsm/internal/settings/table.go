@@ -1,8 +1,9 @@
 // Package settings has the replicated parameters: those that affect what commands do.
 //
-// A [Table] lists the parameters of a machine: this package's, which the core and the data types read, and the components'. [Values]
-// has a value for each. The values are part of the replicated state, so they are the same on every node at the same index of the log.
-// CONFIG SET proposes an entry. The configuration file and the command line only set the values of a new cluster.
+// A [Table] lists the parameters of a machine: those declared in this package, which the core and the data types read, and those that the
+// components declare. [Values] has a value for each parameter. The values are part of the replicated state, so they are the same on every
+// node at the same index of the log. CONFIG SET proposes an entry. The configuration file and the command line only set the values of a new
+// cluster.
 //
 // A version of the program refuses snapshots with a parameter that it does not know, so every new parameter needs a feature level
 // (parameter.Spec.Level).
@@ -17,7 +18,7 @@ import (
 // A Table lists parameters in the order in which snapshots have them. It never changes.
 type Table struct {
 	specs    []*parameter.Spec
-	position map[string]int // in specs, by name
+	position map[string]int // maps a parameter's name to its index in specs
 }
 
 // NewTable returns a table of specs, which must include the result of Core.

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// notSet takes the place of a value that the cluster does not have; see parameter.OwnFirst and parameter.Explicit. No parameter with
-// one of these flags accepts this text.
+// notSet stands in for the value of a parameter that has not been set in the cluster; see parameter.OwnFirst and parameter.Explicit. No
+// parameter with one of these flags accepts this text as a value.
 const notSet = "\n"
 
 // Setting is the name and the value of a parameter.
@@ -33,7 +33,7 @@ type Values struct {
 
 	table   *Table
 	texts   []string // in the order of the table
-	numbers []int64  // the values in force as numbers; 0 for text
+	numbers []int64  // the results of inForce, parsed as numbers; 0 for a value that is not a number
 }
 
 // Int returns the value of a numeric parameter.
@@ -64,7 +64,8 @@ func (v *Values) Lookup(name string) (value string, ok bool) {
 	return v.inForce(i), true
 }
 
-// inForce returns the value of the i-th parameter, or notSet if each node uses its own.
+// inForce returns the effective value of the i-th parameter, or notSet if each node uses its own. A parameter with the flag
+// parameter.Explicit that was never set has its default, which may depend on redis-version.
 func (v *Values) inForce(i int) string {
 	spec := v.table.specs[i]
 	if v.texts[i] == notSet && spec.Is(parameter.Explicit) {
@@ -119,7 +120,7 @@ func (v *Values) Set(level uint64, name, value string) error {
 	return fmt.Errorf("unknown replicated parameter %q", name)
 }
 
-// derive calculates all other fields from the texts.
+// derive calculates v.numbers and the exported parameter fields from v.texts.
 func (v *Values) derive() {
 	// The version of Redis comes first, because some defaults depend on it.
 	v.Data.SetVersion(dialect.Version(slices.Index(dialect.Names(), v.Text(RedisVersion))))

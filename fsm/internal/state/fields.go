@@ -16,8 +16,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// newestFormat is the newest version of the redraft-* fields that this program reads. Each feature level has a version of its
-// own. So an earlier program refuses the snapshot, instead of ignoring the fields that it does not know.
+// newestFormat is the newest version of the redraft-* fields that this program reads. Each feature level has a version of its own, so that
+// an older program refuses a snapshot of a higher level, instead of ignoring the fields that it does not know.
 const newestFormat = 1 + call.NewestLevel
 
 // formatSkipped is the first format of a snapshot that can record skipped entries.
@@ -91,7 +91,7 @@ func (st *State) clusterFields() (f fields) {
 	for _, name := range st.Skipped {
 		f.add(fieldSkipped, name)
 	}
-	for _, s := range st.Settings.Stored(st.Level) { // an earlier version refuses what it does not know
+	for _, s := range st.Settings.Stored(st.Level) { // only this level's parameters: an older version refuses unknown ones
 		f.add(FieldParameter+s.Name, s.Value)
 	}
 	for _, u := range st.Users.All() {
@@ -215,7 +215,7 @@ func (st *State) LoadParameter(name, value string) error {
 	}
 	st.Resize()
 	st.UpdateAccessTime()
-	if name == settings.RequirePass { // snapshots of early versions contain no users, and so no other password
+	if name == settings.RequirePass { // early snapshots contain no users, so this is their only record of the password
 		st.Users = st.Users.With(st.Users.Named(acl.Default).WithPassword(value))
 	}
 	return nil

@@ -31,24 +31,24 @@ func (st *State) EstimatedBytes() (size int64) {
 	return size
 }
 
-// MeasureMemory sets use to the memory that the databases and the sections take.
-func (st *State) MeasureMemory(use *keyspace.MemoryUse) {
+// MeasureMemory sets *usage to the memory that the databases and the sections take.
+func (st *State) MeasureMemory(usage *keyspace.MemoryUse) {
 	if st.Unloaded != nil {
-		*use = st.Unloaded.memory
+		*usage = st.Unloaded.memory
 		return
 	}
-	*use = keyspace.MemoryUse{}
+	*usage = keyspace.MemoryUse{}
 	for i := range st.schema.Sections {
 		s := &st.schema.Sections[i]
 		switch {
 		case s.AddMemory != nil:
-			s.AddMemory(st, use)
+			s.AddMemory(st, usage)
 		case s.Bytes != nil:
-			use.Data += s.Bytes(st)
+			usage.Data += s.Bytes(st)
 		}
 	}
 	for _, db := range st.Databases {
-		use.Add(db.MemoryUse())
+		usage.Add(db.MemoryUse())
 	}
 }
 

@@ -12,24 +12,25 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// LongestString is the limit for the strings of a file: there is none. With a larger proto-max-bulk-len a value can have any length, and a
-// node must be able to read what it has written. A false length costs no memory, because the reader allocates as the bytes arrive.
+// LongestString is the length limit for the strings in a snapshot file, and in effect means no limit. If proto-max-bulk-len is raised, a
+// value can have any length, and a node must be able to read what it has written. A corrupt length costs no memory, because the reader
+// allocates as the bytes arrive.
 const LongestString = math.MaxInt
 
 // Read reads a snapshot. It keeps keys that have expired, because only entries of the log delete them.
-func Read(schema *Schema, in io.Reader) (*State, error) {
+func Read(schema *Schema, src io.Reader) (*State, error) {
 	st := New(schema)
-	if err := st.read(in); err != nil {
+	if err := st.read(src); err != nil {
 		return nil, fmt.Errorf("reading a snapshot: %w", err)
 	}
 	return st, nil
 }
 
-func (st *State) read(in io.Reader) error {
-	rd := snapshot.NewReader(in, snapshot.Limits{String: LongestString})
+func (st *State) read(src io.Reader) error {
+	rd := snapshot.NewReader(src, snapshot.Limits{String: LongestString})
 	rd.AcceptModules(st.schema.Codecs(call.NewestLevel).Accepts)
 	db := 0
-	var last []byte // the key that was read last
+	var lastKey []byte // the key that was read last; auxiliary fields that follow it may belong to it
 	for {
 		e, err := rd.Next()
 		if err != nil {
@@ -40,10 +41,10 @@ func (st *State) read(in io.Reader) error {
 		}
 		switch e.Op {
 		case snapshot.OpEOF:
-			return st.finishReading(in)
+			return st.finishReading(src)
 		case snapshot.OpAux:
 			if keyspace.IsKeyAux(string(e.Key)) {
-				err = st.Databases[db].ReadKeyAux(last, string(e.Key), e.Value)
+				err = st.Databases[db].ReadKeyAux(lastKey, string(e.Key), e.Value)
 			} else {
 				err = st.LoadField(string(e.Key), e.Value)
 			}
@@ -57,7 +58,7 @@ func (st *State) read(in io.Reader) error {
 		case snapshot.OpSelectDB:
 			db = e.DB
 		case snapshot.OpKey:
-			last = bigcopy.Append(last[:0], e.Key)
+			lastKey = bigcopy.Append(lastKey[:0], e.Key)
 			if err := st.Databases[db].ReadKey(rd, e, st.ReadOptions()); err != nil {
 				return err
 			}
@@ -76,10 +77,10 @@ func (st *State) loadLibrary(source []byte) error {
 	return errors.New("no component stores libraries")
 }
 
-// finishReading reads to the end of in, and then lets the sections finish. A stored snapshot reports only at its end that it is damaged,
-// for example by another RDB file that was written over its beginning.
-func (st *State) finishReading(in io.Reader) error {
-	if _, err := io.Copy(io.Discard, in); err != nil {
+// finishReading reads src to its end, and then calls each section's Loaded. It must read everything, because the reader of a stored
+// snapshot reports damage only at the end. For example, another RDB file may have been written over the beginning of the snapshot.
+func (st *State) finishReading(src io.Reader) error {
+	if _, err := io.Copy(io.Discard, src); err != nil {
 		return err
 	}
 	for i := range st.schema.Sections {

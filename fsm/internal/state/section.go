@@ -13,7 +13,7 @@ import (
 type Schema struct {
 	Parameters *settings.Table
 	Sections   []Section // in the order in which snapshots have them
-	// Codecs returns the types of modules whose values can be stored at a feature level.
+	// Codecs returns the codecs of the module types that can be stored at a feature level.
 	Codecs func(level uint64) module.Codecs
 }
 
@@ -27,22 +27,24 @@ type Section struct {
 	Fields []Field
 	// Freeze captures the section for a snapshot. It runs under the machine's write lock, so it must be quick.
 	Freeze func(st *State) Frozen
-	// BeforeParameters puts the fields in front of the parameters, where released versions have them. New sections do not set it.
+	// BeforeParameters puts the section's fields before the parameters in a snapshot, because released versions write them there. New
+	// sections do not set it.
 	BeforeParameters bool
 	// LoadLibrary is called for each library of functions in a snapshot.
 	LoadLibrary func(st *State, source []byte) error
 	// Loaded is called after a whole snapshot has been read.
 	Loaded func(st *State) error
 
-	// Cleared is called after all databases have been replaced, and perhaps the seed too.
+	// Cleared is called after all databases have been replaced. The seed may have changed too.
 	Cleared func(st *State)
 
 	// Bytes returns the size that counts toward the leader's limit on growth. It must be the same on all nodes.
 	Bytes func(st *State) int64
-	// EstimatedBytes returns the share of Bytes that is only an estimate. What an item adds to it counts twice toward the limit.
+	// EstimatedBytes returns the share of Bytes that is only an estimate. Whatever an item of an entry adds to this share counts
+	// twice toward the limit.
 	EstimatedBytes func(st *State) int64
-	// AddMemory adds the section's memory to use, for INFO and maxmemory. If it is nil, Bytes is added as data.
-	AddMemory func(st *State, use *keyspace.MemoryUse)
+	// AddMemory adds the section's memory to usage, for INFO and maxmemory. If it is nil, Bytes is added to usage.Data.
+	AddMemory func(st *State, usage *keyspace.MemoryUse)
 }
 
 // A Field is an auxiliary field of a snapshot. docs/internals/formats/snapshot.md describes them all.

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// SharedCounters say how new the shared state is. They are 0 below call.LevelGroups. The indexes refer to group 0's log, even in a data
-// group.
+// SharedCounters track changes to the shared state, which is the state that every group copies from group 0. They are 0 below
+// call.LevelGroups. The indexes refer to group 0's log, even in a data group.
 type SharedCounters struct {
 	Version       uint64 // index of the last change
 	UsersAt       uint64 // index of the last change of the users

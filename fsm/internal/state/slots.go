@@ -10,7 +10,7 @@ import (
 // Which slots of database 0 a group owns is replicated state (package ownership). The keys of slots that it does not own are hidden;
 // see keyspace.Database.Restrict.
 
-// SetOwnership replaces the ownership. Nobody may change o afterwards.
+// SetOwnership replaces the ownership. o must not be modified afterwards.
 func (st *State) SetOwnership(o *ownership.State) {
 	st.Ownership = o
 	st.Guarded = !o.Whole()
@@ -31,7 +31,7 @@ func (st *State) hasMoved() bool {
 	return st.Guarded || st.Ownership.LastAttempt > 0 || len(st.Ownership.Arrivals) > 0
 }
 
-// HasAllKeys reports whether this is group 0, and has all slots.
+// HasAllKeys reports whether this group is group 0 and owns all slots.
 func (st *State) HasAllKeys() bool {
 	return st.Ownership.Group == 0 && st.Ownership.Owned == slots.All()
 }

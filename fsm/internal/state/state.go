@@ -20,7 +20,7 @@ import (
 
 // A State is the replicated state. A snapshot contains all of it, and restoring a snapshot replaces all of it.
 type State struct {
-	call.State // the databases, and what else the commands on data use
+	call.State // the databases, and everything else that the commands on data use
 
 	Index, Term uint64   // of the last entry applied, configuration entries included
 	Skipped     []string // the names of the entries that operators have told the nodes to skip
@@ -37,9 +37,9 @@ type State struct {
 	Upstream    Upstream // nil if no component lets the cluster follow another server
 
 	// These fields are not replicated.
-	AccessTime keyspace.Access // of keys that are used now
+	AccessTime keyspace.Access // the access time for keys that are used at the current Clock
 	Unloaded   *Dropped        // not nil if the keys were dropped to make room for a snapshot
-	Format     uint64          // of the snapshot that was read: the version of its redraft-* fields, or 0 if another server wrote it
+	Format     uint64          // the version of the redraft-* fields in the snapshot that was read; 0 if another server wrote it
 
 	schema *Schema
 	data   []any // the results of Section.New; see Of
@@ -90,7 +90,7 @@ func (st *State) newDatabase() *keyspace.Database {
 	return db
 }
 
-// Resize adds or removes databases until there are as many as the parameters say.
+// Resize adds or removes databases until there are as many as the parameter "databases" says.
 func (st *State) Resize() {
 	for len(st.Databases) < st.Settings.Databases {
 		st.Databases = append(st.Databases, st.newDatabase())
@@ -111,8 +111,8 @@ func (st *State) Begin(index uint64, stamp int64, seed uint64) {
 	}
 }
 
-// Reseed sets the seed of all hashes. If there are keys already, they come from an RDB file of another server, which contains no
-// seed. They are copied, because their order depends on the seed.
+// Reseed sets the seed of all hash functions. If there are keys already, they come from an RDB file of another server, which contains no
+// seed. Reseed copies them into new databases, because their order depends on the seed.
 func (st *State) Reseed(seed uint64) {
 	old := st.Databases
 	st.Seed = seed
@@ -139,7 +139,7 @@ func (st *State) UpdateAccessTime() {
 	}
 }
 
-// RaiseLevel sets the feature level, unless it is higher already.
+// RaiseLevel sets the feature level, unless the current level is higher.
 func (st *State) RaiseLevel(level uint64) {
 	if st.Level < call.LevelSizes && level >= call.LevelSizes {
 		for _, db := range st.Databases {

@@ -2,7 +2,8 @@ package state
 
 import "github.com/redraftdb/redraft/fsm/command"
 
-// An Upstream is a server that the cluster may follow. While it does, only that server's commands change the data.
+// An Upstream is a server that the cluster may follow as a replica. While the cluster follows it, only that server's commands change
+// the data.
 type Upstream interface {
 	// Following reports whether the cluster follows the server now.
 	Following() bool

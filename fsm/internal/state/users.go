@@ -8,11 +8,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// identityMark precedes the identity of a stored user. It cannot be the length of the first word, because no word is empty.
+// identityMark precedes the identity of a stored user. It cannot be mistaken for the length of the user's first rule, because no rule is
+// empty.
 const identityMark = 0
 
 // AppendUser appends a user in the format of a snapshot: its generation, which distinguishes it from earlier users with the same
-// name, its identity unless that is 0, and its words.
+// name, its identity unless that is 0, and its rules (acl.User.Words).
 func AppendUser(dst []byte, u *acl.User) []byte {
 	dst = binary.AppendUvarint(dst, u.Generation())
 	if u.Identity() != 0 {
@@ -21,7 +22,7 @@ func AppendUser(dst []byte, u *acl.User) []byte {
 	return acl.AppendWords(dst, u.Words())
 }
 
-// ReadUser adds a user that AppendUser has written, to a list that is not shared yet.
+// ReadUser decodes a user that AppendUser has written, and adds it to users. It modifies users, which therefore must not be shared yet.
 func ReadUser(users *acl.Users, name string, b []byte) error {
 	r := wire.NewReader(b)
 	generation, identity := r.Uvarint(), uint64(0)

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// ReleaseAtOnce is the number of cells that are freed at a time, under the lock, when a view is released.
+// ReleaseAtOnce is the number of memory cells that are freed in each step of releasing a view. A step runs under the lock.
 const ReleaseAtOnce = 4096
 
 // A View is the state as it was at one index. One goroutine may read it without the machine's lock, while entries are applied; see
@@ -49,7 +49,8 @@ func (v *View) addSections(st *State, beforeParameters bool) {
 	}
 }
 
-// FreezeVisible returns a view that has only the keys that are not hidden. The caller holds the write lock.
+// FreezeVisible returns a view that has only keys, and omits the hidden keys of slots that the group does not own. The caller holds the
+// write lock.
 func (st *State) FreezeVisible() *View {
 	v := new(View)
 	for i, db := range st.Databases {

@@ -11,8 +11,8 @@ import (
 // ErrTooMuchWork begins the error of a command that exceeds its limit. Redis does not have it.
 const ErrTooMuchWork = "ERR the command needs more work than max-command-work allows, and has changed nothing"
 
-// TooMuchWork returns the error for a command whose work exceeds limit by excess units. A script can store the text, so it depends on
-// the feature level.
+// TooMuchWork returns the error for a command whose work exceeds limit by excess units. A script can store the text in a key, so the text
+// must be the same on all nodes, and may change only with a feature level.
 func (st *State) TooMuchWork(limit, excess int64) string {
 	if st.Level < call.LevelSizes {
 		return ErrTooMuchWork
@@ -40,12 +40,12 @@ func (st *State) EntryWork() int64 {
 	return min(st.ItemWork()/10, maxEntryWork)
 }
 
-// ReadWork returns the limit for a read that has no view. No other node runs it, so the feature level does not matter. Scripts
-// and other commands have different parameters. The limit is the larger one.
+// ReadWork returns the limit for a read that does not run on a view. No other node runs the read, so the feature level does not matter. The
+// limit is the larger of lua-max-steps, which applies to scripts, and max-command-work, which applies to other commands.
 func (st *State) ReadWork() int64 { return max(st.Settings.CommandWork, st.Settings.LuaSteps) }
 
-// LongItemWork returns the limit for an item of size bytes that comes in parts. The limit grows with each 16 MiB beyond the first: by
-// ItemWork, and from call.LevelSizes on by at most workPerFurtherBytes.
+// LongItemWork returns the limit for an item of size bytes that is uploaded in parts. The first 16 MiB get ItemWork, and so does each
+// further 16 MiB. From call.LevelSizes on, each further 16 MiB gets at most workPerFurtherBytes.
 func (st *State) LongItemWork(size int) int64 {
 	const bytesPerWorkLimit, workPerFurtherBytes = 16 << 20, 100_000_000
 	chunks := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))

@@ -1,21 +1,21 @@
 // Package turns decides which long reads run. That bounds the CPU and memory that they use.
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
-//  2. A read that proves slow passes on the turn, and runs beside the next one. Once MaxSlow reads have done so, the next slow read
-//     keeps the turn.
-//  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. If a slow read
-//     has kept the turn, one of the running reads must then stop. That does not count as an advance for the reads that are still waiting, so
-//     they can displace further endless reads in time.
+//  2. A read that proves slow passes on the turn, and runs alongside the next read. While MaxSlow such reads are running, the next
+//     slow read keeps the turn.
+//  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has not advanced for half of the timeout. If a slow
+//     read has kept the turn, one of the running reads must then stop. The reads that are still waiting do not count that as an advance of
+//     the queue, so they too can become urgent, and displace further endless reads before they time out.
 //  4. A read that has waited for the whole timeout gives up.
 //
 // Without rule 3, MaxSlow+1 endless reads would make all others time out. The rule does not apply while the queue advances. Otherwise,
 // in a burst of finite reads, each read would stop the one before it.
 //
-// Rule 3 stops the oldest read if it has run for as long as the queue has stood still. Otherwise endless reads would keep their places
-// forever, and finite reads would compete for the last place. If all running reads are newer, it stops the newest, which loses the
-// least work.
+// Rule 3 stops the oldest running read if that read has been running at least since the queue last advanced. Otherwise endless reads would
+// keep their places forever, and finite reads would compete for the last place. If all running reads started later than that, rule 3 stops
+// the newest, which loses the least work.
 //
-// Only reads on one node take turns, so nothing here affects replicated state.
+// Turns are local to a node and apply only to reads, so nothing here affects replicated state.
 package turns
 
 import (
@@ -53,11 +53,11 @@ type Locker interface {
 type read struct {
 	turn    chan struct{} // closed when the read gets the turn
 	number  uint64        // Queue.started when it got the turn
-	waited  int           // ticks
+	waited  int           // ticks since the read joined the queue
 	stood   int           // ticks since the queue last advanced
 	stoodAt uint64        // Queue.started at that time
-	final   bool          // stood and stoodAt are no longer reset
-	stopped bool          // by rule 3
+	final   bool          // rule 3 was applied during the wait, so passTurn does not reset stood and stoodAt
+	stopped bool          // the read was displaced by rule 3
 }
 
 func (r *read) urgent() bool { return r.waited >= ticks-1 && r.stood >= ticks/2 }
@@ -77,7 +77,7 @@ func (q *Queue) Running() (withTurn, slow int) {
 	return 1, len(q.slow)
 }
 
-// Wait waits for the turn. After the timeout it returns the zero Place.
+// Wait waits for the turn. If the timeout passes first, it returns the zero Place.
 func (q *Queue) Wait() Place {
 	r := q.join()
 	for {
@@ -123,7 +123,7 @@ func (q *Queue) tick(r *read) (expired bool) {
 	return i >= 0
 }
 
-// displace applies rule 3. The stopped read learns of it at its next Yield, which on a busy node may come after the timeout. q.mu
+// displace applies rule 3. The displaced read finds out at its next Yield, which on a busy node may come after the timeout. q.mu
 // must be held.
 func (q *Queue) displace() {
 	urgent := slices.IndexFunc(q.waiting, (*read).urgent)

@@ -7,11 +7,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// pageSize is the size of a page in bytes. An item changes about ten pages, and the list of pages takes 0.4% of a bitmap.
+// pageSize is the size of a page in bytes. Adding an item changes about ten pages, and the list of pages adds 0.4% to a bitmap's size.
 const pageSize = 8 << 10
 
 // A bitmap is a fixed number of bytes in copy-on-write pages. Copies of the struct share the list of pages and the pages. Before a
-// change, the bitmap copies whichever of them a view can see.
+// change, the bitmap copies the list and the affected page if a view can see them.
 type bitmap struct {
 	size  uint64 // bytes
 	pages []page // nil while all bytes are zero
@@ -31,7 +31,7 @@ func (b *bitmap) page(number uint64) []byte {
 	return b.pages[number].bytes
 }
 
-// writablePage returns the page with the given number. The page is not shared with any view.
+// writablePage returns the page with the given number. It first allocates the page if necessary, or copies it if a view can see it.
 func (b *bitmap) writablePage(m *value.Memory, number uint64) []byte {
 	if b.pages == nil {
 		b.pages = make([]page, (b.size+pageSize-1)/pageSize)

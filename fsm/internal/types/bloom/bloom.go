@@ -1,15 +1,15 @@
 // Package bloom implements scalable Bloom filters: the BF commands of Redis 8.
 //
 // A filter is a list of layers. Each layer is a classic Bloom filter: a bitmap in which an item sets a few bits. New items go to
-// the last layer. When that is full, the filter gets a larger one with half the error rate, so the sum of the rates stays below the
-// rate that the client asked for. Sizes, hashes and formats match RedisBloom bit for bit, so a filter can move between the two
-// servers.
+// the last layer. When that is full, the filter gets another layer, by default twice as large, with half the error rate. So the sum
+// of the rates stays below the rate that the client asked for. Sizes, hashes and formats match RedisBloom bit for bit, so a filter can
+// move between the two servers.
 //
 // The package also serves as the example of a data type (package datatype):
 //
 //   - bloom.go declares the type and its commands.
-//   - filter.go, layer.go and bitmap.go are the value. They know nothing of keys and replies.
-//   - rdb.go, chunks.go and pieces.go are its formats.
+//   - filter.go, layer.go and bitmap.go implement the value. They know nothing of keys and replies.
+//   - rdb.go, chunks.go and pieces.go implement its formats.
 //   - cmd_*.go are the handlers, and errors.go has their errors.
 //   - testdata has the transcripts.
 package bloom

@@ -3,7 +3,7 @@ package bloom
 import "encoding/binary"
 
 // BF.SCANDUMP returns a filter as a header, and then its bitmaps in chunks. No chunk spans two bitmaps. An iterator is a position in the
-// concatenated bitmaps, counted from 1. Each chunk comes with the iterator of its end.
+// concatenated bitmaps, counted from 1. Each chunk comes with the iterator that points just past its end.
 const (
 	firstIterator = 1 // comes with the header
 	maxChunk      = 16 << 20
@@ -23,7 +23,7 @@ type layerHeader struct {
 	Power                  uint8
 }
 
-// header returns the whole filter except the contents of its bitmaps.
+// header encodes the whole filter except the contents of its bitmaps.
 func (f *filter) header() []byte {
 	// Append fails only for types without a fixed size.
 	b, _ := binary.Append(nil, binary.LittleEndian,
@@ -57,7 +57,7 @@ func parseHeader(b []byte) (f *filter, ok bool) {
 	return f, len(b) == 0 && f.valid() && sum(f.layers).items == head.Items
 }
 
-// seek returns the bitmap and the offset that an iterator points to, or nil.
+// seek returns the bitmap and the offset that an iterator points to. b is nil if the iterator is out of range.
 func (f *filter) seek(iterator int64) (b *bitmap, offset uint64) {
 	if iterator < firstIterator {
 		return nil, 0

@@ -34,7 +34,8 @@ func create(ctx *call.Context, f *filter) {
 	ctx.Out.Status("OK")
 }
 
-// spendLayers counts the work and the memory of new layers. That includes their pages, which later commands allocate.
+// spendLayers counts the work and the memory of new layers. That includes their pages, although a page is allocated only
+// when it is first written.
 func spendLayers(ctx *call.Context, layers []layer) {
 	ctx.Spend(call.WorkStore * int64(len(layers)))
 	ctx.SpendGrowth(0, int(sum(layers).bytes))
@@ -49,10 +50,10 @@ func maddCommand(ctx *call.Context) {
 }
 
 func insertCommand(ctx *call.Context) {
-	if in, problem := parseInsert(ctx); problem != "" {
+	if ins, problem := parseInsert(ctx); problem != "" {
 		ctx.Out.Error(problem)
 	} else {
-		in.run(ctx)
+		ins.run(ctx)
 	}
 }
 
@@ -64,17 +65,17 @@ type insertion struct {
 	single   bool // the reply is not an array
 }
 
-func (in insertion) run(ctx *call.Context) {
+func (ins insertion) run(ctx *call.Context) {
 	key := ctx.Args[1]
 	f, found, ok := datatype.Write[*filter](ctx, key)
 	switch {
 	case !ok:
 		return
-	case !found && in.noCreate:
+	case !found && ins.noCreate:
 		ctx.Out.Error(errNotFound)
 		return
 	case !found:
-		f, ok = newFilter(in.settings)
+		f, ok = newFilter(ins.settings)
 		if !ok {
 			ctx.Out.Error(errCreate)
 			return
@@ -82,30 +83,31 @@ func (in insertion) run(ctx *call.Context) {
 		spendLayers(ctx, f.layers)
 	}
 
-	// A command that is stopped must have no effect. So all layers that it may need are counted before the first item is added.
-	spendLookups(ctx, f.layers, in.items)
-	planned := f.plan(in.items)
-	spendLookups(ctx, planned, in.items)
+	// A command that is stopped for lack of work budget or memory must have no effect. So all layers that it may need are counted before
+	// the first item is added.
+	spendLookups(ctx, f.layers, ins.items)
+	planned := f.plan(ins.items)
+	spendLookups(ctx, planned, ins.items)
 	spendLayers(ctx, planned)
 
 	if !found {
 		datatype.Put(ctx, key, f)
 	}
 	var buf [32]outcome
-	outcomes := f.add(buf[:0], ctx.DB.Memory(), in.items, planned)
+	outcomes := f.add(buf[:0], ctx.DB.Memory(), ins.items, planned)
 	if slices.Contains(outcomes, added) {
 		ctx.Touched(key)
 	}
-	in.answer(ctx, outcomes)
+	ins.answer(ctx, outcomes)
 }
 
-func (in insertion) answer(ctx *call.Context, outcomes []outcome) {
-	if !in.single {
+func (ins insertion) answer(ctx *call.Context, outcomes []outcome) {
+	if !ins.single {
 		ctx.Out.Array(len(outcomes))
 	}
 	for _, o := range outcomes {
 		switch {
-		case o == full && !ctx.State.Foreign: // Redis replicates the command in spite of this error, which must not stop a migration
+		case o == full && !ctx.State.Foreign: // Redis replicates the command despite this error, so a migration must not fail on it
 			ctx.Out.Error(errFull)
 		case o == tooLarge:
 			ctx.Out.Error(errTooLarge)

@@ -63,7 +63,7 @@ func loadHeader(ctx *call.Context, header []byte) {
 	}
 }
 
-// loadChunk writes a chunk that ends at an iterator.
+// loadChunk writes a chunk into the filter. end is the iterator that points just past the chunk.
 func loadChunk(ctx *call.Context, f *filter, end int64, chunk []byte) {
 	if end < max(firstIterator, int64(len(chunk))) {
 		ctx.Out.Error(errBadChunk)

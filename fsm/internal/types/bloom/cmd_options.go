@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// Redis reads the options of these commands loosely, and replicates them as they were written. So they are read in the same way
-// here: otherwise a migration or a replica would get a different filter.
+// Redis parses the options of BF.RESERVE and BF.INSERT loosely, and replicates them as they were written. So this file parses them in the
+// same way: otherwise a migration or a replica would get a different filter.
 
 const (
 	maxCapacity  = 1 << 30
@@ -58,7 +58,7 @@ func (s *settings) setExpansion(arg []byte) (problem string) {
 	return ""
 }
 
-// parseReserve reads the arguments of BF.RESERVE. An option counts at any position, and other words are ignored.
+// parseReserve reads the arguments of BF.RESERVE. An option is recognized at any position, and other words are ignored.
 func parseReserve(ctx *call.Context) (s settings, problem string) {
 	s = defaultSettings()
 	args := ctx.Args
@@ -89,37 +89,37 @@ func parseReserve(ctx *call.Context) (s settings, problem string) {
 }
 
 // parseInsert reads the arguments of BF.INSERT. An option is recognized by its first letters.
-func parseInsert(ctx *call.Context) (in insertion, problem string) {
-	in.settings = defaultSettings()
+func parseInsert(ctx *call.Context) (ins insertion, problem string) {
+	ins.settings = defaultSettings()
 	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
 		var set func([]byte) string
 		switch word := args[0]; {
 		case hasLetter(word, 0, 'i') && len(args) > 1: // ITEMS
-			in.items = args[1:]
-			return in, ""
+			ins.items = args[1:]
+			return ins, ""
 		case hasLetter(word, 0, 'i'): // ITEMS without items, which ends in the arity error below
 		case hasLetter(word, 0, 'n') && hasLetter(word, 2, 'c'): // NOCREATE
-			in.noCreate = true
+			ins.noCreate = true
 		case hasLetter(word, 0, 'n'): // NONSCALING
-			in.nonScaling = true
+			ins.nonScaling = true
 		case hasLetter(word, 0, 'c'): // CAPACITY
-			set, problem = in.setCapacity, errInsertCapacity
+			set, problem = ins.setCapacity, errInsertCapacity
 		case hasLetter(word, 0, 'e') && hasLetter(word, 1, 'r'): // ERROR
-			set, problem = in.setErrorRate, errInsertRate
+			set, problem = ins.setErrorRate, errInsertRate
 		case hasLetter(word, 0, 'e'): // EXPANSION
-			set, problem = in.setExpansion, errInsertExpansion
+			set, problem = ins.setExpansion, errInsertExpansion
 		default:
-			return in, errInsertOption
+			return ins, errInsertOption
 		}
 		if set != nil && len(args) > 1 {
 			args = args[1:]
 			ctx.Spend(int64(len(args[0]) / call.DigitsPerUnit))
 			if set(args[0]) != "" {
-				return in, problem
+				return ins, problem
 			}
 		}
 	}
-	return in, call.ErrArity(ctx.Name())
+	return ins, call.ErrArity(ctx.Name())
 }
 
 // hasLetter reports whether a word has the given letter at a position, in upper or lower case.

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 )
 
-// spendLookups counts the work of hashing items, and of visiting all their bits in layers.
+// spendLookups counts the work of hashing items, and of visiting all their bits in each of the given layers.
 func spendLookups(ctx *call.Context, layers []layer, items [][]byte) {
 	const workBit, hashedPerUnit = 2, call.BytesPerUnit / 2
 	workPerItem := workBit * sum(layers).hashes

@@ -1,6 +1,6 @@
 package bloom
 
-// The errors for clients. Some have no code, as in Redis.
+// The errors for clients. As in Redis, some do not begin with an error code such as ERR.
 const (
 	errNotFound = "ERR not found"
 	errExists   = "ERR item exists"

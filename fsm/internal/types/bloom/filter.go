@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The limits of a filter. Commands can reach only maxBytes, because an error rate becomes 0 after it has been halved 1075 times. The
-// other limits protect against forged values.
+// The limits of a filter. Ordinary commands can reach only maxBytes: each layer halves the error rate, which becomes 0 after at most 1075
+// halvings, so layers and hashes stay below their limits. The other limits protect against forged values.
 const (
 	maxBytes  = 8 << 30
 	maxLayers = 1100
@@ -52,7 +52,7 @@ func newFilter(s settings) (f *filter, ok bool) {
 	if s.nonScaling || s.expansion == 0 {
 		f.options |= nonScaling
 	} else {
-		s.errorRate /= 2 // the other half is for all later layers
+		s.errorRate /= 2 // the rates of all later layers add up to less than the other half
 	}
 	first, ok := newLayer(uint64(s.capacity), s.errorRate, f.options)
 	f.layers = []layer{first}
@@ -96,7 +96,7 @@ func (f *filter) hash(item []byte) hash {
 
 // has reports whether an item may have been added.
 func (f *filter) has(h hash) bool {
-	for i := len(f.layers) - 1; i >= 0; i-- { // the later layers have most items
+	for i := len(f.layers) - 1; i >= 0; i-- { // search backwards, because the later layers hold most of the items
 		if f.layers[i].has(h) {
 			return true
 		}
@@ -104,8 +104,8 @@ func (f *filter) has(h hash) bool {
 	return false
 }
 
-// plan returns the empty layers that the filter needs for items, as far as the limits allow. It does not change the filter. The plan
-// has too many layers if new items are equal to each other, or collide.
+// plan returns the empty layers that the filter needs in order to hold items, as far as the limits allow. It does not change the filter. It
+// may return more layers than add will use, because the new items may be duplicates of each other, or collide.
 func (f *filter) plan(items [][]byte) (planned []layer) {
 	room := f.last().room()
 	if !f.scales() || uint64(len(items)) <= room {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// RedisBloom calculates with these 15 digits. With more digits, some layers would get a different size.
+// RedisBloom uses these constants with exactly these 15 digits. With more digits, some layers would get a different size.
 const (
 	ln2        = 0.693147180559945
 	ln2Squared = 0.480453013918201
@@ -27,7 +27,7 @@ type layer struct {
 // newLayer returns an empty layer, which takes no memory yet. ok is false if it would exceed a limit.
 func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) {
 	l = layer{capacity: capacity, errorRate: errorRate, bitsPerItem: -elementary.Log(errorRate) / ln2Squared}
-	needed := float64(float64(capacity) * l.bitsPerItem) // the conversion prevents fusing with the subtraction below
+	needed := float64(float64(capacity) * l.bitsPerItem) // the outer conversion prevents a fused multiply-subtract below
 	if capacity == 0 || needed > 8*maxBytes {
 		return layer{}, false
 	}
@@ -44,7 +44,7 @@ func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) 
 	return l, l.valid()
 }
 
-// valid reports whether the fields agree, and are within the limits. Then every position is inside the bitmap.
+// valid reports whether the fields are consistent and within the limits. If so, position always returns a bit inside the bitmap.
 func (l *layer) valid() bool {
 	return 0 < l.capacity && l.capacity <= maxItems && l.items <= maxItems &&
 		0 < l.errorRate && l.errorRate < 1 &&
@@ -56,10 +56,10 @@ func (l *layer) valid() bool {
 // room returns how many more items the layer can hold.
 func (l *layer) room() uint64 { return l.capacity - min(l.items, l.capacity) }
 
-// A hash stands for an item. Its bits are at first, first+step, first+2*step and so on.
+// A hash determines the bits that an item sets. They are at h.first, h.first+h.step, h.first+2*h.step and so on, modulo the layer's size.
 type hash struct{ first, step uint64 }
 
-// position returns bit i of an item.
+// position returns the position in the bitmap of an item's i-th bit.
 func (l *layer) position(h hash, i uint64) uint64 {
 	n := h.first + i*h.step
 	if l.power > 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A cutter makes the pieces of a filter. The first is the header of BF.SCANDUMP. The others contain chunks, each preceded by the
-// iterator of its start. Pages that were never written are left out.
+// A cutter divides a filter into pieces for a slot move. The first piece is the header that BF.SCANDUMP returns. The other pieces contain
+// chunks, each preceded by the iterator of its start. Pages that were never written are left out.
 type cutter struct {
 	filter   *filter
 	iterator int64 // of the next chunk; 0 before the header

@@ -77,7 +77,7 @@ func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 	l.bitmap.size = uint64(len(data))
 	l.bitmap.write(m, 0, data)
 	l.items = r.Unsigned()
-	if l.bits == 0 && l.power > 0 { // early versions stored only one of the two
+	if l.bits == 0 && l.power > 0 { // early versions of RedisBloom stored either bits or power, but not both
 		l.bits = 8 * l.bitmap.size
 	}
 	return l

@@ -126,7 +126,7 @@ func hsetnxCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// setField sets one field of the hash h, which lookupHash returned with ref, and publishes an event.
+// setField sets one field of h, stores the hash and publishes an event. h and ref must come from lookupHash.
 func setField(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, field, v []byte, event string) {
 	h.Update(field, v, ctx.Parameters.Limits.Hash)
 	ctx.DB.PutHash(key, h, ref.Deadline())

@@ -62,8 +62,8 @@ const (
 	fieldDeleted = 2 // the time has passed
 )
 
-// fieldsOf parses the arguments of a command on a hash and named fields of it, and begins a reply with one element per
-// field. If the arguments are invalid, it replies with an error.
+// fieldsOf looks up the hash at key, parses the FIELDS clause that follows the key, and begins a reply with one element per field. If ok is
+// false, it has replied with an error instead.
 func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, list [][]byte, ok bool) {
 	h, ref, ok = lookupHash(ctx, key)
 	if !ok {
@@ -82,7 +82,8 @@ func hpexpireCommand(ctx *call.Context)   { expireFields(ctx, 1, ctx.Now) }
 func hexpireatCommand(ctx *call.Context)  { expireFields(ctx, 1000, 0) }
 func hpexpireatCommand(ctx *call.Context) { expireFields(ctx, 1, 0) }
 
-// expireFields executes the commands of the HEXPIRE family. The deadline is base + time*unitMS, in ms since the epoch.
+// expireFields executes the commands of the HEXPIRE family. The deadline, in ms since the epoch, is base plus the command's
+// time argument multiplied by unitMS.
 func expireFields(ctx *call.Context, unitMS, base int64) {
 	key := ctx.Args[1]
 	h, ref, ok := lookupHash(ctx, key)
@@ -139,7 +140,7 @@ func expireEvent(ctx *call.Context, at int64) string {
 	return "hexpire"
 }
 
-// changedFields stores the hash h, which lookupHash returned with ref, after n changes, and publishes events.
+// changedFields stores h, counts n changes, and publishes the events. h and ref must come from lookupHash.
 func changedFields(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, n int, events ...string) {
 	ctx.DB.PutHash(key, h, ref.Deadline())
 	ctx.TouchedN(key, n)

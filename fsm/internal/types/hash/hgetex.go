@@ -60,8 +60,8 @@ func hgetdelCommand(ctx *call.Context) {
 	}
 }
 
-// checkReplySize stops a command whose reply would exceed the work that the command may do. valueOrNull counts the same bytes,
-// but only after the reply has begun. A single field needs no check, because its value is read anyway.
+// checkReplySize stops a command if writing its reply would exceed its work limit. valueOrNull counts the same bytes, but only after the
+// reply has begun, when it is too late to stop. A single field needs no check, because its value is read anyway.
 func checkReplySize(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][]byte) {
 	if len(fields) == 1 || !ref.Found() || !ctx.CountsAllWork() {
 		return

@@ -26,8 +26,8 @@ func hrandfieldCommand(ctx *call.Context) {
 	}
 }
 
-// liveFields are the fields of a hash that have not expired, with their values. It is nil if no field has expired, which is
-// the case unless fields expire faster than log entries can delete them.
+// liveFields lists the fields of a hash that have not expired, with their values. A nil list means that no field has expired, so nth can
+// use the hash itself. That is the usual case, unless active expiry is off, or fields expire faster than log entries can delete them.
 type liveFields [][2]value.Value
 
 func listLive(ctx *call.Context, h *value.Hash) liveFields {

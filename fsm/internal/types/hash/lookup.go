@@ -21,7 +21,7 @@ func lookupHash(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, 
 	return h, ref, ok
 }
 
-// openHash makes h the hash at ref, as lookupHash returns it.
+// openHash sets *h to the hash at ref, with its expired fields hidden. If the key was not found, a write command gets a new hash.
 func openHash(ctx *call.Context, h *value.Hash, ref keyspace.Ref, found bool) {
 	switch {
 	case found:
@@ -72,8 +72,9 @@ func expiresLazily(ctx *call.Context, h *value.Hash, ref keyspace.Ref) bool {
 	return call.MayChange(ctx.Spec) || !ctx.Parameters.ActiveExpire && !kept
 }
 
-// expireNamed deletes the given fields that have expired, if expiresLazily says so. Outside an entry it requests an entry
-// instead. It must be called before the command changes or replies with anything. It updates h, and returns the new reference.
+// expireNamed deletes those of the given fields that have expired, if expiresLazily says so. A read outside a log entry cannot delete
+// anything, so it asks to be run again in an entry instead. expireNamed must be called before the command changes anything or begins its
+// reply. It updates h, and returns the new reference to the key.
 func expireNamed(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][]byte) keyspace.Ref {
 	if !expiresLazily(ctx, h, ref) || !slices.ContainsFunc(fields, h.Hidden) {
 		return ref
@@ -103,7 +104,8 @@ func storeExpired(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][
 	return ref
 }
 
-// prepareForFields converts a hash in which n fields are about to be set, if the dialect converts in advance.
+// prepareForFields is called before n fields are set. If a listpack cannot hold that many, and the dialect converts in advance, it converts
+// the hash to a hash table.
 func prepareForFields(ctx *call.Context, h *value.Hash, n int) {
 	if n > ctx.Parameters.Limits.Hash.Entries && ctx.Dialect().Hashes.ConvertsAhead {
 		h.MakeLarge()

@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// asField sends the field that the command names after its key.
+// asField replicates the field that the command names after its key, by sending the field's value and deadline.
 func asField(ctx *call.Context) {
 	h := storedHash(ctx)
 	sendFieldValues(ctx, &h, ctx.Args[2:3])
 	sendFieldDeadlines(ctx, &h, ctx.Args[2:3], false)
 }
 
-// asDeletedFields sends HDEL.
+// asDeletedFields replicates HDEL. It sends only those of the named fields that are absent from the hash after the command.
 func asDeletedFields(ctx *call.Context) {
 	h := storedHash(ctx)
 	sendMissingFields(ctx, &h, ctx.Args[2:])
@@ -47,18 +47,18 @@ func storedHash(ctx *call.Context) value.Hash {
 	return value.NewHash(ctx.DB.Memory())
 }
 
-// afterFieldCount returns the fields that follow FIELDS and its count, each of which has the given number of words. The handler
-// has checked them.
-func afterFieldCount(ctx *call.Context, words int64) [][]byte {
+// afterFieldCount returns the arguments that follow FIELDS and its count. Each field takes argsPerField arguments. The handler has already
+// validated them.
+func afterFieldCount(ctx *call.Context, argsPerField int64) [][]byte {
 	at := 2
 	for !command.IsWord(ctx.Args[at], "FIELDS") {
 		at++
 	}
 	n, _ := number.ParseInt(ctx.Args[at+1])
-	return ctx.Args[at+2:][:n*words]
+	return ctx.Args[at+2:][:n*argsPerField]
 }
 
-// sendFieldValues sends HSET for the given fields that exist. That removes their deadlines.
+// sendFieldValues sends HSET for those of the given fields that exist. HSET removes their deadlines on the replica.
 func sendFieldValues(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	args := [][]byte{ctx.Args[1]}
 	for _, field := range fields {
@@ -87,8 +87,8 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 // sendFieldDeadlines sends the deadlines of the given fields that exist. With persist, it also removes the deadline from the replica's
 // copy of a field that has no deadline here.
 //
-// Below Redis 7.4 the stream has no field deadlines, only HDEL when a field has expired. But a replica of a newer version may
-// have received a deadline with its full sync. With persist, HSET is sent to remove that deadline.
+// For versions below Redis 7.4, the replication stream has no field deadlines, only HDEL when a field has expired. But a replica of a
+// newer version may have received a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
 	for version := range ctx.Receivers() {
 		sendFieldDeadlinesTo(ctx, version, h, fields, persist)
@@ -114,12 +114,13 @@ func sendFieldDeadlinesTo(ctx *call.Context, version int, h *value.Hash, fields 
 		at, found := h.Deadline(field)
 		switch {
 		case at != 0:
-			if persist && version == call.ChangeFeed { // a Redis that receives the change late has already deleted the field at its old deadline
+			// Send the value again, because a Redis server that receives the change late has deleted the field at its old deadline.
+			if persist && version == call.ChangeFeed {
 				sendFieldValues(ctx, h, [][]byte{field})
 			}
 			ctx.Send("HPEXPIREAT", key, call.Decimal(at), []byte("FIELDS"), []byte("1"), field)
 		case found && persist:
-			sendFieldValues(ctx, h, [][]byte{field}) // a replica ignores HPERSIST if the old deadline has passed by its clock
+			sendFieldValues(ctx, h, [][]byte{field}) // not HPERSIST, which a replica ignores if the old deadline has passed by its clock
 		}
 	}
 }

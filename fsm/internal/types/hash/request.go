@@ -19,7 +19,7 @@ type request struct {
 	fields [][]byte           // for HSETEX, each is followed by its value
 }
 
-// An option is a set of the words that a request may have.
+// An option is one of the keywords that a request may have, as a bit, or a set of such keywords.
 type option uint16
 
 const (
@@ -60,9 +60,9 @@ const (
 	hsetexSyntax
 )
 
-// parseRequest parses options and fields, or replies with an error. Starting with call.LevelRedis8, options may follow the fields.
-// If that parse fails, the dialect decides which parser's error is reported. The exception is HSETEX with NX or XX, which the
-// fixed-order parser does not know.
+// parseRequest parses options and fields, or replies with an error. Starting with call.LevelRedis8, options may follow the fields, so it
+// tries parseAnyOrder first. If that fails, the dialect decides whether to report its error, or to fall back to parseFixedOrder. HSETEX
+// with NX or XX never falls back, because parseFixedOrder does not know these options.
 func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok bool) {
 	if ctx.HasRedis8() {
 		problem := r.parseAnyOrder(ctx, s, args)
@@ -76,7 +76,7 @@ func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok boo
 	return r, accepted(ctx, problem)
 }
 
-// accepted reports whether problem is empty. If it is not, accepted replies with it.
+// accepted reports whether problem is empty. Otherwise it replies with problem as an error.
 func accepted(ctx *call.Context, problem string) bool {
 	if problem != "" {
 		ctx.Out.Error(problem)
@@ -84,8 +84,8 @@ func accepted(ctx *call.Context, problem string) bool {
 	return problem == ""
 }
 
-// lenient reports whether the command may be one that Valkey has accepted but Redis would reject. Valkey accepts an option twice,
-// XX together with GT or LT, and deadlines after value.MaxDeadline.
+// lenient reports whether to accept arguments that Redis would reject, because the command is replicated from another server, which may be
+// Valkey. Valkey accepts an option twice, XX together with GT or LT, and deadlines after value.MaxDeadline.
 func lenient(ctx *call.Context) bool { return ctx.State.Foreign && ctx.HasRedis8() }
 
 // parseAnyOrder parses the arguments as Redis 8.6 does.
@@ -114,7 +114,8 @@ func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (pro
 	return ""
 }
 
-// known returns the options that parseAnyOrder reads. HGETEX and HSETEX reject each other's options only after all other errors.
+// known returns the options that parseAnyOrder recognizes for a syntax. HGETEX and HSETEX recognize most of each other's options, because
+// they reject them only after checking for all other errors.
 func (s syntax) known() option {
 	const shared = optTime | optKeepTTL | optPersist | optFNX | optFXX
 	bySyntax := [...]option{
@@ -230,7 +231,8 @@ func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem str
 	return problem
 }
 
-// fieldList parses FIELDS, a count, and that many fields, which must end args. badCount is the error for a number that is not positive.
+// fieldList parses FIELDS, a count, and that many fields, which must be the last of args. badCount is the error for a count that is not
+// a positive integer.
 func fieldList(ctx *call.Context, args [][]byte, badCount string) (list [][]byte, problem string) {
 	switch {
 	case !command.IsWord(args[0], "FIELDS"):
@@ -249,7 +251,7 @@ func fieldList(ctx *call.Context, args [][]byte, badCount string) (list [][]byte
 }
 
 // optionDeadline parses the time of EX, PX, EXAT or PXAT.
-func optionDeadline(ctx *call.Context, unit string, text []byte) (at int64, problem string) {
+func optionDeadline(ctx *call.Context, unit string, arg []byte) (at int64, problem string) {
 	ms, base := int64(1), int64(0)
 	if unit == "EX" || unit == "EXAT" {
 		ms = 1000
@@ -257,12 +259,12 @@ func optionDeadline(ctx *call.Context, unit string, text []byte) (at int64, prob
 	if unit == "EX" || unit == "PX" {
 		base = ctx.Now
 	}
-	return fieldDeadline(ctx, text, ms, base)
+	return fieldDeadline(ctx, arg, ms, base)
 }
 
-// fieldDeadline parses a time, and returns base + time*unit. The result and unit are in ms.
-func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, problem string) {
-	n, ok := number.ParseInt(text)
+// fieldDeadline parses arg as a number n, and returns base + n*unit. base, unit and the result are in ms.
+func fieldDeadline(ctx *call.Context, arg []byte, unit, base int64) (at int64, problem string) {
+	n, ok := number.ParseInt(arg)
 	switch {
 	case !ok:
 		return 0, call.ErrNotInteger

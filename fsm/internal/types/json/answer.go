@@ -10,13 +10,14 @@ import (
 
 // This file contains the ways to write a value as a reply. None of them counts work, because a reply that has begun cannot be stopped.
 
-// workOfReply returns the work of writing a value in any of these ways. Computing that is work too, which it spends at once.
+// workOfReply returns the work of writing a value in any of these ways. The caller must spend that work. Computing it takes work
+// too, which workOfReply spends itself.
 func workOfReply(ctx *call.Context, n document.Node) int64 {
 	ctx.Spend(n.Work())
 	return n.WorkDecoding()
 }
 
-// answerText writes the text of a value.
+// answerText writes a value as JSON text.
 func answerText(ctx *call.Context, n document.Node) {
 	ctx.Scratch = n.AppendJSON(ctx.Scratch[:0])
 	ctx.Out.Bulk(ctx.Scratch)
@@ -44,7 +45,7 @@ func answerExpanded(ctx *call.Context, n document.Node) {
 	}
 }
 
-// answerShallow is like answerExpanded, but writes strings and containers as text.
+// answerShallow is like answerExpanded, but writes strings and containers as JSON text.
 func answerShallow(ctx *call.Context, n document.Node) {
 	if isShallowText(n) {
 		answerText(ctx, n)

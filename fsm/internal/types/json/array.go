@@ -65,7 +65,7 @@ func arrinsertCommand(ctx *call.Context) error {
 	return insert(ctx, ctx.Args[4:], func(length int) int { return absolute(index, length) }, answerLengths)
 }
 
-// insert adds values to each array, at the index that place returns.
+// insert parses texts as JSON values, and inserts them into each array that the path matches, at the index that place returns.
 func insert(ctx *call.Context, texts [][]byte, place func(length int) int, answer func(*call.Context, outcome) error) (err error) {
 	values := make([]document.Node, len(texts))
 	deepest := 0
@@ -94,7 +94,7 @@ func insert(ctx *call.Context, texts [][]byte, place func(length int) int, answe
 	return u.run(ctx, ctx.Args[2])
 }
 
-// popArguments splits what follows the key of JSON.ARRPOP.
+// popArguments splits the arguments after the key of JSON.ARRPOP into the value of FORMAT, which defaults to STRINGS, and the rest.
 func popArguments(ctx *call.Context) (format []byte, rest [][]byte) {
 	if len(ctx.Args) >= 4 && command.IsWord(ctx.Args[2], "FORMAT") {
 		return ctx.Args[3], ctx.Args[4:]
@@ -102,11 +102,11 @@ func popArguments(ctx *call.Context) (format []byte, rest [][]byte) {
 	return []byte("STRINGS"), ctx.Args[2:]
 }
 
-// asPlainPop omits FORMAT, which Redis rejects with RESP2.
+// asPlainPop replicates JSON.ARRPOP without FORMAT, which Redis rejects with RESP2.
 func asPlainPop(ctx *call.Context) {
 	_, rest := popArguments(ctx)
 	args := slices.Concat(ctx.Args[1:2], rest)
-	if path := pathIn(rest); command.IsWord(path, "FORMAT") { // the name of a member, which would be mistaken for the option
+	if path := pathIn(rest); command.IsWord(path, "FORMAT") { // a member named FORMAT would be mistaken for the option
 		args[1] = append([]byte("."), path...)
 	}
 	ctx.Send("JSON.ARRPOP", args...)

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// A draft is what a command is about to store in a key. Only overwrite and store change the key.
+// A draft is what a command is about to store in a key. Only the methods overwrite and store change the key itself.
 type draft struct {
 	ctx     *call.Context
 	key     []byte
@@ -15,7 +15,7 @@ type draft struct {
 	stored  *document.Document // nil if the key does not exist
 	root    document.Node
 	changes int
-	made    int64 // bytes by which the changes after the first have grown the draft
+	made    int64 // bytes that the draft has grown by, not counting its first change
 }
 
 // open looks up a key for writing.
@@ -44,7 +44,7 @@ func openMatches(ctx *call.Context, path []byte) (d draft, matches []match, err 
 
 func editor(ctx *call.Context) document.Editor { return document.Editor{Meter: ctx} }
 
-// current returns the value that a match has in the draft. An earlier change may have removed it.
+// current returns the value that a match has in the draft. found is false if an earlier change has removed the value.
 func (d *draft) current(m match) (_ document.Node, found bool) {
 	if d.changes == 0 {
 		return m.value, true
@@ -88,8 +88,8 @@ func (d *draft) overwrite(at document.Location, v document.Node, event string) b
 	return true
 }
 
-// reserve stops the command if there is no room for the draft. Like SET, a single change is not checked if it takes about as much
-// memory as its arguments. Large values within many levels take far more.
+// reserve stops the command if there is not enough memory for the draft. As with SET, it skips the check for a single change that takes
+// about as much memory as its arguments. A large value that is deeply nested takes far more, so it is checked.
 func (d *draft) reserve() {
 	const slack = 4 << 10 // for containers that become trees
 	var old document.Node
@@ -101,7 +101,7 @@ func (d *draft) reserve() {
 	}
 }
 
-// store makes the draft the value of the key, if it has changes. Nodes of the old value are not valid afterwards.
+// store makes the draft the value of the key, if it has changes. Afterwards, any document.Node of the old value is invalid.
 func (d *draft) store(event string) {
 	if d.changes == 0 {
 		return

@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// Redis' errors, with its spelling. Some have no code.
+// Redis' errors, spelled exactly as in Redis. Some do not begin with an error code such as ERR.
 const (
 	errSyntax     document.Error = call.ErrSyntax
 	errWrongType  document.Error = "Existing key has wrong Redis type"

@@ -49,7 +49,7 @@ type getOptions struct {
 	hasFormat bool
 }
 
-// parse appends the arguments that are not options to paths.
+// parse stores the options of JSON.GET in o, and appends the other arguments to paths. If there are none, it appends the root path.
 func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err error) {
 	var format []byte
 	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
@@ -85,7 +85,8 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 	return paths, err
 }
 
-// refusal returns the error for a reply that is ready, but cannot be sent. Work must not depend on the protocol, so this check comes last.
+// refusal returns the error for a reply that is ready but cannot be sent, or nil. It is called last, so that the work that the command
+// counts does not depend on the client's protocol.
 func (o *getOptions) refusal(ctx *call.Context, p *document.Printer) error {
 	switch {
 	case o.hasFormat && !ctx.Out.RESP3():
@@ -124,7 +125,7 @@ func getCommand(ctx *call.Context) error {
 	return err
 }
 
-// printPath prints nothing if it returns an error.
+// printPath prints the values that a path selects. If it returns an error, it has printed nothing.
 func printPath(ctx *call.Context, p *document.Printer, root document.Node, path []byte) error {
 	legacy := jsonpath.IsLegacy(path)
 	values, err := selectValues(ctx, new([1]document.Node), root, path, legacy)
@@ -196,8 +197,8 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 	return nil
 }
 
-// selectTyped returns the values for answerTyped, and counts the work of writing them. They are incomplete if p.Measuring is true afterwards.
-// It also returns the size in bytes of the values that it has not printed to p.
+// selectTyped returns the values for answerTyped, and counts the work of writing them. The values are incomplete if p.Measuring is true
+// afterwards. It also returns the size in bytes of the values that it has not printed to p.
 func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) ([][]document.Node, int64) {
 	var unprinted int64
 	selected := make([][]document.Node, len(paths))
@@ -234,7 +235,7 @@ func mgetCommand(ctx *call.Context) error {
 	offsets := make([]int, len(keys)+1)
 	err := printReply(ctx, &p, func() error {
 		for i, key := range keys {
-			if i == len(docs) { // a lookup has effects, so it is not repeated
+			if i == len(docs) { // a lookup has side effects, so do not repeat it when printReply runs this function again
 				doc, _ := read(ctx, key)
 				docs = append(docs, doc)
 			}

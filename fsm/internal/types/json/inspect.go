@@ -34,7 +34,7 @@ func inspectCommands() []*command.Spec {
 
 func names(ctx *call.Context, object document.Node) document.Node { return editor(ctx).Names(object) }
 
-// typeCommand is not a query, because in RESP3 it puts every reply but an error into an array.
+// typeCommand implements JSON.TYPE. It cannot use the type query, because in RESP3 it wraps every reply except an error in an array.
 func typeCommand(ctx *call.Context) error {
 	doc, err := read(ctx, ctx.Args[1])
 	if err != nil {

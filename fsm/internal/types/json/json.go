@@ -1,8 +1,8 @@
 // Package json implements the JSON commands of Redis 8.6. Package document stores the values, and package jsonpath selects them.
 //
-// Most commands take a path, and have two forms of reply. For a JSONPath they reply with an array that has an element for each
-// match, and a null where the match has the wrong kind. For a legacy path they reply for one match, or with an error. A query
-// (query.go) declares such a command if it reads, and an update (update.go) if it writes.
+// Most commands take a path, and have two forms of reply. For a JSONPath, which begins with $, they reply with an array that has an element
+// for each match, and a null where the match has the wrong kind. For a legacy path (jsonpath.IsLegacy) they reply with the result for a
+// single match, or with an error. Such a command is declared as a query (query.go) if it reads, and as an update (update.go) if it writes.
 //
 // A write computes a new root in a draft, and stores it once nothing can fail. So a command that fails changes nothing.
 package json
@@ -73,7 +73,8 @@ func pathIn(args [][]byte) []byte {
 	return args[0]
 }
 
-// parseOperand reads a value that is not stored as it is. For such values, Redis prefixes a parse error with an error code.
+// parseOperand parses a JSON argument that the command computes or compares with, instead of storing it. For such arguments, Redis prefixes
+// a parse error with ERR.
 func parseOperand(ctx *call.Context, text []byte) (document.Node, error) {
 	n, err := document.Parse(text, ctx)
 	if err != nil && !errors.Is(err, document.ErrNotUTF8) {

@@ -10,18 +10,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// simpleSteps is the number of steps that a simple path can have without allocating.
+// simpleSteps is the maximum number of steps in a simple path: one that jsonpath.Simple can parse, which avoids allocation.
 const simpleSteps = 8
 
 // The bytes that a command keeps for each match and its result, and for each step of a location.
 const matchBytes, stepBytes = 72, 32
 
-// A footprint is the memory that a command keeps for matches and results, in bytes. The document does not bound it: $[0,0][0,0] selects one
-// value four times. The work limit does not bound it either, because the budget of a long read is renewed.
+// A footprint is the memory that a command keeps for matches and results, in bytes. The size of the document does not bound it, because a
+// path can select a value many times: $[0,0][0,0] selects one value four times. The work limit does not bound it either, because the budget
+// of a long read is renewed.
 type footprint int64
 
-// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB. In a
-// log entry, the cluster's nodes must also have room for them.
+// grow adds bytes to the footprint. It stops the command unless the work budget has two units left for each byte of the footprint, which by
+// default allows 250 MB. In a log entry, the cluster's nodes must also have room for those bytes.
 func (f *footprint) grow(ctx *call.Context, bytes int) {
 	*f += footprint(bytes)
 	ctx.Afford(2 * int64(*f))
@@ -59,14 +60,15 @@ type match struct {
 	number int           // position of the match in the order of the path
 }
 
-// locate returns the matches of a path. If the path can have at most one match, named is where that match is or would be.
-func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, named document.Location, err error) {
+// locate returns the matches of a path. If the path names a single location, target is that location, even if no value is there. Otherwise
+// target is nil.
+func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, target document.Location, err error) {
 	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
-		named = append(make(document.Location, 0, len(at)), at...)
+		target = append(make(document.Location, 0, len(at)), at...)
 		if n, found := root.At(at, ctx); found {
-			return []match{{at: named, value: n}}, named, nil
+			return []match{{at: target, value: n}}, target, nil
 		}
-		return nil, named, nil
+		return nil, target, nil
 	}
 	compiled, err := jsonpath.Parse(path, ctx)
 	if err != nil {
@@ -80,8 +82,8 @@ func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, name
 		matches = append(matches, match{slices.Clone(at), n, len(matches)})
 		return true
 	})
-	named, _ = compiled.Location()
-	return matches, named, nil
+	target, _ = compiled.Location()
+	return matches, target, nil
 }
 
 // sortForChange orders matches so that changing or removing one does not move those that follow: a value comes before its container, and
@@ -99,7 +101,8 @@ func sortForChange(ctx *call.Context, matches []match) {
 	})
 }
 
-// compareShared compares as many steps as both locations have. The result is 0 if one location contains the other.
+// compareShared compares the leading steps of two locations, up to the length of the shorter one. Names sort in ascending order, and
+// indexes in descending order. The result is 0 if one location is a prefix of the other.
 func compareShared(a, b document.Location) int {
 	n := min(len(a), len(b))
 	return slices.CompareFunc(a[:n], b[:n], func(x, y document.Step) int {

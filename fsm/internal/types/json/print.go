@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// The lengths of the text in a reply, in bytes.
+// Limits on the length of the text in a reply, in bytes.
 const (
 	maxReply  = 512 << 20
 	longReply = 1 << 20 // a longer text is measured before it is printed
@@ -16,9 +16,9 @@ func newPrinter(ctx *call.Context, style document.Style) document.Printer {
 	return document.Printer{Text: ctx.Scratch[:0], Style: style, Meter: ctx, Limit: maxReply, Keep: longReply}
 }
 
-// printReply calls fill, which prints a reply to p. A short path can select a document's values many times, so a long text is only measured
-// at first. If it is within the limits and somebody receives it, fill runs again with a buffer of the right size. Otherwise p.Measuring stays
-// true. The work counts once, so it is the same on all nodes.
+// printReply calls fill, which prints a reply to p. A short path can select a document's values many times, so the first call only measures
+// a text that is longer than longReply. If such a text is within the limits and the reply is not discarded, fill runs again with a buffer
+// of the right size. Otherwise p.Measuring stays true. Only the work of the first call is counted, so the work is the same on all nodes.
 func printReply(ctx *call.Context, p *document.Printer, fill func() error) error {
 	before := ctx.Meter
 	err := fill()

@@ -6,13 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// A query is a command that reads the matches of a path. For a legacy path it replies for the first match.
+// A query is a command that reads the matches of a path. For a legacy path it replies with the result for the first match.
 type query struct {
 	accepts func(document.Node) bool                         // nil accepts all kinds
-	compute func(*call.Context, document.Node) document.Node // turns a match into its result, and counts the work; nil keeps it
+	compute func(*call.Context, document.Node) document.Node // turns a match into its result, and counts the work; may be nil
 	answer  func(*call.Context, document.Node)               // writes a result, and counts no work
 
-	// The replies when something is missing. Nil stands for a null reply.
+	// The errors for a missing key, a path without a match, and a match of the wrong kind. A nil error stands for a null reply, except in
+	// legacyWrongKind, which must be set whenever accepts is set.
 	noKey, legacyNoKey, legacyNoMatch, legacyWrongKind error
 }
 

@@ -5,8 +5,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// A filter compares values, so whether it matches reveals them. A command that otherwise needs no read access must declare where
-// its path is.
+// A JSONPath filter compares stored values, so a client can learn them from whether the filter matches. A command that otherwise needs no
+// read permission must therefore declare where its path is, so that the ACL check can require that permission if the path has a filter.
 
 // withPath declares that a path may follow each key.
 func withPath(keys []command.KeySpec) []command.KeySpec { return withPathBefore(0, keys) }

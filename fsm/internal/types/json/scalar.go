@@ -47,7 +47,7 @@ func addInts(a, b int64) (int64, bool) {
 func multiplyInts(a, b int64) (int64, bool) {
 	product := a * b
 	overflows := b != 0 && product/b != a
-	negatesMin := a == math.MinInt64 && b == -1 // the division overflows too, and hides it
+	negatesMin := a == math.MinInt64 && b == -1 // in this case product/b overflows too, so the check above misses it
 	return product, !overflows && !negatesMin
 }
 
@@ -128,8 +128,8 @@ func answerBit(ctx *call.Context, n document.Node) {
 }
 
 func strappendCommand(ctx *call.Context) error {
-	last := min(3, len(ctx.Args)-1)                         // the position of the value, which is 2 if the path is omitted
-	suffix, operandErr := parseOperand(ctx, ctx.Args[last]) // as in Redis, an invalid operand matters only if there is a match
+	valuePos := min(3, len(ctx.Args)-1)                         // 2 if the path is omitted
+	suffix, operandErr := parseOperand(ctx, ctx.Args[valuePos]) // as in Redis, an invalid operand matters only if there is a match
 	if operandErr == nil && suffix.Kind() != document.String {
 		operandErr = errExpectedString
 	}
@@ -144,5 +144,5 @@ func strappendCommand(ctx *call.Context) error {
 		return o.answer(ctx, answerExpanded, o.lastMatched, errNoString)
 	}
 	u := update{accepts: is(document.String), change: change, answer: answer}
-	return u.run(ctx, pathIn(ctx.Args[2:last]))
+	return u.run(ctx, pathIn(ctx.Args[2:valuePos]))
 }

@@ -33,8 +33,8 @@ type assignment struct {
 	path   []byte
 	value  document.Node
 	merges bool // value is a patch for the matches
-	nx, xx bool // it may only add, or only replace
-	rounds bool // round the arrays of numbers in value to the format in the field floats (FPHA)
+	nx, xx bool // with nx the assignment may only add a value, and with xx only replace one
+	rounds bool // FPHA was given: round the arrays of numbers in a.value to the format a.floats
 	floats document.FloatFormat
 }
 
@@ -105,8 +105,8 @@ func (a *assignment) parseValue(ctx *call.Context, m module.Meter) (err error) {
 	return err
 }
 
-// asPlainSet sends the rounded value instead of FPHA, which Redis supports only since 8.8. The command has succeeded, so its
-// arguments are valid, and NX and XX make no difference.
+// asPlainSet replicates JSON.SET. It replaces FPHA, which Redis supports only since 8.8, by sending the rounded value. The command has
+// succeeded, so its arguments are valid, and NX and XX can be left out.
 func asPlainSet(ctx *call.Context) {
 	var a assignment
 	_ = a.parseOptions(ctx)
@@ -135,7 +135,7 @@ func (a *assignment) apply(d *draft) error {
 	default:
 		return errNotAtRoot
 	}
-	matches, named, err := locate(d.ctx, d.stored.Root(), a.path)
+	matches, target, err := locate(d.ctx, d.stored.Root(), a.path)
 	switch {
 	case err != nil:
 		return err
@@ -143,12 +143,12 @@ func (a *assignment) apply(d *draft) error {
 		return a.replace(d, matches)
 	case a.xx:
 		return nil
-	case named == nil:
+	case target == nil:
 		return errNotStatic
 	case len(matches) > 0:
 		return nil
 	}
-	return a.add(d, named)
+	return a.add(d, target)
 }
 
 func (a *assignment) replace(d *draft, matches []match) error {
@@ -211,7 +211,7 @@ func msetCommand(ctx *call.Context) error {
 	return nil
 }
 
-// divideMSet rejects invalid JSON before any group has stored anything.
+// divideMSet divides JSON.MSET among the groups of a sharded cluster. It rejects invalid JSON before any group has stored anything.
 func divideMSet(args [][]byte) command.Division {
 	for i := 3; i < len(args); i += 3 {
 		if _, err := document.Parse(args[i], new(module.Tally)); err != nil {

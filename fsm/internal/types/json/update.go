@@ -6,11 +6,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// An update is a command that changes each match of a suitable kind. Its event has the name of the command.
+// An update is a command that changes each match of a suitable kind. Its keyspace event is named after the command.
 type update struct {
 	accepts func(document.Node) bool
-	// change returns the replacement for a value that is nested in the given number of containers. If the result is not
-	// valid, the value is unchanged.
+	// change returns the replacement for old, and the result to reply with. nesting is the number of containers that enclose old. If
+	// result.valid is false, the value is left unchanged.
 	change func(old document.Node, nesting int) (document.Node, result, error)
 	// answer writes the reply, and counts no work. It returns an error only if nothing was changed.
 	answer func(*call.Context, outcome) error
@@ -22,7 +22,8 @@ type outcome struct {
 	legacy   bool     // the path is a legacy path
 	accepted bool     // a match had a suitable kind
 
-	// A legacy path gets the result for one of the accepted matches. Which one depends on the command.
+	// For a legacy path, the reply is the result for one of the accepted matches, and each command chooses one of these indexes into
+	// results. lastMatched is the last accepted match in the order of the path, and lastChanged is the last in the order of sortForChange.
 	lastMatched, lastChanged int
 }
 
@@ -53,7 +54,7 @@ func (u update) run(ctx *call.Context, path []byte) error {
 
 // apply changes one match. If it is the only match, apply first tries to change it in place.
 func (u update) apply(d *draft, m match, only bool) (result, error) {
-	old, _ := d.current(m) // see sortForChange
+	old, _ := d.current(m) // always found, because of the order that sortForChange gives the matches
 	changed, r, err := u.change(old, len(m.at))
 	if err != nil || !r.valid {
 		return result{}, err
@@ -81,7 +82,7 @@ func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.No
 	return nil
 }
 
-// withLength is what update.change returns if the result is the new length.
+// withLength builds the return values of update.change for a command whose result is the new length of the changed value.
 func withLength(ctx *call.Context, changed document.Node) (document.Node, result, error) {
 	return changed, result{value: length(ctx, changed), valid: true}, nil
 }

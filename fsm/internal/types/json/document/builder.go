@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// A builder assembles a Node from its values, in document order. Each value becomes a field of one run. When a value ends and
-// turns out to be large, it moves to its own memory.
+// A builder assembles a Node from its values, in document order. Each value becomes a field of a single run (see run.go). If a finished
+// value turns out to be large, the builder moves it out of the run into memory of its own.
 type builder struct {
 	run
 	meter Meter
@@ -73,8 +73,8 @@ func (b *builder) repeatsName(r run) bool {
 	return false
 }
 
-// sortByName returns the members in a run, sorted by name. A repeated name has the place of its first occurrence, and the value of its
-// last.
+// sortByName returns the members in a run, sorted by name. A repeated name keeps the entry.order of its first occurrence, and gets the
+// value of its last.
 func (b *builder) sortByName(r run) []*entry {
 	count := r.count(members)
 	b.meter.Spend(workPages + workMember*int64(count))

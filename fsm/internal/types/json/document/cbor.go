@@ -144,7 +144,8 @@ type elementType struct {
 	float                FloatFormat // zero for integers
 }
 
-// elementTypeOf decodes a tag, whose bits are 010, float, signed, little endian, and two for the width.
+// elementTypeOf decodes the tag of a typed array. From high to low, its bits are 010, one bit each for float, signed and little-endian, and
+// two bits for the width.
 func elementTypeOf(tag uint64) (t elementType, ok bool) {
 	const first, last, tagBFloat16 = 64, 86, 0x10000
 	if tag == tagBFloat16 {

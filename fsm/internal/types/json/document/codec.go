@@ -11,9 +11,9 @@ import (
 
 // The versions of the type in RDB files.
 const (
-	versionItems   = 0 // RedisJSON 1: items for each value
-	versionIndexed = 2 // text, and perhaps the names of an index
-	versionText    = 3 // up to Redis 8.6, and Valkey
+	versionItems   = 0 // RedisJSON 1: each value is saved as separate items; see readItems
+	versionIndexed = 2 // JSON text, optionally followed by two strings that name an index
+	versionText    = 3 // JSON text; up to Redis 8.6, and Valkey
 	versionCBOR    = 4 // Redis 8.8 and later
 )
 
