@@ -9,7 +9,7 @@ import (
 // A NodeAddr is the address at which clients reach a node.
 type NodeAddr = state.NodeAddr
 
-// Nodes returns the node table, ordered by ID. It takes no lock.
+// Nodes returns the node table, which holds the client address of each node, ordered by ID. It takes no lock.
 func (m *Machine) Nodes() []NodeAddr { return m.core().Nodes() }
 
 // ClientAddr returns the address at which clients reach the node with the given ID, or "" if the node table does not have it.
@@ -21,7 +21,8 @@ func SetNode(id, addr string) []byte { return topology.SetNode(id, addr) }
 // ForgetNode returns the item that removes a node from the node table.
 func ForgetNode(id string) []byte { return topology.ForgetNode(id) }
 
-// ChangeMap returns the item that changes the cluster map. It must be proposed in group 0, and replies with the new epoch or an error.
+// ChangeMap returns the item that changes the cluster map. The item must be proposed in group 0, and replies with the map's new epoch or an
+// error.
 func ChangeMap(c clustermap.Change) []byte { return topology.ChangeMap(c) }
 
 // ClusterMap returns the cluster map as of the last entry. Only the map of group 0 is in use. ClusterMap takes no lock.

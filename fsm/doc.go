@@ -14,7 +14,7 @@
 //
 // # Where the code is
 //
-// This package is a facade: each function calls one in an internal package, and the comment there has the details.
+// This package is a facade: each function forwards to a function in an internal package, whose comment has the details.
 //
 //	internal/machine       the core: the lock, Apply, reads and snapshots. Start reading here
 //	internal/state         the replicated state, and its format in snapshots

@@ -21,9 +21,9 @@ type DatabaseStats = state.DatabaseStats
 func (m *Machine) Stats() Stats { return m.core().Stats() }
 
 // ScanLengths visits about a thousand keys of a database, starting at a SCAN cursor, and returns the next cursor. visit gets the type and
-// the length of each value, and runs under the machine's lock.
-func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, length int)) uint64 {
-	return inspect.ScanLengths(m.core(), number, cursor, visit)
+// the length of each string, list, set, sorted set and hash; other types are left out. It runs under the machine's lock.
+func (m *Machine) ScanLengths(db int, cursor uint64, visit func(typ string, length int)) uint64 {
+	return inspect.ScanLengths(m.core(), db, cursor, visit)
 }
 
 // AwaitedKeys returns three counts of distinct keys: how many are WATCHed, how many the given node's clients are blocked on with a write
@@ -93,12 +93,12 @@ func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, f
 	return inspect.DebugObject(m.core(), db, key, elapsed)
 }
 
-// ErrReloadTwice is returned by Reload if keep is set and the state is not empty, because the existing data would then be loaded a second
-// time.
+// ErrReloadTwice is returned by Reload if noFlush is set and the state is not empty, because the existing data would then be loaded a
+// second time.
 var ErrReloadTwice = inspect.ErrReloadTwice
 
-// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. keep corresponds to the NOFLUSH option.
-func (m *Machine) Reload(keep bool) error { return inspect.Reload(m.core(), keep) }
+// Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. noFlush corresponds to the NOFLUSH option.
+func (m *Machine) Reload(noFlush bool) error { return inspect.Reload(m.core(), noFlush) }
 
 // TestSketches runs the HyperLogLog self-test (PFSELFTEST), with elements that depend on seed.
 func (m *Machine) TestSketches(seed uint64) error {

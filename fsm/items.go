@@ -21,7 +21,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	return m.core().Check(spec, args)
 }
 
-// HasFlag reports whether the command in an item, or in an item nested within it, has a flag.
+// HasFlag reports whether the command in an item, or in an item nested within it, has the given flag.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool { return m.core().HasFlag(item, flag) }
 
 // ConcernsAllGroups reports whether the command in an item, or in an item nested within it, has the flag command.AllGroups.
@@ -30,20 +30,20 @@ func (m *Machine) ConcernsAllGroups(item []byte) bool { return m.core().Concerns
 // MayTravel reports whether a read may be proposed together with the writes around it in a pipeline; see logitem.Header.Travels.
 func MayTravel(spec *command.Spec) bool { return machine.MayTravel(spec) }
 
-// Refusal returns an item that only replies with an error: "disks full" if disks is set, and otherwise "out of memory".
-func Refusal(disks bool) []byte { return machine.Refusal(disks) }
+// Refusal returns an item that only replies with an error: "disks full" if disksFull is set, and otherwise "out of memory".
+func Refusal(disksFull bool) []byte { return machine.Refusal(disksFull) }
 
 // RefusalWith is like Refusal, but takes the text of the error. Any text that Refusal does not use requires LevelSizes.
 func RefusalWith(text string) []byte { return machine.RefusalWith(text) }
 
-// NeedsLimit reports whether the leader should wrap an item with Limited. If the leader also calls AdmitShort, it wraps
-// AdmitShort's result.
+// NeedsLimit reports whether the leader should wrap an item with Limited. If the leader also calls AdmitShort, it must pass AdmitShort's
+// result to Limited.
 func (m *Machine) NeedsLimit(item []byte) bool { return admission.NeedsLimit(m.core(), item) }
 
-// AdmitShort returns what to propose in place of an item while the leader is out of memory or, if disks is set, out of disk space. It
+// AdmitShort returns what to propose in place of an item while the leader is out of memory or, if disksFull is set, out of disk space. It
 // returns nil if the item must be refused. CheckItem must have accepted the item.
-func (m *Machine) AdmitShort(item []byte, disks bool) []byte {
-	return admission.AdmitShort(m.core(), item, disks)
+func (m *Machine) AdmitShort(item []byte, disksFull bool) []byte {
+	return admission.AdmitShort(m.core(), item, disksFull)
 }
 
 // NeedsSpace reports whether an item may make the data larger.

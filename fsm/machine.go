@@ -21,7 +21,7 @@ func NewDataMachine(group int) *Machine {
 	return (*Machine)(machine.NewForDataGroup(components.Catalog(), group))
 }
 
-// NewSibling returns an empty machine for a group, which shares m's table of the commands that scripts can call.
+// NewSibling returns an empty machine for a group. The new machine shares m's table of the commands that scripts can call.
 func (m *Machine) NewSibling(group int) (sibling *Machine) {
 	return (*Machine)(m.core().NewSibling(group))
 }
@@ -29,8 +29,8 @@ func (m *Machine) NewSibling(group int) (sibling *Machine) {
 // Commands declares the commands that the machine executes. Clients cannot send those with the flag command.Internal.
 func Commands() []*command.Spec { return machine.Commands(components.All()) }
 
-// SetCommandTable sets the table in which scripts look up commands: all that clients can send, including the server's. It must be the same
-// on all nodes, and be set before anything is applied.
+// SetCommandTable sets the table in which scripts look up commands. The table holds every command that clients can send, including those
+// that the server implements. It must be the same on all nodes, and must be set before anything is applied.
 func (m *Machine) SetCommandTable(table *command.Table) { m.core().SetCallable(table) }
 
 // ModuleCodecs returns the codecs of the module types that a cluster can store at a feature level.
@@ -42,12 +42,12 @@ func (m *Machine) Modules() (modules []command.Module) {
 }
 
 // Apply runs the items of one committed entry in order. stamp is the leader's clock in ms since the epoch, and seed is the source of all
-// random numbers. The reply to items[i] goes to local[i], a reply.Sink, and is discarded if that is missing or nil.
+// random numbers. The reply to items[i] goes to sinks[i], a reply.Sink, and is discarded if that element is missing or nil.
 //
-// Apply returns how many items it has run. If the entry reaches its limit on work, the rest must be proposed again. Apply panics if this
-// version cannot run an item.
-func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
-	return m.core().Apply(index, term, stamp, seed, items, local)
+// Apply returns how many items it has run. If the entry reaches its limit on work, the remaining items must be proposed again. Apply panics
+// if this version cannot run an item.
+func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, sinks []any) (applied int) {
+	return m.core().Apply(index, term, stamp, seed, items, sinks)
 }
 
 // Advance sets the index and the term of an entry that has no items, such as a change of the cluster's configuration.
@@ -66,17 +66,17 @@ func (m *Machine) Applied() (index, term uint64) { return m.core().Applied() }
 // Applying returns the index of the entry that is being applied, or is waiting for reads to end. It returns 0 if there is no such entry.
 func (m *Machine) Applying() (index uint64) { return m.core().Applying() }
 
-// Clock returns the machine's clock: the timestamp of the last entry, in ms since the epoch.
+// Clock returns the machine's clock, in ms since the epoch. Each entry advances the clock to its timestamp, but never sets it back.
 func (m *Machine) Clock() int64 { return m.core().Clock() }
 
-// Due returns when an entry is needed because something expires, in ms since the epoch, or 0 if nothing does.
+// Due returns the time at which the next expiry needs an entry, in ms since the epoch, or 0 if nothing is due to expire.
 func (m *Machine) Due() int64 { return m.core().Due() }
 
 // Timed is implemented by sinks that need to know how long their item ran.
 type Timed = machine.Timed
 
-// Time sets the clock with which commands are timed. now returns ns since any fixed moment. event gets the duration of other work, such as
-// expiry, under the machine's lock.
-func (m *Machine) Time(now func() int64, event func(name string, ns int64)) {
-	m.core().Time(now, event)
+// Time sets the clock with which commands are timed. The now function returns the ns since any fixed moment. onEvent is called under the
+// machine's lock with the duration of other work, such as deleting expired keys.
+func (m *Machine) Time(now func() int64, onEvent func(name string, ns int64)) {
+	m.core().Time(now, onEvent)
 }

@@ -12,12 +12,12 @@ type MemoryUse = keyspace.MemoryUse
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
 
-// Room returns how many bytes the fullest database may still grow by. If the result is negative, the leader must refuse commands
-// that need memory.
+// Room returns how many more bytes fit into the fullest database, whose arena has a fixed capacity. If the result is negative, the leader
+// must refuse commands that need memory.
 func (m *Machine) Room() int64 { return m.core().Room() }
 
-// Tidy frees about the given number of cells of deleted values, and defragments memory. It reports whether work is left. Apply does the
-// same, so Tidy is needed only while there are no entries.
+// Tidy frees about the given number of arena cells that belong to deleted values, and defragments memory. It reports whether work is left.
+// Apply does the same with each entry, so Tidy is needed only while no entries arrive.
 func (m *Machine) Tidy(cells int) (more bool) { return m.core().Tidy(cells) }
 
 // MaxMemory returns the value of maxmemory: how many bytes the leader may use, or 0 for no limit.
@@ -35,8 +35,8 @@ type Victim = eviction.Victim
 // Eviction chooses keys to evict; see Machine.Choose.
 type Eviction = eviction.Chooser
 
-// Choose returns keys whose eviction frees at least need bytes, up to a limit per call. It returns no keys if the policy protects them all.
-// elapsed and seed are as for Read.
+// Choose returns keys whose eviction frees at least need bytes, or as many keys as one call may return. It returns no keys if the policy
+// protects them all, during a migration, or in import mode. elapsed and seed are as for Read.
 func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (victims []Victim) {
 	return evictions.Choose(m.core(), ev, elapsed, seed, need)
 }

@@ -10,8 +10,8 @@ import (
 // Publication is a message of PUBLISH or SPUBLISH.
 type Publication = messages.Publication
 
-// Deliver sets the function that passes publications to this node's subscribers, or nil to drop them. It is called under the machine's
-// lock, in log order.
+// Deliver sets the function that passes publications to this node's subscribers. The function is called under the machine's lock, in log
+// order. If it is nil, publications are dropped.
 func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
 	messages.Of(m.core()).Deliver(deliver)
 }
@@ -21,7 +21,7 @@ func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
 func (m *Machine) TellAfter(index uint64) { messages.Of(m.core()).TellAfter(index) }
 
 // Restored sets the function that is called, under the machine's lock, when a snapshot has replaced the state.
-func (m *Machine) Restored(tell func()) { m.core().OnRestored(tell) }
+func (m *Machine) Restored(notify func()) { m.core().OnRestored(notify) }
 
 // PassOn returns the item that carries a data group's message through group 0 to all nodes. p.From and p.Index must be set.
 func PassOn(p Publication) []byte { return messages.PassOn(p) }
@@ -44,15 +44,15 @@ const (
 	EventMiss    = call.EventMiss    // a read did not find a key
 
 	EventOverwritten = call.EventOverwritten // the whole value of a key was replaced
-	EventTypeChanged = call.EventTypeChanged // it was replaced by a value of another type
+	EventTypeChanged = call.EventTypeChanged // a value was replaced by a value of another type
 )
 
 // Observer is called for each keyspace event when it happens, under the machine's lock.
 type Observer = machine.Observer
 
-// Observe sets the function that chooses the Observer of keyspace events. choose gets the cluster's value of
-// notify-keyspace-events, or ok false if the cluster has no value, and returns nil if no events are wanted. It is called under
-// the machine's lock: now, and whenever the value may have changed.
+// Observe sets the function that chooses the Observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, with
+// ok set to false if the cluster has no value. It returns nil if no events are wanted. It is called under the machine's lock: once
+// immediately, and then whenever the value may have changed.
 func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
 	messages.Of(m.core()).Observe(choose)
 }

@@ -9,9 +9,9 @@ import (
 type (
 	// Ownership is the state of a machine's slots.
 	Ownership = ownership.State
-	// An Attempt is one try to move slots from one group to another.
+	// An Attempt is a single attempt to move slots from one group (the source) to another (the target).
 	Attempt = ownership.Attempt
-	// A Receipt says what the target must have before it takes the slots.
+	// A Receipt says what the target must have received before it takes the slots.
 	Receipt = ownership.Receipt
 )
 
@@ -57,8 +57,11 @@ func CancelArrival(a Attempt) []byte { return moves.CancelArrival(a) }
 // Seal returns the item with which a data group that owns no slots stops accepting them for good; see ownership.State.Seal.
 func Seal() []byte { return moves.Seal() }
 
-// Fence returns the item after which the target group (to) rejects all attempts from an abandoned source; see ownership.State.Fence.
-func Fence(source, to int, known uint64) []byte { return moves.Fence(source, to, known) }
+// Fence returns the item after which the target group rejects all attempts from an abandoned source; see ownership.State.Fence. lastAttempt
+// is the number of the source's last attempt in the cluster map.
+func Fence(source, target int, lastAttempt uint64) []byte {
+	return moves.Fence(source, target, lastAttempt)
+}
 
 // ParseFenced parses the reply to the item that Fence returns.
 func ParseFenced(status string) (last ownership.Arrival) { return moves.ParseFenced(status) }
@@ -72,8 +75,8 @@ var ErrAttemptEnded = moves.ErrAttemptEnded
 // Send returns a Sender for an attempt whose Leave item this machine has applied. The caller must close it.
 func (m *Machine) Send(a Attempt) (*Sender, error) { return moves.Send(m.core(), a) }
 
-// SendSalvaged is like Send, but for a machine that no longer belongs to a group, and will apply no more entries. The result end
-// holds the key count and the clock for the receipt.
-func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
+// SendSalvaged is like Send, but for a machine that no longer belongs to a group, and will apply no more entries. Only the key count and
+// the clock are set in receipt.
+func (m *Machine) SendSalvaged(a Attempt) (s *Sender, receipt Receipt, err error) {
 	return moves.SendSalvaged(m.core(), a)
 }

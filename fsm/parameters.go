@@ -51,7 +51,8 @@ func SetParameters(values ...Setting) []byte { return machine.SetParameters(valu
 // Settings returns the values of all replicated parameters, in the order of Parameters.
 func (m *Machine) Settings() []Setting { return m.core().Settings().All() }
 
-// Setting returns the value of a replicated parameter. ok is false if the name is unknown, or if each node still uses its own value.
+// Setting returns the value of a replicated parameter. ok is false if the name is unknown, or if the cluster has no value yet, so that
+// each node uses its own.
 func (m *Machine) Setting(name string) (value string, ok bool) {
 	return m.core().Settings().Lookup(name)
 }

@@ -17,10 +17,10 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return m.core().Read(elapsed, seed, calls)
 }
 
-// SetReadTimeout limits how long a large read waits in a queue that is not advancing. The after function returns a channel that
-// receives when the given fraction of the timeout has passed. SetReadTimeout must be called before the first read.
-func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
-	m.core().SetReadTimeout(after)
+// SetReadTimeout limits how long a large read waits in a queue that is not advancing. newTimer returns a channel that fires when the given
+// fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+func (m *Machine) SetReadTimeout(newTimer func(fraction float64) <-chan time.Time) {
+	m.core().SetReadTimeout(newTimer)
 }
 
 // ReadMemory is the free memory of a node, which its reads share.

@@ -20,11 +20,11 @@ func PingReplicas() []byte { return replicas.PingReplicas() }
 // ReplicaPingPeriod returns the value of repl-ping-replica-period, in seconds.
 func (m *Machine) ReplicaPingPeriod() int64 { return replicas.PingPeriod(m.core().Settings()) }
 
-// Replication returns the end of the replication stream.
+// Replication returns the position of the end of the replication stream.
 func (m *Machine) Replication() ReplicationPosition { return replicas.Of(m.core()).Position() }
 
-// OnReplication sets the function that receives the replication stream. It is called under the machine's lock: now, after each entry that
-// adds bytes, and whenever the position jumps. data is valid only during the call.
+// OnReplication sets the function that receives the replication stream. The function is called under the machine's lock: once immediately,
+// after each entry that adds bytes, and whenever the position jumps, as when a snapshot is installed. data is valid only during the call.
 func (m *Machine) OnReplication(send func(from ReplicationPosition, data []byte)) {
 	replicas.Of(m.core()).OnReplication(send)
 }

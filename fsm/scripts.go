@@ -29,7 +29,7 @@ func KeepScript(source []byte) []byte { return scripts.KeepScript(source) }
 // FlushFunctions returns the item that deletes all function libraries.
 func FlushFunctions() []byte { return scripts.FlushFunctions() }
 
-// ScriptDigest returns the SHA1 digest by which the script cache identifies a source.
+// ScriptDigest returns the SHA1 digest by which the script cache identifies a script.
 func ScriptDigest(source []byte) []byte { return scripts.ScriptDigest(source) }
 
 // WithSource turns EVALSHA or EVALSHA_RO into the equivalent EVAL or EVAL_RO. It does not modify args.

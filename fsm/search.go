@@ -9,10 +9,11 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// BuildIndexes returns the item that spends about 2 ms on adding existing keys to incomplete search indexes.
+// BuildIndexes returns the item that spends about 2 ms adding existing keys to incomplete search indexes.
 func BuildIndexes() []byte { return search.BuildIndexes() }
 
-// BuildOtherIndexes is like BuildIndexes, but skips the indexes that have run out of memory. stalls are the error replies to earlier items.
+// BuildOtherIndexes is like BuildIndexes, but skips the indexes that have run out of memory. stalls are the error replies to earlier items,
+// which name those indexes.
 func BuildOtherIndexes(stalls []string) []byte { return search.BuildOtherIndexes(stalls) }
 
 // DropIndexes returns the item that deletes all search indexes.
@@ -30,8 +31,8 @@ type IndexHooks = call.IndexHooks
 // IndexHooksOf returns the hooks of a command, or nil if it names no search index.
 func IndexHooksOf(spec *command.Spec) *IndexHooks { return search.HooksOf(spec) }
 
-// IsIndexBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
-func IsIndexBusy(text string) bool { return search.IsBusy(text) }
+// IsIndexBusy reports whether an error reply says that a command on a search index has had no effect, and may succeed a moment later.
+func IsIndexBusy(problem string) bool { return search.IsBusy(problem) }
 
 // Merge writes the reply to a command with command.JoinByCommand, such as FT.SEARCH, in a sharded cluster. parts are the partial results of
 // the groups, and must cover each slot exactly once.

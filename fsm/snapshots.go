@@ -15,8 +15,8 @@ var (
 	ErrUnloaded        = machine.ErrUnloaded        // Unload was called, and Restore has not succeeded since
 )
 
-// Snapshot takes a view of the current state. write writes it as an RDB file, and may run in parallel with Apply. release must be called
-// exactly once, whether or not write was called.
+// Snapshot takes a view of the current state. The returned write function writes that view as an RDB file, and may run in parallel with
+// Apply. release must be called exactly once, whether or not write was called.
 func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	return m.core().Snapshot()
 }
@@ -31,9 +31,9 @@ func (m *Machine) Unload() { m.core().Unload() }
 // Unloaded reports whether Unload was called, and Restore has not succeeded since.
 func (m *Machine) Unloaded() bool { return m.core().Unloaded() }
 
-// WithData calls look, unless the machine is unloaded. It reports whether the machine had its keys during the whole call. If not, the
-// caller must discard what look has found.
-func (m *Machine) WithData(look func()) bool { return m.core().WithData(look) }
+// WithData calls inspectKeys, unless the machine is unloaded. It reports whether the machine had its keys during the whole call. If not,
+// the caller must discard what inspectKeys has found.
+func (m *Machine) WithData(inspectKeys func()) bool { return m.core().WithData(inspectKeys) }
 
 // An Export is the data of the machine as it was at one entry, for another server.
 type Export = export.Export
@@ -51,10 +51,10 @@ type LeftOut = snapshot.LeftOut
 // represent. The function must not call the machine.
 func (m *Machine) OnLeftOut(warn func(version int, what LeftOut)) { m.core().OnLeftOut(warn) }
 
-// A Loader makes the first state of a new cluster from files: one RDB file at most, and then any number of commands.
+// A Loader builds the initial state of a new cluster from files: at most one RDB file, followed by any number of commands.
 type Loader = load.Loader
 
-// LoadOptions say how a Loader makes the first state of a cluster.
+// LoadOptions say how a Loader builds the initial state of a cluster.
 type LoadOptions = load.Options
 
 // LoadSummary says what a Loader has loaded.

@@ -18,7 +18,7 @@ type SourceStage = source.SourceStage
 const (
 	SourceNone      = source.SourceNone      // the cluster follows no server
 	SourceWaiting   = source.SourceWaiting   // no snapshot of the source has begun to arrive
-	SourceLoading   = source.SourceLoading   // the data is part of a snapshot
+	SourceLoading   = source.SourceLoading   // only part of the source's snapshot has been loaded
 	SourceStreaming = source.SourceStreaming // the data is what the source had at Source.Offset
 )
 
@@ -40,17 +40,17 @@ func LoadedKey(db int, key, payload []byte, deadline, idle int64, freq int) []by
 	return source.LoadedKey(db, key, payload, deadline, idle, freq)
 }
 
-// LoadedLibrary returns the item, for SourcePosition.Apply, that adds a function library of a snapshot.
+// LoadedLibrary returns the item, for SourcePosition.Apply, that adds a function library from the source's snapshot.
 func LoadedLibrary(code []byte) []byte { return source.LoadedLibrary(code) }
 
-// LoadedScript returns the item, for SourcePosition.Apply, that adds a script of a snapshot to the cache.
+// LoadedScript returns the item, for SourcePosition.Apply, that adds a script from the source's snapshot to the cache.
 func LoadedScript(code []byte) []byte { return source.LoadedScript(code) }
 
 // A ForeignStream turns the commands of another server into items.
 type ForeignStream = source.ForeignStream
 
-// Translate converts the next command of another server's stream to the items that must now run together. There are none for a command that
-// changes no data, or between MULTI and EXEC.
+// Translate converts the next command of another server's stream to the items that must now run together. It returns no items for a command
+// that changes no data, or between MULTI and EXEC.
 func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	return source.Translate(m.core(), f, args)
 }

@@ -10,7 +10,7 @@ import (
 type Token = tokens.Token
 
 // NewTokenFor returns the Token for a client's token name. user and identity are the user's name and acl.User.Identity. The
-// caller must then call Token.Add.
+// caller must then call Token.Add for each command.
 func NewTokenFor(name []byte, user string, identity uint64) Token {
 	return tokens.NewToken(name, user, identity)
 }
@@ -25,7 +25,7 @@ func ParseToken(b []byte) (_ Token, ok bool) { return tokens.ParseToken(b) }
 // contain such a command.
 func RepliesDiffer(spec *command.Spec) bool { return tokens.RepliesDiffer(spec) }
 
-// Recall replies for a token that was already used: with the first reply, or with an error if the commands or the user differ. For an
+// Recall writes the reply for a token that was already used: the original reply, or an error if the commands or the user differ. For an
 // unused token it writes nothing, and returns false.
 func (m *Machine) Recall(t *Token, out reply.Sink) (answered bool) {
 	return tokens.Recall(m.core(), t, out)

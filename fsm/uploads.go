@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// Errors of items that come in parts.
+// Error replies for items that are proposed in parts.
 const (
 	UploadIncomplete = uploads.UploadIncomplete // earlier parts are missing
 	UploadsFull      = uploads.UploadsFull      // the first part should be proposed again later
@@ -18,8 +18,8 @@ type Upload = uploads.Upload
 
 // NewUpload returns the Upload for an item, whose arguments must not change until the last part has been made. id must never be used for
 // another item.
-func (m *Machine) NewUpload(id string, whole logitem.Draft) *Upload {
-	return uploads.NewUpload(m.core(), id, whole)
+func (m *Machine) NewUpload(id string, item logitem.Draft) *Upload {
+	return uploads.NewUpload(m.core(), id, item)
 }
 
 // HasPart reports whether an item from Upload.Parts has been applied, and its upload still exists.
@@ -32,9 +32,9 @@ func (m *Machine) ProposeInParts(id string, whole []byte, limit int, propose fun
 }
 
 // Split returns the items to propose in place of an encoded item that may be longer than limit bytes. limit must be at least 1024. If the
-// item fits, there are no parts, and last is the item itself.
-func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
-	return uploads.Split(id, whole, limit)
+// item fits, there are no parts, and lastItem is the item itself.
+func Split(id string, item []byte, limit int) (parts iter.Seq[[]byte], lastItem []byte) {
+	return uploads.Split(id, item, limit)
 }
 
 // DropParts returns the item that drops the parts of an upload that will not be completed.

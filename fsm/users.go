@@ -13,7 +13,9 @@ type Access = machine.Access
 func (m *Machine) Access() *Access { return m.core().Access() }
 
 // ObserveAccess sets the function that is called, under the machine's lock, when users have changed; nil for none.
-func (m *Machine) ObserveAccess(tell func(earlier, now *Access)) { m.core().ObserveAccess(tell) }
+func (m *Machine) ObserveAccess(notify func(earlier, current *Access)) {
+	m.core().ObserveAccess(notify)
+}
 
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return users.AllChannels(m.core().Settings()) }

@@ -5,23 +5,25 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// The arguments of Unblock, which say how the command is answered.
+// The modes of Unblock, which say what reply the waiting command gets.
 const (
-	UnblockTimeout = waiting.UnblockTimeout // the same as after its timeout
+	UnblockTimeout = waiting.UnblockTimeout // the same reply as after a timeout
 	UnblockError   = waiting.UnblockError   // the error of CLIENT UNBLOCK … ERROR
 	UnblockRefusal = waiting.UnblockRefusal // a refusal (SlotRefuser)
 )
 
-// Blocking returns the item of a command that may wait, such as BLPOP. The command's reply goes to the Waiter that is registered for the
-// origin.
+// Blocking returns the item of a command that may wait, such as BLPOP. The origin o identifies the command on all nodes, and the reply goes
+// to the Waiter that is registered for o.
 func Blocking(o logitem.Origin, db int, args [][]byte) []byte { return waiting.Blocking(o, db, args) }
 
-// Unblock returns the item that ends the wait of an origin's command. how is UnblockTimeout, UnblockError or UnblockRefusal.
-func Unblock(o logitem.Origin, how string) []byte { return waiting.Unblock(o, how) }
+// Unblock returns the item that ends the wait of the command that o identifies. mode is UnblockTimeout, UnblockError or UnblockRefusal.
+func Unblock(o logitem.Origin, mode string) []byte { return waiting.Unblock(o, mode) }
 
-// DropWaiting returns the item that ends the waits of all clients of a node. If except is not 0, the clients of that incarnation of the
-// node keep waiting.
-func DropWaiting(node string, except uint64) []byte { return waiting.DropWaiting(node, except) }
+// DropWaiting returns the item that ends the waits of all clients of a node. If keepIncarnation is not 0, the clients of that incarnation
+// of the node keep waiting. A node gets a new incarnation each time it starts.
+func DropWaiting(node string, keepIncarnation uint64) []byte {
+	return waiting.DropWaiting(node, keepIncarnation)
+}
 
 // NodeAway returns the item that marks a node as unresponsive. Its clients' blocked commands are not served until NodeReturned.
 func NodeAway(node string) []byte { return waiting.NodeAway(node) }
@@ -40,15 +42,15 @@ func (m *Machine) NeedsReturn(node string, incarnation uint64) bool {
 // Served returns the nodes that have waiting commands and are not marked as away.
 func (m *Machine) Served() []string { return waiting.Served(m.core()) }
 
-// Waits reports whether the item DropWaiting(node, except) would end any command.
-func (m *Machine) Waits(node string, except uint64) bool {
-	return waiting.Waits(m.core(), node, except)
+// Waits reports whether the item DropWaiting(node, keepIncarnation) would end the wait of any command.
+func (m *Machine) Waits(node string, keepIncarnation uint64) bool {
+	return waiting.Waits(m.core(), node, keepIncarnation)
 }
 
 // Deadlines returns how many commands of a node's clients are waiting with a timeout.
 func (m *Machine) Deadlines(node string) int { return waiting.Deadlines(m.core(), node) }
 
-// A Waiter is a client of this node that waits for the answer to a blocking command.
+// A Waiter is a client of this node that waits for the reply to a blocking command.
 type Waiter = waiting.Waiter
 
 // Await registers a waiter. It must be called before the command is proposed, and the caller must call Leave afterwards.
@@ -57,7 +59,7 @@ func (m *Machine) Await(w *Waiter) { waiting.Of(m.core()).Await(w) }
 // Sent tells the machine that the waiter's command is part of the entry at index, which this node may not have applied yet.
 func (m *Machine) Sent(w *Waiter, index uint64) { waiting.Of(m.core()).Sent(w, index) }
 
-// Leave removes a waiter, and reports whether the answer has been written.
+// Leave removes a waiter, and reports whether its reply has been written.
 func (m *Machine) Leave(w *Waiter) (answered bool) { return waiting.Of(m.core()).Leave(w) }
 
 // OnAway sets the function that is called, under the machine's lock, when the commands of this node's clients are no longer served. The

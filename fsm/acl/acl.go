@@ -11,11 +11,11 @@
 //
 // # Rules about commands
 //
-// A selector keeps its rules about commands in the order in which they were given, omitting rules that a later rule overrides:
-// "-@all", "+@read", "-get", "+config|get". The last rule that covers a command decides. So the stored rules do not depend on the
-// commands that this version has, and a node of an older version keeps rules about commands that it does not know. The list of all
-// commands (command.Table) is needed only to read rules from clients, which must not contain unknown names, and to describe a user,
-// because Redis 7.0 shows a summary of the allowed commands instead of the rules.
+// A selector keeps its rules about commands in the order in which they were given, omitting rules that a later rule overrides: "-@all",
+// "+@read", "-get", "+config|get". The last rule that covers a command decides. So the stored rules do not depend on the commands that this
+// version has, and a node of an older version keeps rules about commands that it does not know. The list of all commands (command.Table) is
+// needed for only two things: to reject unknown names in the rules that clients send, and to describe a user, because Redis 7.0 shows a
+// summary of the allowed commands instead of the rules.
 //
 // # Formats
 //
@@ -23,7 +23,7 @@
 // case. User.Set and Load convert them to words: the same rules in lower case, with hashes instead of passwords, and with each
 // parenthesis as a separate word. The log and snapshots contain words, which User.Change applies and User.Words returns.
 //
-// A User and Users are immutable. Their methods return changed copies, so goroutines read them without a lock.
+// The types User and Users are immutable. Their methods return changed copies, so goroutines read them without a lock.
 package acl
 
 import (

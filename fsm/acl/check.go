@@ -40,16 +40,16 @@ func (v Decision) precedes(other Decision) bool {
 // time, so it is the same on all nodes.
 type Budget int64
 
-// Unlimited is the Budget for checks that do not block anyone else.
+// Unlimited is the Budget for checks that hold up no other client, however long they take.
 const Unlimited Budget = 1 << 62
 
-// match does what glob.Match does and subtracts the cost. It gives up when the Budget is exceeded.
-func (e *Budget) match(pattern string, text []byte) bool {
+// match is like glob.Match, but subtracts the cost from the Budget. It returns false if the Budget is exceeded.
+func (b *Budget) match(pattern string, text []byte) bool {
 	const triesPerUnit = 4
-	affordable := min(max(*e, 0), math.MaxInt/triesPerUnit-1)
+	affordable := min(max(*b, 0), math.MaxInt/triesPerUnit-1)
 	ok, tries := glob.MatchWithin([]byte(pattern), text, triesPerUnit*int(affordable))
-	*e -= Budget(1 + tries/triesPerUnit)
-	return ok && *e >= 0
+	*b -= Budget(1 + tries/triesPerUnit)
+	return ok && *b >= 0
 }
 
 // Check decides whether the user may run a command in database 0. The number of arguments must match the command's arity.
@@ -108,7 +108,8 @@ func (a *invocation) refs() []command.KeyRef {
 	return a.keys
 }
 
-// markFiltered adds the flag Access to the keys whose values the invocation filters.
+// markFiltered adds the flag Access to each key whose value the invocation applies a filter to, because the outcome reveals the value (see
+// command.KeySpec.Filters).
 func (a *invocation) markFiltered() {
 	if len(a.keys) == 0 || a.spec.Keys[0].Filters == nil || a.ignoresFilters {
 		return
@@ -209,24 +210,24 @@ func (u *User) canReadAllKeys(a *invocation) bool {
 	})
 }
 
-// KeepsChannels reports whether the user may still subscribe to everything that earlier, a previous version of the user, could. It
-// compares only the patterns themselves, so it may return false even though the new patterns match everything that the old ones did.
-func (u *User) KeepsChannels(earlier *User) bool {
-	now := map[string]bool{}
+// KeepsChannels reports whether u may still subscribe to everything that oldUser, a previous version of the user, could. It compares the
+// patterns as strings, so it may return false even though the new patterns match everything that the old ones did.
+func (u *User) KeepsChannels(oldUser *User) bool {
+	current := map[string]bool{}
 	for i := range u.selectors {
 		if u.selectors[i].allChannels {
 			return true
 		}
 		for _, p := range u.selectors[i].channels {
-			now[p] = true
+			current[p] = true
 		}
 	}
-	for i := range earlier.selectors {
-		if earlier.selectors[i].allChannels {
+	for i := range oldUser.selectors {
+		if oldUser.selectors[i].allChannels {
 			return false
 		}
-		for _, p := range earlier.selectors[i].channels {
-			if !now[p] {
+		for _, p := range oldUser.selectors[i].channels {
+			if !current[p] {
 				return false
 			}
 		}
@@ -241,7 +242,8 @@ func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, budg
 	return Script{User: user, Place: firstDatabase()}.Check(l, spec, args, budget)
 }
 
-// CheckScriptInexact is like CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
+// CheckScriptInexact is like CheckScript, but finds the keys with command.Spec.AppendInexactKeyRefs. It is for log entries below feature
+// level 6.
 func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, budget *Budget) (v Decision, problem string) {
 	return Script{User: user, Place: firstDatabase(), Inexact: true}.Check(l, spec, args, budget)
 }
@@ -252,7 +254,7 @@ type Script struct {
 	Place   Place
 	Wording Wording
 	Inexact bool // see Users.CheckScriptInexact
-	// IgnoresFilters turns off command.KeySpec.Filters, for entries below feature level 12.
+	// IgnoresFilters turns off command.KeySpec.Filters, for log entries below feature level 12.
 	IgnoresFilters bool
 }
 

@@ -10,14 +10,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// The rules about databases. They are those of Valkey 9.1.
+// The rules about databases, as in Valkey 9.1.
 const (
 	allDatabases  = "alldbs"
 	noDatabases   = "resetdbs"
 	someDatabases = "db=" // followed by comma-separated numbers
 )
 
-// maxDatabases limits the numbers in one rule. No cluster has more databases.
+// maxDatabases limits how many numbers one rule may list. No cluster has more databases.
 const maxDatabases = 1 << 16
 
 // Place says in which database a command runs.
@@ -40,7 +40,7 @@ func IsDatabaseRule(word string) bool {
 	return word == allDatabases || word == noDatabases || strings.HasPrefix(word, someDatabases)
 }
 
-// LimitsDatabases reports whether a selector of the user does not allow all databases.
+// LimitsDatabases reports whether any of the user's selectors restricts the databases.
 func (u *User) LimitsDatabases() bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.databases.limited })
 }
@@ -98,8 +98,8 @@ func (d *databases) has(number int) bool {
 	return found
 }
 
-// check decides whether an invocation may use its databases; d must be limited. An argument that names no existing database is left
-// to the command, which rejects it.
+// check decides whether an invocation may use its databases; d.limited must be set. It ignores an argument that names no existing database,
+// because the command itself rejects that argument.
 func (d *databases) check(a *invocation) Decision {
 	for i := a.spec.LastKey() + 1; a.spec.Spread.NamesDatabases && i < len(a.args); i++ {
 		a.budget--
@@ -115,8 +115,8 @@ func (d *databases) check(a *invocation) Decision {
 	return Decision{}
 }
 
-// databaseAt returns the existing database that an argument names. A long argument may be a number with leading zeros; it counts as
-// a database that no rule allows.
+// databaseAt returns the existing database that the i-th argument names. A very long argument is not parsed, but could be a valid number
+// with leading zeros, so it counts as database -1, which no rule allows.
 func (a *invocation) databaseAt(i int) (number int, ok bool) {
 	const maxDigits = 20
 	if len(a.args[i]) > maxDigits {

@@ -1,6 +1,6 @@
 package acl
 
-// A Wording chooses the texts that say why a command was denied.
+// A Wording chooses the messages that say why a command was denied.
 type Wording struct {
 	NamesUser bool // use the messages of Redis 8.6 instead of those of Redis 7.0
 }

@@ -67,8 +67,9 @@ func (n Notation) Describe(u *User) string {
 	return u.describe(n, style{key: pattern.String, inner: func(word string) string { return word }})
 }
 
-// line returns the user as a line of an ACL file. Unlike the output of ACL LIST it is unambiguous: quotes and
-// parentheses have a meaning in a selector, and "~*" would mean allkeys rather than one pattern among several.
+// line returns the user as a line of an ACL file. Unlike the output of ACL LIST, the line must read back as the same user. So within a
+// selector it quotes words that contain quotes or parentheses, and it writes the pattern "*" as "%RW~*", because "~*" would mean allkeys
+// rather than one pattern among several.
 func (n Notation) line(u *User) string {
 	return "user " + u.name + " " + u.describe(n, style{key: pattern.word, inner: quoted})
 }
@@ -84,8 +85,9 @@ func quoted(word string) string {
 // quotedRule is the prefix of a rule that QuoteRule has quoted. No other rule begins with a quote.
 const quotedRule = `"+`
 
-// QuoteRule returns a rule as one word without white space, which Set and Load read back. Only a first argument can contain white space.
-// Such a rule is quoted, with \x20 in place of each space: "+select|a\x20b". Any other text is returned as it is.
+// QuoteRule returns a rule as one word without white space, which Set and Load read back. Only a rule that allows a command with a certain
+// first argument can contain white space. Such a rule is quoted, with \x20 in place of each space: "+select|a\x20b". Any other text is
+// returned as it is.
 func QuoteRule(rule string) string {
 	name, arg, _ := strings.Cut(rule, "|")
 	if !strings.HasPrefix(name, "+") || hasSpace(name) || !hasSpace(arg) {
@@ -97,31 +99,31 @@ func QuoteRule(rule string) string {
 // style is the format of a description.
 type style struct {
 	key   func(pattern) string
-	inner func(word string) string // a word of a selector in parentheses
+	inner func(word string) string // formats a word of a selector in parentheses
 }
 
-func (u *User) describe(n Notation, how style) string {
+func (u *User) describe(n Notation, format style) string {
 	words := n.Flags(u)
 	for _, p := range u.passwords {
 		words = append(words, "#"+p)
 	}
-	words = append(words, u.selectors[0].describe(n, how)...)
+	words = append(words, u.selectors[0].describe(n, format)...)
 	for i := range u.selectors[1:] {
-		inner := u.selectors[i+1].describe(n, how)
+		inner := u.selectors[i+1].describe(n, format)
 		for i, w := range inner {
-			inner[i] = how.inner(w)
+			inner[i] = format.inner(w)
 		}
 		words = append(words, "("+strings.Join(inner, " ")+")")
 	}
 	return strings.Join(words, " ")
 }
 
-func (s *selector) describe(n Notation, how style) []string {
+func (s *selector) describe(n Notation, format style) []string {
 	var words []string
 	if s.allKeys {
 		words = append(words, "~*")
 	} else {
-		words = append(words, s.keyWords(how.key)...)
+		words = append(words, s.keyWords(format.key)...)
 	}
 	if s.allChannels {
 		words = append(words, "&*")
@@ -179,7 +181,7 @@ func sign(allow bool) string {
 	return "-"
 }
 
-// summary is the description of a selector while it is built.
+// summary holds the state of summarize while it describes a selector.
 type summary struct {
 	base    bool   // whether the description starts with all commands
 	level   uint64 // see Notation.Level
@@ -187,14 +189,14 @@ type summary struct {
 	applied command.Categories
 }
 
-// commandSummary is one command of a summary. A container comes before its subcommands.
+// commandSummary is one command of a summary. A container, such as CONFIG, comes before its subcommands.
 type commandSummary struct {
 	spec       *command.Spec
 	categories command.Categories
 	subs       int  // number of subcommands that follow
 	allowed    bool // whether the selector allows the command
-	remaining  bool // equals allowed until a category describes the command
-	described  bool // what the words so far say about the command
+	remaining  bool // equals allowed at first, and summary.base once a chosen category covers the command
+	described  bool // whether the words so far allow the command
 }
 
 func newSummary(n Notation, s *selector) *summary {
@@ -213,8 +215,8 @@ func newSummary(n Notation, s *selector) *summary {
 	return sum
 }
 
-// lastCountedLevel is the last feature level whose commands count when categories are chosen. This way, an upgrade does not change
-// the categories in the summary of a user.
+// lastCountedLevel is the highest feature level whose commands count when categories are chosen. Newer commands are ignored, so that an
+// upgrade does not change the categories in the summary of a user.
 const lastCountedLevel = 8
 
 // bestCategory returns a category in which most commands still need to be described. It prefers the category with the

@@ -72,7 +72,7 @@ func CountWords(b []byte) (n int) {
 	return n
 }
 
-// ReadWords decodes words.
+// ReadWords decodes the words that AppendWords has encoded.
 func ReadWords(b []byte) (words []string, err error) {
 	r := wire.NewReader(b)
 	for r.Len() > 0 {

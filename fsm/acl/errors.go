@@ -42,7 +42,7 @@ func (e *UnmatchedError) Error() string {
 	return "Unmatched parenthesis in acl selector starting at '" + e.Start + "'."
 }
 
-// hasSpace reports whether text contains white space, as C defines it, or NUL. Names and patterns must not.
+// hasSpace reports whether text contains white space, as C defines it, or NUL. Names and patterns must not contain either.
 func hasSpace(text string) bool { return strings.ContainsAny(text, " \t\n\v\f\r\x00") }
 
 // ValidName reports whether name is a valid user name.

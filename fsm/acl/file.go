@@ -21,11 +21,11 @@ func (n Notation) Text(l *Users) string {
 	return b.String()
 }
 
-// Load parses an ACL file, which consists of lines that begin with "user", comments and empty lines. If the file omits the
-// default user, that user may do everything. The error lists all mistakes in one line, in the words of ACL LOAD; path is used
-// only to name the file in them. channels is the parameter acl-pubsub-default: whether a new user may use all channels.
-func Load(path, text string, table *command.Table, channels bool) (*Users, error) {
-	l := &fileParser{path: path, table: table, channels: channels, users: &Users{}}
+// Load parses an ACL file, which consists of comments, empty lines, and lines that begin with "user". If the file omits the default user,
+// that user may do everything. The error lists all mistakes in one line, worded as by ACL LOAD; path is used only to name the file in that
+// error. allChannels is the parameter acl-pubsub-default: whether a new user may use all channels.
+func Load(path, text string, table *command.Table, allChannels bool) (*Users, error) {
+	l := &fileParser{path: path, table: table, channels: allChannels, users: &Users{}}
 	for i, line := range strings.Split(command.PlainText(text), "\n") {
 		l.number = i + 1
 		line = strings.Trim(line, " \t\r\n")
@@ -74,8 +74,8 @@ func (l *fileParser) line(words []string) {
 	l.users.Add(u)
 }
 
-// rules applies the rest of a line to its user. It reports all unknown commands and categories of a line, since
-// these cannot reveal a secret, but only the first of its other errors.
+// rules applies the rest of a line to its user. It reports every unknown command and category in the line, because their names cannot
+// reveal a secret. Of the line's other errors, it reports only the first.
 func (l *fileParser) rules(u *User, args []string) {
 	modifiers, err := mergeSelectors(args, true)
 	if err != nil {

@@ -9,11 +9,11 @@ import (
 // index finds the rules of a selector while they are being changed. Without it each new rule would be compared with all
 // others, and a user with a hundred thousand patterns would block every node for a minute.
 //
-// Each map is built when a rule needs it. finishChanges removes the index, so a selector that does not change has no index.
+// Each map is built when a rule needs it. finishChanges removes the index, so a selector has an index only while it is being changed.
 type index struct {
 	keyPositions  map[string]int // positions of patterns in selector.keys
 	channelSet    map[string]bool
-	rulePositions map[string]int   // positions of rules in selector.commands, by folded names; without the first rule
+	rulePositions map[string]int   // positions of rules in selector.commands, by folded name; omits the first rule
 	below         map[string][]int // maps "config" to the positions of rules such as "config|get"; may include removed rules
 	lastCategory  int              // position of the last rule about a category, or 0
 }
@@ -83,8 +83,8 @@ func (s *selector) remove(at int) {
 	}
 }
 
-// lastBelow returns the position of the last rule about a part of a command, such as "config|get" for "config", or
-// 0.
+// lastBelow returns the position of the last rule about a subcommand or a first argument of the named command, such as "config|get" for
+// "config". It returns 0 if there is no such rule.
 func (s *selector) lastBelow(name string) int {
 	positions := s.index.below[name]
 	for len(positions) > 0 && s.commands[positions[len(positions)-1]].name == "" {

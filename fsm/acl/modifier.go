@@ -8,17 +8,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// Set applies the arguments of ACL SETUSER, and returns the resulting user and the same changes as words. If an
-// argument is invalid, it returns the error message of ACL SETUSER. table is used to look up commands. channels is
-// acl-pubsub-default.
-func (u *User) Set(args []string, table *command.Table, channels bool) (next *User, words []string, err error) {
+// Set applies the arguments of ACL SETUSER, and returns the resulting user and the same changes as words. If an argument is invalid, it
+// returns the error message of ACL SETUSER. table is used to look up commands. allChannels is the parameter acl-pubsub-default, as for
+// NewUser.
+func (u *User) Set(args []string, table *command.Table, allChannels bool) (next *User, words []string, err error) {
 	modifiers, err := mergeSelectors(args, true)
 	if err != nil {
 		return nil, nil, err
 	}
 	next = u.clone()
 	for _, m := range modifiers {
-		more, err := next.setOne(m, table, channels)
+		more, err := next.setOne(m, table, allChannels)
 		if err != nil {
 			return nil, nil, &ModifierError{m, err}
 		}
@@ -29,10 +29,10 @@ func (u *User) Set(args []string, table *command.Table, channels bool) (next *Us
 }
 
 // setOne applies one modifier to a user that is being changed, and returns it as words.
-func (u *User) setOne(modifier string, table *command.Table, channels bool) ([]string, error) {
+func (u *User) setOne(modifier string, table *command.Table, allChannels bool) ([]string, error) {
 	words, err := translate(modifier, table)
 	if err == nil && len(words) > 0 {
-		_, err = u.applyNext(words, channels)
+		_, err = u.applyNext(words, allChannels)
 	}
 	return words, err
 }
@@ -162,7 +162,7 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	return sign + spec.FullName(), nil
 }
 
-// publicCommand returns the named command, unless it is internal. It also finds commands that only Redis or Valkey has.
+// publicCommand returns the named command, or nil if it is unknown or internal. It also finds commands that only Redis or Valkey has.
 func publicCommand(table *command.Table, name string) *command.Spec {
 	spec := table.Named(name)
 	if spec == nil {

@@ -13,8 +13,8 @@ import (
 type Notation struct {
 	Table *command.Table
 
-	// Level is the cluster's feature level. A summary names a command of a higher level only if a rule does, as nodes of the
-	// earlier version cannot read the name.
+	// Level is the cluster's feature level. A summary names a command of a higher level only if one of the user's rules does, because nodes
+	// of an earlier version would reject the name.
 	Level uint64
 
 	// AsGiven shows the rules about commands as they were given, like Redis 8.6. Otherwise they are summarized, like Redis 7.0.
@@ -24,13 +24,13 @@ type Notation struct {
 // summarized returns the Notation of Redis 7.0, with all commands of a table.
 func summarized(table *command.Table) Notation { return Notation{Table: table, Level: math.MaxUint64} }
 
-// Words converts the arguments of ACL SETUSER for a user to words. The errors and the channels parameter are as in User.Set.
-func (n Notation) Words(u *User, args []string, channels bool) ([]string, error) {
+// Words converts the arguments of an ACL SETUSER for u to words. The errors and allChannels are as in User.Set.
+func (n Notation) Words(u *User, args []string, allChannels bool) ([]string, error) {
 	modifiers, err := mergeSelectors(args, !n.AsGiven)
 	if err != nil {
 		return nil, err
 	}
-	_, words, err := u.Set(modifiers, n.Table, channels)
+	_, words, err := u.Set(modifiers, n.Table, allChannels)
 	if i := slices.IndexFunc(words, n.needsHigherLevel); i >= 0 {
 		return nil, &ModifierError{words[i], errUnknown}
 	}
@@ -51,7 +51,8 @@ func (n Notation) CheckLevel(users *Users) error {
 	return nil
 }
 
-// Rules about commands of a level up to acceptedLevel are accepted at any feature level, because a released version accepts them.
+// acceptedLevel is the highest level whose commands may be named in rules regardless of the cluster's feature level, because a released
+// version accepts such rules.
 const acceptedLevel = 5
 
 // needsHigherLevel reports whether a word names a command or a category of a higher feature level. A node of an earlier version
@@ -67,17 +68,17 @@ func (n Notation) needsHigherLevel(word string) bool {
 	return spec != nil && spec.Level > max(n.Level, acceptedLevel)
 }
 
-// commandOf returns the command that the name of a rule is about, or nil.
-func (n Notation) commandOf(rule string) *command.Spec {
-	spec := publicCommand(n.Table, rule)
-	if name, _, ok := strings.Cut(rule, "|"); spec == nil && ok {
+// commandOf returns the command that a rule with the given name applies to, or nil.
+func (n Notation) commandOf(ruleName string) *command.Spec {
+	spec := publicCommand(n.Table, ruleName)
+	if name, _, ok := strings.Cut(ruleName, "|"); spec == nil && ok {
 		return publicCommand(n.Table, name) // the rule has a first argument
 	}
 	return spec
 }
 
-// movedToEnd precedes each command rule with its opposite. Otherwise a rule that a selector already has would keep its position
-// instead of becoming the last rule.
+// movedToEnd inserts the opposite rule before each rule about a command. Otherwise a rule that a selector already has would keep its
+// position instead of becoming the last rule.
 func movedToEnd(words []string) (moved []string) {
 	for _, w := range words {
 		if (w[0] == '+' || w[0] == '-') && w[1] != '@' {
@@ -107,8 +108,8 @@ func (n Notation) commands(s *selector) (words []string) {
 	return words
 }
 
-// beyondSummary returns the rules about commands that a summary leaves out, but that a selector names: commands known only to
-// command.Absent, and commands of a higher feature level.
+// beyondSummary returns rules for the commands that a selector names but that summarize leaves out: commands known only to command.Absent,
+// and commands of a higher feature level.
 func (n Notation) beyondSummary(s *selector) (words []string) {
 	done := map[string]bool{}
 	for _, r := range s.commands {

@@ -7,8 +7,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// AllowsPrefixes reports whether one selector lets the user run a command in database 0, and use every key that has one of the prefixes.
-func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, use command.KeyFlags, budget *Budget) bool {
+// AllowsPrefixes reports whether a single selector lets the user run a command in database 0, and grants the access in flags to every key
+// that has one of the prefixes.
+func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, flags command.KeyFlags, budget *Budget) bool {
 	if u.unrestricted {
 		return true
 	}
@@ -16,7 +17,7 @@ func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []stri
 	defer func() { *budget = a.budget }()
 	for i := range u.selectors {
 		s := &u.selectors[i]
-		denies := func(prefix string) bool { return !s.allowsPrefix(prefix, use, &a.budget) }
+		denies := func(prefix string) bool { return !s.allowsPrefix(prefix, flags, &a.budget) }
 		if s.check(a).Reason == Allowed && !slices.ContainsFunc(prefixes, denies) {
 			return true
 		}
@@ -24,12 +25,12 @@ func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []stri
 	return false
 }
 
-// KeepsReads reports whether a command without keys may still read everything in database 0 that it could for an earlier version of the
-// user. Like KeepsChannels, it compares only the patterns themselves.
-func (u *User) KeepsReads(earlier *User, spec *command.Spec, args [][]byte) bool {
+// KeepsReads reports whether u may still read everything in database 0 that oldUser, a previous version of the user, could read with a
+// command that names no keys. Like KeepsChannels, it compares the patterns as strings.
+func (u *User) KeepsReads(oldUser *User, spec *command.Spec, args [][]byte) bool {
 	a := &invocation{spec: spec, args: args, place: firstDatabase(), budget: Unlimited}
-	for i := range earlier.selectors {
-		old := &earlier.selectors[i]
+	for i := range oldUser.selectors {
+		old := &oldUser.selectors[i]
 		replaces := func(s selector) bool { return s.check(a).Reason == Allowed && s.readsAllOf(old) }
 		if old.check(a).Reason == Allowed && !slices.ContainsFunc(u.selectors, replaces) {
 			return false
@@ -50,9 +51,10 @@ func (s *selector) readsAllOf(other *selector) bool {
 	return readable["*"] || !other.allKeys && !slices.ContainsFunc(other.keys, lost)
 }
 
-// allowsPrefix reports whether a pattern matches the prefix and ends with a star. Such a pattern matches every key with that prefix.
-func (s *selector) allowsPrefix(prefix string, use command.KeyFlags, budget *Budget) bool {
-	read, write := keyAccess(use)
+// allowsPrefix reports whether s grants the access in flags to every key with the prefix. It looks for a pattern that matches the prefix
+// and ends with a star, because such a pattern matches all those keys.
+func (s *selector) allowsPrefix(prefix string, flags command.KeyFlags, budget *Budget) bool {
+	read, write := keyAccess(flags)
 	for i := 0; i < len(s.keys) && *budget >= 0 && !s.allKeys; i++ {
 		p := &s.keys[i]
 		matches := budget.match(p.text, []byte(prefix)) || p.text == "*" // "*" covers every prefix, even the empty one

@@ -33,7 +33,7 @@ func (r Readable) Database(db int) bool {
 	return slices.ContainsFunc(r.selectors, func(s *selector) bool { return s.allowsDatabase(db) })
 }
 
-// Alike reports whether the same rules apply to two databases.
+// Alike reports whether the same selectors apply to databases a and b, so that the user may read the same keys in both.
 func (r Readable) Alike(a, b int) bool {
 	return !slices.ContainsFunc(r.selectors, func(s *selector) bool { return s.allowsDatabase(a) != s.allowsDatabase(b) })
 }

@@ -26,8 +26,9 @@ type pattern struct {
 // all is the name of the category that contains every command, including those of later versions.
 const all = "@all"
 
-// A rule applies to one of these: all commands, a category with the subcommands of its containers, a container with all
-// its subcommands, a command, a subcommand, or a command with one first argument.
+// A rule allows or denies one of these: all commands, a category, a container (a command with subcommands, such as CONFIG), a plain
+// command, a subcommand, or a command with a certain first argument. A rule that covers a container, directly or through a category, also
+// covers its subcommands.
 type rule struct {
 	allow    bool
 	name     string             // "get", "config|get", "@read"; "select|0" for a first argument
@@ -222,8 +223,8 @@ func (r *rule) firstArgument(spec *command.Spec) (arg string, ok bool) {
 	return arg, ok && name == spec.Name && spec.Parent() == nil && !spec.Container()
 }
 
-// allows reports whether a command may run. A rule may allow it only with a certain first argument, which is in
-// args.
+// allows reports whether a command may run. args is needed only for rules that allow the command with a certain first argument, and may be
+// nil to ignore such rules.
 func (s *selector) allows(spec *command.Spec, args [][]byte) bool {
 	for i := len(s.commands) - 1; i >= 0; i-- {
 		r := &s.commands[i]

@@ -35,11 +35,10 @@ const (
 	sanitizeAlways
 )
 
-// NewUser returns a user without any rules: disabled, without a password, and without any permission. If channels is
-// true (acl-pubsub-default), it may use all channels. generation distinguishes the user from others that had the same
-// name before.
-func NewUser(name string, generation uint64, channels bool) *User {
-	u := &User{name: name, generation: generation, selectors: []selector{newSelector(channels)}}
+// NewUser returns a user without any rules: disabled, without a password, and without any permission. If allChannels is true
+// (acl-pubsub-default), it may use all channels. generation distinguishes the user from others that had the same name before.
+func NewUser(name string, generation uint64, allChannels bool) *User {
+	u := &User{name: name, generation: generation, selectors: []selector{newSelector(allChannels)}}
 	u.finishChanges()
 	return u
 }
@@ -79,8 +78,8 @@ func (u *User) NoPass() bool { return u.nopass }
 // Unrestricted reports whether the user may do everything, so that callers can skip Check.
 func (u *User) Unrestricted() bool { return u.unrestricted }
 
-// CheckPassword reports whether a client with this password may authenticate as the user. It takes the same time
-// for all passwords.
+// CheckPassword reports whether a client with this password may authenticate as the user. It compares the hashes in constant time, so its
+// timing reveals nothing about the stored passwords.
 func (u *User) CheckPassword(password []byte) bool {
 	given := []byte(Hash(password))
 	found := 0
@@ -125,7 +124,8 @@ func (u *User) clone() *User {
 	return &c
 }
 
-// finishChanges drops the temporary indexes and the removed entries, and computes the fields that derive from the rules.
+// finishChanges drops the temporary indexes and the gaps left by removed passwords and rules, and computes the fields that derive from the
+// rules.
 func (u *User) finishChanges() {
 	u.passwords = slices.DeleteFunc(u.passwords, func(p string) bool { return p == "" })
 	u.passwordPositions = nil
@@ -153,8 +153,8 @@ func (u *User) finishChanges() {
 // how expensive it is to change the user.
 func (u *User) Size() (rules, bytes int) { return u.rules, u.bytes }
 
-// apply applies one word to a user that is being changed. channels is acl-pubsub-default.
-func (u *User) apply(word string, channels bool) error {
+// apply applies one word to a user that is being changed. allChannels is acl-pubsub-default.
+func (u *User) apply(word string, allChannels bool) error {
 	switch word {
 	case "on", "off":
 		u.enabled = word == "on"
@@ -174,7 +174,7 @@ func (u *User) apply(word string, channels bool) error {
 		u.passwords = nil
 		u.passwordPositions = nil
 		u.sanitize = sanitizeAlways
-		u.selectors = []selector{newSelector(channels)}
+		u.selectors = []selector{newSelector(allChannels)}
 	default:
 		if word[0] == '#' || word[0] == '!' {
 			return u.applyPassword(word)
@@ -220,18 +220,18 @@ func (u *User) placeOf(password string) (at int, found bool) {
 }
 
 // applyNext applies the first word, or a whole selector in parentheses, and returns the number of words used.
-func (u *User) applyNext(words []string, channels bool) (n int, err error) {
+func (u *User) applyNext(words []string, allChannels bool) (n int, err error) {
 	switch {
 	case words[0] == "":
 		return 1, errSyntax
 	case words[0] != "(":
-		return 1, u.apply(words[0], channels)
+		return 1, u.apply(words[0], allChannels)
 	}
 	n = slices.Index(words, ")") + 1
 	if n == 0 {
 		return len(words), errSyntax
 	}
-	s := newSelector(channels)
+	s := newSelector(allChannels)
 	for _, word := range words[1 : n-1] {
 		if word == "" {
 			return n, errSyntax
@@ -245,10 +245,10 @@ func (u *User) applyNext(words []string, channels bool) (n int, err error) {
 }
 
 // Change applies words and returns the resulting user. If a word is invalid, it returns the error message of ACL SETUSER.
-func (u *User) Change(words []string, channels bool) (*User, error) {
+func (u *User) Change(words []string, allChannels bool) (*User, error) {
 	next := u.clone()
 	for len(words) > 0 {
-		n, err := next.applyNext(words, channels)
+		n, err := next.applyNext(words, allChannels)
 		if err != nil {
 			return nil, &ModifierError{Modifier: strings.Join(words[:n], " "), Err: err}
 		}
@@ -258,7 +258,7 @@ func (u *User) Change(words []string, channels bool) (*User, error) {
 	return next, nil
 }
 
-// Validate returns an error if words cannot be applied to any user. Errors that depend on a user's current rules do not count.
+// Validate returns an error if words are invalid for every user. It ignores errors that depend on a user's current rules.
 func Validate(words []string) error {
 	u := NewUser("", 0, false)
 	for len(words) > 0 {

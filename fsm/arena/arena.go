@@ -10,7 +10,7 @@
 //
 // # Layout
 //
-// A Ref is the position of a cell in steps of 16 bytes, so an Arena has up to 64 GiB:
+// A Ref is the position of a cell in units of 16 bytes (granules), so an Arena holds up to 64 GiB:
 //
 //	bits 31-20   one of 4096 regions of 16 MiB
 //	bits 19-12   one of the region's 256 slabs
@@ -20,7 +20,7 @@
 // is first used and released when it becomes empty. So a small Arena takes little memory, and a shrinking one releases
 // it. Neither regions nor slabs move.
 //
-// For each cell size there are two lists of slabs with free cells: those that are at least half full, and the sparse ones.
+// For each cell size, or size class, there are two lists of slabs with free cells: those that are at least half full, and the sparse ones.
 // Alloc prefers the fuller slabs. Sparse reports which cells should be moved, so that sparse slabs become empty.
 //
 // # Concurrency and checks
@@ -33,7 +33,7 @@
 // corrupt other cells.
 package arena
 
-// Ref identifies a cell by its position in steps of 16 bytes. The zero Ref is not a cell.
+// Ref identifies a cell by its position in units of 16 bytes. The zero Ref is not a cell.
 type Ref uint32
 
 const (
@@ -46,8 +46,8 @@ const (
 	regionSlabs  = 1 << regionBits
 	maxRegions   = 1 << (32 - regionBits - slabBits)
 
-	// keptBlocks is the number of empty slabs whose memory is kept for reuse. Otherwise a size class that fills and
-	// empties one slab repeatedly would allocate it each time.
+	// keptBlocks is the maximum number of empty slabs whose memory is kept for reuse. Without them, a size class that repeatedly fills and
+	// empties one slab would allocate the slab's memory each time.
 	keptBlocks = 8
 )
 
@@ -165,7 +165,7 @@ func (a *Arena) openSlab(c *class, granules uint16) uint32 {
 	return id
 }
 
-// closeSlab releases the memory of a slab, which must not be in a list, and its ID.
+// closeSlab releases the memory and the ID of a slab. The slab must not be in a list.
 func (a *Arena) closeSlab(id uint32) {
 	s := a.slab(id)
 	if a.keptCount < keptBlocks {

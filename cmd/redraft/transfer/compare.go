@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// clockSlack is the tolerance, in ms, for the clocks of two servers, and for an expiry time that was calculated from PTTL.
+	// clockSlack is the tolerance, in ms, for differences between the servers' clocks, and for an expiry time that was calculated from
+	// PTTL.
 	clockSlack = 1000
-	// maxReads is how many times Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
+	// maxReads is how many times Compare reads a key before it reports a difference, because a write may have reached only one side so far.
 	maxReads = 3
 )
 
@@ -64,8 +65,8 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	return result, s.checkOwners(ctx)
 }
 
-// scanBoth visits all keys of the source, and then those that only the target has. It returns the number of the source's keys. See
-// scanSource for afterPage.
+// scanBoth visits all selected keys of the source, and then those that only the target has. It returns the number of keys that it has
+// scanned at the source. See scanSource for afterPage.
 func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(context.Context, *server) error) (int64, error) {
 	c, total, err := s.countSourceKeys(ctx)
 	if err != nil {
@@ -102,7 +103,7 @@ type comparer struct {
 	*sides
 	differing, skipped keyCounter
 
-	mu     sync.Mutex // for report
+	mu     sync.Mutex // serializes calls to report
 	report func(difference string)
 }
 
@@ -136,7 +137,7 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 type difference struct {
 	key, what    string
 	unsupported  bool // the key has a type that redraft does not have
-	unreplicated bool // in state that Redis does not replicate (see content); Import repairs it, Compare ignores it
+	unreplicated bool // only state that Redis does not replicate differs (see content); Import repairs it, Compare ignores it
 }
 
 func keysOf(differences []difference) (keys []string) {
@@ -160,7 +161,7 @@ func readKeyInfo(r *reader) keyInfo {
 	return keyInfo{asText(typ), deadline}
 }
 
-// differences compares keys. It also returns those that are streams at the source.
+// differences compares keys on both sides, and returns the differences. It also returns the keys that are streams at the source.
 func (s *sides) differences(ctx context.Context, p pair, keys []string) (found []difference, streams []string, err error) {
 	from := make([]keyInfo, len(keys))
 	if !p.empty {
@@ -204,7 +205,7 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	switch {
 	case from == to:
 		return ""
-	case oneIsMissing && expired: // it has expired on one side first
+	case oneIsMissing && expired: // the key may have expired on one side before the other
 		return ""
 	case from.typ != to.typ:
 		return missingOr(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+resp.OneLine(from.typ)+" at the other server")
@@ -214,15 +215,15 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
 }
 
-// missingOr says which side lacks something. If both sides have it, missingOr returns otherwise.
-func missingOr(atSource, atTarget bool, otherwise string) string {
+// missingOr says which side lacks a key, a library or an index. If both sides have it, missingOr returns ifBoth.
+func missingOr(atSource, atTarget bool, ifBoth string) string {
 	switch {
 	case !atTarget:
 		return "missing in redraft"
 	case !atSource:
 		return "only in redraft"
 	}
-	return otherwise
+	return ifBoth
 }
 
 func deadlineText(deadline int64) string {

@@ -12,20 +12,20 @@ import (
 )
 
 // Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also finds
-// a payload that RESTORE has misread. The values of modules are the exception.
+// a payload that RESTORE has misread. Only values of module types are read with DUMP.
 
 // pageElements is the number of elements that one command reads, so that no server is blocked for long.
 const pageElements = 512
 
-// A content holds digests of what a key holds. It is the zero value if the key could not be read, because it changed.
+// A content holds the digests of a key's value. It is the zero value if the key changed while it was being read.
 type content struct {
 	read           bool
 	value          uint64
 	fieldDeadlines uint64
 	groups         uint64 // the consumer groups of a stream
 
-	// A server does not tell its replicas that a consumer has read its pending entries again, or was created by a read that found
-	// nothing. So these parts of the groups have separate digests.
+	// A server does not tell its replicas that a consumer has read its pending entries again, or that a consumer was created by a read that
+	// found nothing. So delivery counts and consumer names have separate digests, and Compare can tolerate such differences.
 	deliveries uint64
 	consumers  digestSet
 }
@@ -91,14 +91,15 @@ func (s *digestSet) sum() (sum uint64) {
 func readString(r *reader) content {
 	text := asText(r.ask("GET", r.key))
 	const dense, sparse = "HYLL\x00\x00\x00\x00", "HYLL\x01\x00\x00\x00" // how a HyperLogLog begins
-	// Skip bytes 8 to 15, in which PFCOUNT caches its result, but only on the server that ran it.
+	// Skip bytes 8 to 15. PFCOUNT caches its result there, so they depend on which server has run it.
 	if len(text) >= 16 && (text[:8] == dense || text[:8] == sparse) {
 		return content{read: true, value: digestOf(text[:8], text[16:])}
 	}
 	return content{read: true, value: digestOf(text)}
 }
 
-// readModule reads a value of any module type. Servers compress payloads and print numbers differently, so it is encoded again.
+// readModule reads a value of any module type. Servers compress payloads and print numbers differently, so it re-encodes the payload in a
+// canonical form first.
 func readModule(r *reader) content {
 	payload := r.ask("DUMP", r.key)
 	return content{read: payload != nil, value: digestOf(string(rdbkeys.Canonical([]byte(asText(payload)))))}
@@ -115,7 +116,7 @@ func readList(r *reader) content {
 	}
 }
 
-// flatten appends the strings in a reply, at any depth.
+// flatten appends the strings in a reply to texts, at any depth. Each array is preceded by its length.
 func flatten(texts []string, value any) []string {
 	list, ok := value.([]any)
 	if !ok {
@@ -128,11 +129,11 @@ func flatten(texts []string, value any) []string {
 	return texts
 }
 
-// scanValue calls page with each reply of SSCAN, HSCAN or ZSCAN.
-func (r *reader) scanValue(name string, page func(elements []any)) {
+// scanValue runs the named command (SSCAN, HSCAN or ZSCAN) over the whole key, and calls visitPage with the elements of each reply.
+func (r *reader) scanValue(name string, visitPage func(elements []any)) {
 	for cursor := "0"; ; {
 		reply := r.ask(name, r.key, cursor, "COUNT", pageElements)
-		page(asList(element(reply, 1)))
+		visitPage(asList(element(reply, 1)))
 		cursor = asText(element(reply, 0))
 		if cursor == "0" || cursor == "" {
 			return
@@ -154,7 +155,7 @@ func readZSet(r *reader) content {
 	var members digestSet
 	r.scanValue("ZSCAN", func(page []any) {
 		for pair := range slices.Chunk(page, 2) {
-			score, _ := strconv.ParseFloat(asText(element(pair, 1)), 64) // servers print different numbers of digits
+			score, _ := strconv.ParseFloat(asText(element(pair, 1)), 64) // compare as numbers: servers print scores with different precision
 			if score == 0 {
 				score = 0 // turn -0 into 0: only some encodings keep the sign
 			}
@@ -206,10 +207,11 @@ func readStream(r *reader) content {
 	return c
 }
 
-// eachByID visits arrays that begin with a stream id. page returns up to pageElements of them, starting at the given id.
-func eachByID(page func(from string) any, visit func(entry any)) {
+// eachByID pages through replies such as those of XRANGE and XPENDING, and calls visit for each element, which is an array that begins with
+// a stream id. readPage returns up to pageElements elements, starting at the given id.
+func eachByID(readPage func(from string) any, visit func(entry any)) {
 	for from := "-"; from != ""; {
-		entries := asList(page(from))
+		entries := asList(readPage(from))
 		for _, entry := range entries {
 			visit(entry)
 		}
@@ -220,7 +222,8 @@ func eachByID(page func(from string) any, visit func(entry any)) {
 	}
 }
 
-// nextID returns the id that follows id, or an empty string if there is none. Servers before 6.2 have no exclusive ranges.
+// nextID returns the id that follows id, or an empty string if there is none. It is needed because Redis has no exclusive ranges before
+// 6.2.
 func nextID(id string) string {
 	var ms, seq uint64
 	if _, err := fmt.Sscanf(id, "%d-%d", &ms, &seq); err != nil || ms == math.MaxUint64 && seq == math.MaxUint64 {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A dump is a key as the source has it.
+// A dump is the DUMP payload and the expiry time of a key at the source.
 type dump struct {
 	payload  string // empty if there is no such key
 	deadline int64  // ms since the epoch; 0 for none
@@ -19,23 +19,23 @@ func readDump(r *reader) dump {
 	return dump{asText(payload), deadline}
 }
 
-// mayBeStream reports whether the payload begins with the type of a stream, or with metadata in front of its type.
+// mayBeStream reports whether the payload may hold a stream: it begins either with a stream type, or with metadata that precedes the type.
 func (d dump) mayBeStream() bool {
 	// These are the RDB type bytes of streams, followed by the opcodes that can precede a type.
 	return d.payload != "" && strings.IndexByte("\x0f\x13\x15\x1a\x1b\xf1\xf3", d.payload[0]) >= 0
 }
 
-// dumpKeys reads keys at the source, and calls use for each batch of them.
-func (s *sides) dumpKeys(ctx context.Context, p pair, keys []string, use func(context.Context, batch) error) error {
+// dumpKeys reads keys at the source, and calls handleBatch for each batch of them.
+func (s *sides) dumpKeys(ctx context.Context, p pair, keys []string, handleBatch func(context.Context, batch) error) error {
 	if p.empty {
-		return use(ctx, batch{p, keys, make([]dump, len(keys))})
+		return handleBatch(ctx, batch{p, keys, make([]dump, len(keys))})
 	}
 	return s.inBatches(ctx, p, keys, func(keys []string) error {
 		dumps, err := readEach(ctx, p.from, keys, readDump)
 		if err != nil {
 			return err
 		}
-		return use(ctx, batch{p, keys, dumps})
+		return handleBatch(ctx, batch{p, keys, dumps})
 	})
 }
 
@@ -63,7 +63,8 @@ func (im *importer) repairKeys(ctx context.Context, p pair, keys []string) error
 	return im.copyKeys(ctx, p, keysOf(found))
 }
 
-// noteStream remembers a stream for the last pass. No event is published when a consumer reads, claims or acknowledges its entries.
+// noteStream remembers a stream, so that the last pass copies it again. That is needed because no event is published when a consumer reads,
+// claims or acknowledges entries.
 func (im *importer) noteStream(p pair, key string) {
 	if w := im.watchers[p.from.server]; w != nil {
 		w.streams.add(p.from.number, key)

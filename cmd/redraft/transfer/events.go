@@ -17,7 +17,7 @@ const (
 	eventsParameter = "notify-keyspace-events"
 	pongTimeout     = 30 * time.Second // a subscription that does not answer within this time counts as lost
 	keySetBytes     = 64 << 20         // the most memory that a keySet may use
-	keyOverhead     = 48               // bytes that a key takes in a keySet, beside its name
+	keyOverhead     = 48               // bytes that a key takes in a keySet, in addition to its name
 )
 
 // A keySet holds names of keys by database, up to keySetBytes. Any goroutine may use it.
@@ -65,7 +65,7 @@ func (s *keySet) filling() bool {
 	return s.bytes > keySetBytes/4
 }
 
-// takeOverflow reports whether a key was left out since its last call.
+// takeOverflow reports whether a key was left out since the previous call.
 func (s *keySet) takeOverflow() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +80,7 @@ type watcher struct {
 	changed keySet
 	streams keySet // all streams that were seen; see importer.noteStream
 
-	switched      bool   // CONFIG SET was sent, and not rejected
+	switched      bool   // the CONFIG SET that enables events was sent, and not rejected
 	original, own string // eventsParameter before and after the CONFIG SET; own is empty if unknown
 	trusted       bool   // the parameter cannot be read, and the user says that events are on
 	fingerprint   string // the result of readFingerprint at the last call of missed
@@ -89,10 +89,10 @@ type watcher struct {
 	subscription *redis.PubSub
 	heard        atomic.Bool   // an event has arrived
 	pongs        chan struct{} // gets the reply to PING
-	ended        chan struct{} // is closed when the subscription has failed or was closed
+	ended        chan struct{} // closed when the subscription fails or is closed
 }
 
-// hasAllEvents reports whether a value of eventsParameter lets every change be published.
+// hasAllEvents reports whether a value of eventsParameter enables events for all kinds of change.
 func hasAllEvents(value string) bool {
 	return strings.Contains(value, "A") && strings.ContainsAny(value, "KE")
 }
@@ -106,8 +106,8 @@ func (w *watcher) setting(ctx context.Context) (string, error) {
 	return asText(element(reply, 1)), err
 }
 
-// start enables events if they are off, and subscribes. With trust, a setting that cannot be read counts as on. The caller calls close,
-// even after an error.
+// start enables events if they are off, and subscribes to them. If trust is set and the setting cannot be read, start assumes that events
+// are on. The caller must call close, even after an error.
 func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error) {
 	w.original, err = w.setting(ctx)
 	switch {
@@ -138,8 +138,8 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 	return w.subscribe(ctx)
 }
 
-// subscribe returns when the master has confirmed the subscription. The first error ends the subscription, because go-redis would
-// reconnect silently, and events would be lost.
+// subscribe subscribes to keyspace events, and waits for the master's confirmation. Any later error ends the subscription, because go-redis
+// would otherwise reconnect silently, and lost events would go unnoticed.
 func (w *watcher) subscribe(ctx context.Context) error {
 	subscription := w.master.database(0).client().PSubscribe(ctx, "__key*@*__:*")
 	if _, err := subscription.ReceiveTimeout(ctx, pongTimeout); err != nil {
@@ -169,7 +169,7 @@ func (w *watcher) receive(ctx context.Context) {
 			case w.pongs <- struct{}{}:
 			default:
 			}
-		default: // an error, or the confirmation of a new subscription after one
+		default: // an error, or the confirmation that go-redis has resubscribed after an error
 			return
 		}
 	}
@@ -195,8 +195,8 @@ func (w *watcher) unsubscribe() {
 	}
 }
 
-// readFingerprint returns a text that changes when keys may have changed without events: by FLUSHDB, FLUSHALL or SWAPDB, because the
-// master has loaded the data of another server, or because its configuration was changed.
+// readFingerprint returns a string that changes whenever keys may have changed without events: after FLUSHDB, FLUSHALL or SWAPDB, after the
+// master has loaded the data of another server, and after a change to its configuration.
 func (w *watcher) readFingerprint(ctx context.Context) (string, error) {
 	stats, err := w.master.info(ctx, "commandstats")
 	if err != nil {
@@ -250,7 +250,7 @@ func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 	return reason, err
 }
 
-// answersPing reports whether the subscription still works. The reply to PING comes after all events that were published before.
+// answersPing reports whether the subscription still works. The reply to PING comes after all events that were published earlier.
 func (w *watcher) answersPing(ctx context.Context) bool {
 	if w.subscription.Ping(ctx) != nil {
 		return false

@@ -79,7 +79,8 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 	})
 }
 
-// skip reports something that redraft cannot represent, or returns an error unless SkipUnsupported is set.
+// skip handles a key, library or index that redraft cannot represent. If it is selected, skip tells the user that it is left out, or
+// returns an error if SkipUnsupported is not set.
 func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 	switch {
 	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)): // not selected
@@ -130,7 +131,8 @@ type batcher struct {
 	bytes   int // the size of the keys and payloads in next
 }
 
-// add adds a key. A value above batchBytes gets a batch of its own, and add waits for it, so that only one such value is in memory.
+// add adds a key to the next batch. A value larger than batchBytes gets a batch of its own, and add waits until that batch is written, so
+// that only one such value is in memory.
 func (b *batcher) add(db int, key string, d dump) {
 	size := len(key) + len(d.payload)
 	if db != b.next.to.number || len(b.next.keys) == pageKeys || b.bytes+size > batchBytes {
@@ -155,8 +157,8 @@ func (b *batcher) flush() {
 	b.bytes = 0
 }
 
-// seenKeys holds the keys of earlier files. Without it, a key that is in two files would count as restored and as kept, and either value
-// could win. It keeps only digests. They have 128 bits, because a collision would leave out a key.
+// seenKeys holds the keys of earlier files. Without it, a key that is in two files would count both as restored and as kept, and either
+// value could win. It stores only digests, which have 128 bits because a collision would cause a key to be left out.
 type seenKeys struct {
 	seeds   [2]maphash.Seed
 	digests map[[2]uint64]struct{}
@@ -166,7 +168,7 @@ func newSeenKeys() *seenKeys {
 	return &seenKeys{[2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, map[[2]uint64]struct{}{}}
 }
 
-// check reports whether the set has a key. With remember, it then adds the key.
+// check reports whether the set has a key. If remember is set, it then adds the key.
 func (s *seenKeys) check(db int, key string, remember bool) bool {
 	digest := [2]uint64{maphash.String(s.seeds[0], key), maphash.String(s.seeds[1], key) + uint64(db)}
 	_, seen := s.digests[digest]

@@ -23,8 +23,8 @@ func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 	return set, nil
 }
 
-// libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it warns,
-// and returns nil for both. It also returns nil if libraries are not selected.
+// libraries returns the combined libraries of all masters, and those of the target. Both sets are nil if libraries are not selected, or if
+// the source does not allow FUNCTION LIST. In the latter case it prints a warning.
 func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) {
 	if !s.selection.isAll() {
 		return nil, nil, nil
@@ -56,7 +56,8 @@ func (a librarySet) differing(b librarySet) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return a[name] == b[name] })
 }
 
-// copyLibraries gives the target the libraries of the source, and no others. It returns how many the target has then.
+// copyLibraries makes the target's libraries match the source's, unless libraries are not selected. It returns how many libraries the
+// target has afterwards.
 func (s *sides) copyLibraries(ctx context.Context) (int, error) {
 	if !s.selection.isAll() {
 		kept, err := readLibraries(ctx, s.target)

@@ -14,7 +14,7 @@ import (
 // The values of ImportOptions.Changes.
 const (
 	ByAuto      = "auto"    // use events if they are on or can be enabled; otherwise compare
-	ByEvents    = "events"  // use events or fail; a setting that cannot be read counts as on
+	ByEvents    = "events"  // use events or fail; if the setting cannot be read, assume that they are on
 	ByComparing = "compare" // compare keys, without changing the source's configuration
 )
 
@@ -51,7 +51,7 @@ type importer struct {
 	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
 	mustCompare bool                 // a comparison pass is needed, or has not finished
 	evicted     int64                // evicted_keys of the target before the import
-	keptIndexes indexSet             // see copyIndexes; nil until they are known
+	keptIndexes indexSet             // the target's indexes that copyIndexes leaves alone; nil until they are known
 }
 
 // Import copies all keys, libraries and indexes. If it returns no error, the target has every write that the source accepted before the
@@ -173,7 +173,7 @@ func (im *importer) copyChangedIfMany(ctx context.Context, master *server) error
 	return nil
 }
 
-// copyAll copies keys of a master, by database.
+// copyAll copies the given keys from a master. keys holds their names by database, as keySet.take returns them.
 func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]map[string]bool) error {
 	for db, names := range keys {
 		if err := im.visitChunks(ctx, im.pair(master, db), slices.Collect(maps.Keys(names)), im.copyKeys); err != nil {
@@ -186,7 +186,7 @@ func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]ma
 // errStop ends a comparison pass early, because the last pass is due.
 var errStop = errors.New("the last pass is due")
 
-// follow makes passes until stop is closed.
+// follow runs passes until stop is closed.
 func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 	afterPage := func(ctx context.Context, master *server) error {
 		select {

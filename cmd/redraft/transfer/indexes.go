@@ -15,7 +15,7 @@ import (
 type index struct {
 	fsm.ForeignIndex
 	hidesAliases bool     // its server does not list aliases
-	hidden       []string // the options that it may have, but its server does not show
+	hidden       []string // options that the index may have, but that its server does not show
 }
 
 // indexSet maps names to indexes.
@@ -125,8 +125,8 @@ func (set indexSet) sorted() []index {
 	return slices.SortedFunc(maps.Values(set), func(a, b index) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// copyIndexes gives the target the indexes of the source, and no others. Without overwrite, those that the target had at the first call
-// stay as they are: the user created them to replace indexes of the source.
+// copyIndexes makes the target's indexes match the source's. Unless ImportOptions.Overwrite is set, the indexes that the target had at the
+// first call stay as they are: the user created them as substitutes for indexes of the source.
 func (im *importer) copyIndexes(ctx context.Context) error {
 	from, to, err := im.indexes(ctx)
 	if err != nil {
@@ -177,16 +177,16 @@ func (a *adder) addIndexes(ctx context.Context, from indexSet) error {
 	return a.createIndexes(ctx, from, to)
 }
 
-// createIndexes creates the source's indexes and aliases that the target lacks. from describes the source, and to the target.
-func (s *sides) createIndexes(ctx context.Context, from, to indexSet) error {
+// createIndexes creates the indexes and aliases that are in atSource but not in atTarget.
+func (s *sides) createIndexes(ctx context.Context, atSource, atTarget indexSet) error {
 	var taken []string // the aliases of indexes that stay as they are
-	for _, x := range to {
-		if _, updated := from[x.Name]; !updated {
+	for _, x := range atTarget {
+		if _, updated := atSource[x.Name]; !updated {
 			taken = append(taken, x.Aliases...)
 		}
 	}
-	for _, x := range from.sorted() {
-		old, exists := to[x.Name]
+	for _, x := range atSource.sorted() {
+		old, exists := atTarget[x.Name]
 		if !exists {
 			created, err := s.createIndex(ctx, x)
 			if err != nil {
@@ -205,7 +205,8 @@ func (s *sides) createIndexes(ctx context.Context, from, to indexSet) error {
 	return nil
 }
 
-// createIndex creates an index without its aliases, unless it is to be skipped.
+// createIndex creates an index without its aliases. If redraft cannot build the index, it returns an error, or skips the index if
+// SkipUnsupported is set.
 func (s *sides) createIndex(ctx context.Context, x index) (created bool, err error) {
 	if x.Problem == nil {
 		create := command{"FT.CREATE", x.Name}
@@ -216,7 +217,7 @@ func (s *sides) createIndex(ctx context.Context, x index) (created bool, err err
 		switch {
 		case isUnknown(err): // the cluster's feature level is too low
 			x.Problem = err
-		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // the first reply may have been lost
+		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // a retry gets this if the first reply was lost
 			return false, fmt.Errorf("%v: %w", x, err)
 		}
 	}

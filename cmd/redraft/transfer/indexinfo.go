@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// createArguments reconstructs the FT.CREATE arguments that follow an index's name from its FT.INFO reply. No Redis command
+// createArguments uses an index's FT.INFO reply to reconstruct the arguments of FT.CREATE that follow the index name. No Redis command
 // returns them directly.
 func createArguments(info any) []string {
 	definition := mapValue(info, "index_definition")
@@ -59,15 +59,15 @@ func fieldArguments(attribute any) []string {
 	return slices.Concat(args, counted(cmp.Or(get("algorithm"), "unknown"), parameters), options)
 }
 
-// hiddenOptions returns the options that an index of Redis may have although FT.INFO does not show them. shown is the result of
-// createArguments, and complete is the same definition with all defaults.
-func hiddenOptions(shown, complete []string) []string {
+// hiddenOptions returns the options that a Redis index may have even though FT.INFO does not show them. shownArgs is the result of
+// createArguments, and completeArgs is the same definition with all defaults filled in.
+func hiddenOptions(shownArgs, completeArgs []string) []string {
 	hidden := []string{"TEMPORARY"}
-	if slices.Contains(shown, "TEXT") {
+	if slices.Contains(shownArgs, "TEXT") {
 		hidden = append(hidden, "PHONETIC")
 	}
-	for _, option := range without([]string{"EF_RUNTIME", "SEARCH_WINDOW_SIZE", "EPSILON"}, shown) {
-		if slices.Contains(complete, option) {
+	for _, option := range without([]string{"EF_RUNTIME", "SEARCH_WINDOW_SIZE", "EPSILON"}, shownArgs) {
+		if slices.Contains(completeArgs, option) {
 			hidden = append(hidden, option)
 		}
 	}

@@ -21,14 +21,14 @@ type progress struct {
 	out io.Writer
 }
 
-// say writes a line. It may quote an error or a name from another server, so control characters are replaced.
+// say writes a line. The line may quote an error or a name from another server, so control characters are replaced.
 func (p *progress) say(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, _ = fmt.Fprintln(p.out, resp.OneLine(fmt.Sprintf(format, args...)))
 }
 
-// begin starts a step that visits about total keys, and reports on it from time to time. It ends the step before it.
+// begin starts a step that visits about total keys, and reports on it from time to time. It first ends the previous step.
 func (p *progress) begin(step string, total int64) {
 	p.end()
 	m := meter.New(total, "keys")

@@ -11,7 +11,7 @@ import (
 // A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is sequential, while the commands
 // of many keys share a pipeline.
 //
-// After the first error reply, or when the caller has given up, all further replies are nil.
+// After the first error reply, or after readEach has given up, all further replies are nil.
 type reader struct {
 	*server
 	key string
@@ -103,7 +103,7 @@ func readEach[T any](ctx context.Context, d database, keys []string, read func(r
 type coroutine struct {
 	reader *reader
 	next   func() ([]command, bool)
-	asked  int // commands in the current pipeline
+	asked  int // how many of the commands in the current pipeline are this reader's
 }
 
 // resumeAll runs readers to completion. Each pipeline carries the next commands of all readers that are still running.

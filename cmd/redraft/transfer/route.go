@@ -20,11 +20,11 @@ import (
 type routes struct {
 	members []string // the nodes to fail over to, in order; members[0] is in use
 	leader  string   // the address to which members[0] redirected us, if any
-	owners  []string // in cluster mode, after a redirection: the address of the master of each slot
+	owners  []string // in cluster mode, the address of the master of each slot; nil until learnOwners has found them
 }
 
 // learnMembers fetches the cluster's members, so that commands can fail over to them. If the user may not run RAFT MEMBERS, only
-// the named node is used.
+// the node at s.addr is used.
 func (s *server) learnMembers(ctx context.Context) {
 	reply, _ := s.database(0).do(ctx, "RAFT", "MEMBERS")
 	members := []string{s.addr}
@@ -75,7 +75,7 @@ func (s *server) movedTo(err error) string {
 // isRepeatable reports whether a command that has failed should be sent again.
 func (s *server) isRepeatable(err error) bool { return isTemporary(err) || s.movedTo(err) != "" }
 
-// slotOwners returns routes.owners. The caller must not change them.
+// slotOwners returns routes.owners. The caller must not change the slice.
 func (s *server) slotOwners() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +90,8 @@ func (s *server) learnOwners(ctx context.Context) {
 	s.routes.owners = owners
 }
 
-// dialMember connects with TLS to a node that the cluster has named. The nodes may share a certificate, or each may have its own.
+// dialMember connects with TLS to a node whose address came from the cluster. The nodes may share a certificate, or each may have its own,
+// so it accepts a certificate for either the configured name or the host in addr.
 func (s *server) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
 	secure := s.options.TLSConfig.Clone()
 	conn, err := s.dial(ctx, network, addr, secure)

@@ -25,7 +25,7 @@ type Endpoint struct {
 	Host, Port       string
 	User, Password   string // empty for the default user, and for no password
 	Secure           bool   // use TLS
-	PasswordVariable string // the environment variable that may hold the password; only for errors
+	PasswordVariable string // the environment variable that may hold the password; used only in error messages
 }
 
 // advise adds advice for the user to an error from connect.
@@ -66,11 +66,12 @@ const (
 // A command is the name and the arguments of a command.
 type command []any
 
-// A result is the reply to a command: a string, an int64, nil, or a []any of such values. err is set for an error reply.
+// A result is the reply to a command. value is a string, an int64, nil, or a []any of such values. err is set for an error reply, or if the
+// connection has failed.
 type result struct {
 	value  any
 	err    error
-	unsent bool // the server has refused the connection with err
+	unsent bool // the command was not sent, because the server rejected the connection with err
 }
 
 // A server is a pool of connections to one process. Any goroutine may use it.
@@ -159,8 +160,8 @@ func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	return nil
 }
 
-// prepareMember is like prepare, for an address that the cluster has named. It also checks the cluster ID, because from this
-// machine the address may lead to a different server.
+// prepareMember is like prepare, but for an address that came from the cluster. It also checks the cluster ID, because from this machine
+// the address may lead to a different server.
 func (s *server) prepareMember(ctx context.Context, c *redis.Conn) error {
 	text, err := c.Info(ctx, "raft").Result()
 	if err != nil {
@@ -375,7 +376,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// asList, asText and asInt return a value of a reply, or the zero value if it has another type.
+// asList, asText and asInt convert a value of a reply, and return the zero value if they cannot. asText also accepts an integer, and asInt
+// a string that holds an integer.
 
 func asList(value any) []any {
 	list, _ := value.([]any)

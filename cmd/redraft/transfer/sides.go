@@ -25,11 +25,12 @@ type Options struct {
 	Target Endpoint // any node of redraft
 	// TLS returns the configuration for connections to a host. It is called only for endpoints that are Secure.
 	TLS func(host string) (*tls.Config, error)
-	// SkipUnsupported makes keys that redraft cannot represent count as skipped, and not as errors or differences.
+	// SkipUnsupported skips the keys, libraries and indexes that redraft cannot represent, instead of failing. Compare does not count such
+	// keys and indexes as differences.
 	SkipUnsupported bool
 	// Log gets lines about the progress. It is written to by one goroutine at a time.
 	Log io.Writer
-	// Dialer opens all connections, before TLS; nil means TCP.
+	// Dialer opens all connections; nil means TCP. TLS, if used, runs on top of them.
 	Dialer client.Dialer
 }
 
@@ -48,7 +49,7 @@ type sides struct {
 	target    *server
 	selection Selection
 	progress  *progress
-	large     sync.Mutex // locked for work on a value above batchBytes, so that only one of them is in memory
+	large     sync.Mutex // held while working on a value larger than batchBytes, so that only one such value is in memory
 }
 
 // open connects to both sides. The caller calls close, unless there is an error.
@@ -111,12 +112,12 @@ func checkAllKeys(ctx context.Context, nodes ...*server) error {
 	return nil
 }
 
-// connect connects to a server. With TLS, its certificate must be valid for name.
-func (s *sides) connect(ctx context.Context, e Endpoint, name string) (*server, error) {
+// connect connects to a server. With TLS, its certificate must be valid for serverName.
+func (s *sides) connect(ctx context.Context, e Endpoint, serverName string) (*server, error) {
 	if !e.Secure {
 		return connect(ctx, s.Dialer, e, nil)
 	}
-	secure, err := s.TLS(name)
+	secure, err := s.TLS(serverName)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (s *sides) findMasters(ctx context.Context) error {
 		e := s.Source
 		e.Host, e.Port, _ = net.SplitHostPort(addr)
 		name := e.Host
-		if net.ParseIP(name) != nil && net.ParseIP(s.Source.Host) == nil { // the nodes of a service share the certificate for its name
+		if net.ParseIP(name) != nil && net.ParseIP(s.Source.Host) == nil { // a service's nodes share the certificate for its DNS name
 			name = s.Source.Host
 		}
 		m, err := s.connect(ctx, e, name)
@@ -215,8 +216,8 @@ func (s *sides) owns(master *server, key string) bool {
 // A pair is a database of a master, and the same database of the target.
 type pair struct {
 	from, to database
-	// empty is set if the master had no keys in the database when they were last counted. The master is then not asked, because it may not
-	// have that database.
+	// empty is set if the master had no keys in the database when they were last counted. No commands are then sent to the master, because
+	// it may not have a database with that number.
 	empty bool
 }
 
@@ -331,8 +332,8 @@ func commandPerKey(keys []string, words ...any) []command {
 	return commands
 }
 
-// scan calls page for each page of SCAN. A key may come more than once. options are further arguments of SCAN.
-func scan(ctx context.Context, d database, page func(keys []string) error, options ...any) error {
+// scan calls visitPage with the keys of each SCAN reply. A key may appear more than once. options are additional arguments of SCAN.
+func scan(ctx context.Context, d database, visitPage func(keys []string) error, options ...any) error {
 	for cursor := "0"; ; {
 		reply, err := d.do(ctx, append(command{"SCAN", cursor, "COUNT", pageKeys}, options...)...)
 		if err != nil {
@@ -346,7 +347,7 @@ func scan(ctx context.Context, d database, page func(keys []string) error, optio
 		for _, key := range asList(element(reply, 1)) {
 			keys = append(keys, asText(key))
 		}
-		if err := page(keys); err != nil || cursor == "0" {
+		if err := visitPage(keys); err != nil || cursor == "0" {
 			return err
 		}
 	}
@@ -359,13 +360,13 @@ func (s *sides) visitChunks(ctx context.Context, p pair, keys []string, visit vi
 }
 
 const (
-	batchBytes  = 4 << 20         // the size of the values in one pipeline, unless it carries only one
+	batchBytes  = 4 << 20         // the limit on the size of the values in one pipeline; a single value may exceed it
 	unknownSize = batchBytes / 16 // the assumed size of a value if the source hides MEMORY USAGE
 )
 
-// inBatches calls do for batches of the keys, one after the other. The values of a batch take about batchBytes at the source. That
-// limits the memory of this process, and the buffers of the servers.
-func (s *sides) inBatches(ctx context.Context, p pair, keys []string, do func(keys []string) error) error {
+// inBatches splits keys into batches, and calls handleBatch for one batch at a time. The values of a batch take up to about batchBytes at
+// the source. That limits the memory of this process, and the buffers of the servers.
+func (s *sides) inBatches(ctx context.Context, p pair, keys []string, handleBatch func(keys []string) error) error {
 	sizes, err := p.from.pipeline(ctx, commandPerKey(keys, "MEMORY", "USAGE"))
 	for i := 0; i < len(keys) && err == nil; {
 		first := i
@@ -382,10 +383,10 @@ func (s *sides) inBatches(ctx context.Context, p pair, keys []string, do func(ke
 		}
 		if bytes > batchBytes {
 			s.large.Lock()
-			err = do(keys[first:i])
+			err = handleBatch(keys[first:i])
 			s.large.Unlock()
 		} else {
-			err = do(keys[first:i])
+			err = handleBatch(keys[first:i])
 		}
 	}
 	return err

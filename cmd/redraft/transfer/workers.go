@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// workers runs functions in a limited number of goroutines. The first error cancels the others.
+// workers runs functions in a limited number of goroutines. The first function that fails cancels the others.
 type workers struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -20,15 +20,15 @@ func newWorkers(ctx context.Context, limit int) (*workers, context.Context) {
 	return w, w.ctx
 }
 
-// start waits until the limit allows it, and then calls do in a goroutine. After an error it does nothing.
-func (w *workers) start(do func(context.Context) error) {
+// start waits until the limit allows it, and then runs task in a goroutine. After an error it does nothing.
+func (w *workers) start(task func(context.Context) error) {
 	w.limit <- struct{}{}
 	if w.ctx.Err() != nil {
 		<-w.limit
 		return
 	}
 	w.running.Go(func() {
-		w.fail(do(w.ctx))
+		w.fail(task(w.ctx))
 		<-w.limit
 	})
 }
@@ -47,12 +47,12 @@ func (w *workers) wait() error {
 	return context.Cause(w.ctx)
 }
 
-// inParallel calls do for each item, in at most limit goroutines at a time, and waits for them. The first error cancels the others,
-// and is returned.
-func inParallel[T any](ctx context.Context, items []T, limit int, do func(context.Context, T) error) error {
+// inParallel calls task for each item, in at most limit goroutines at a time, and waits for them. The first call that fails cancels the
+// others, and its error is returned.
+func inParallel[T any](ctx context.Context, items []T, limit int, task func(context.Context, T) error) error {
 	w, _ := newWorkers(ctx, limit)
 	for _, item := range items {
-		w.start(func(ctx context.Context) error { return do(ctx, item) })
+		w.start(func(ctx context.Context) error { return task(ctx, item) })
 	}
 	return w.wait()
 }

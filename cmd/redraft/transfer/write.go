@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	shownSkips = 20 // the number of skipped keys that are named
-	shownKept  = 5  // the number of kept keys that are named
+	shownSkips = 20 // how many skipped keys are shown to the user
+	shownKept  = 5  // how many kept keys are shown to the user
 )
 
 // A writer writes keys to the target, and counts the results. All kinds of import use it. Any goroutine may call its methods.
@@ -27,14 +27,15 @@ type writer struct {
 	firstKept []string
 }
 
-// A batch is a list of keys from one database, with their values. from has no server if the keys come from a file.
+// A batch is a list of keys from one database, with their values. pair.from.server is nil if the keys come from a file.
 type batch struct {
 	pair
 	keys  []string
 	dumps []dump
 }
 
-// commands returns the writes for a batch. RESTORE without REPLACE checks and writes in one step, so no client can come in between.
+// commands returns the writes for a batch, and the size of each payload. RESTORE without REPLACE checks for an existing key and writes in
+// one step, so it cannot overwrite another client's write.
 func (w *writer) commands(b batch) (writes []*keyWrite, sizes []int) {
 	for i, d := range b.dumps {
 		c := command{"RESTORE", b.keys[i], d.deadline, d.payload, "ABSTTL"}
@@ -52,7 +53,7 @@ func (w *writer) commands(b batch) (writes []*keyWrite, sizes []int) {
 	return writes, sizes
 }
 
-// write restores keys at the target. With replace, it deletes those that have no payload.
+// write restores keys at the target. If w.replace is set, it deletes the keys that have no payload.
 func (w *writer) write(ctx context.Context, b batch) error {
 	writes, sizes := w.commands(b)
 	err := b.to.writeEach(ctx, writes)
@@ -101,8 +102,8 @@ func (w *writer) countExisting(db int, r *keyWrite) {
 	}
 }
 
-// isUnsupported reports whether RESTORE has failed because of the value. Other errors, such as a limit or a version of payloads that the
-// cluster does not read, are not a reason to skip a key.
+// isUnsupported reports whether RESTORE has failed because redraft cannot represent the value. Other errors, such as an exceeded limit or a
+// payload version that the cluster cannot read, are not a reason to skip a key.
 func isUnsupported(err error) bool { return strings.HasPrefix(replyText(err), "ERR Bad data format") }
 
 // skipRefused counts a key that the target has refused, or returns an error unless SkipUnsupported is set.
@@ -128,7 +129,7 @@ func (w *writer) skipRefused(ctx context.Context, p pair, key string, refusal er
 	return nil
 }
 
-// countSkipped counts a key that is left out, and reports whether it should be named.
+// countSkipped counts a key that is left out, and reports whether it should be shown to the user.
 func (w *writer) countSkipped(db int, key string) bool {
 	isNew := w.skipped.add(db, key)
 	return isNew && w.skipped.len() <= shownSkips
@@ -136,11 +137,11 @@ func (w *writer) countSkipped(db int, key string) bool {
 
 var errEvicted = errors.New("redraft has evicted keys during the import, so they are missing")
 
-// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned the count given as before.
-// The target's counter may have been reset in the meantime.
-func (w *writer) checkEvictions(ctx context.Context, before int64) error {
-	now, err := w.target.evictedKeys(ctx)
-	if err == nil && now != before && now > 0 {
+// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned evictedBefore. The target's counter may have
+// been reset in the meantime, so a lower count also means evictions, unless it is 0.
+func (w *writer) checkEvictions(ctx context.Context, evictedBefore int64) error {
+	evictedNow, err := w.target.evictedKeys(ctx)
+	if err == nil && evictedNow != evictedBefore && evictedNow > 0 {
 		return fmt.Errorf("%w; raise its maxmemory, and run the command again with %s", errEvicted, w.resumeFlag())
 	}
 	return err
