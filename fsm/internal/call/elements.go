@@ -10,12 +10,12 @@ import (
 // An Element is one element of an array reply, or null.
 type Element struct {
 	value.Value
-	Paged *value.PagedString // if not nil, it is the element
+	Paged *value.PagedString // if not nil, the element is this string instead of Value
 	Found bool
 }
 
-// AnswerElements answers with an array of ctx.Elements. The answer begins when all of them are known, so their size can be
-// counted first.
+// AnswerElements answers with an array of ctx.Elements. Handlers collect all the elements beforehand, so that the work for their total size
+// can be counted before any part of the reply is written.
 func (ctx *Context) AnswerElements() {
 	size := 0
 	for i := range ctx.Elements {

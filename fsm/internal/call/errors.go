@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Errors of several kinds of commands. The errors in this file, and in the errors.go of each family, have Redis' texts, because clients
-// compare them. Comments name the exceptions.
+// Errors shared by several kinds of commands. The errors in this file, and in the errors.go of each command family, use Redis' exact
+// wording, because clients compare the text. Exceptions are noted in comments.
 const (
 	ErrWrongType   = "WRONGTYPE Operation against a key holding the wrong kind of value"
 	ErrSyntax      = "ERR syntax error"
@@ -44,7 +44,7 @@ func (ctx *Context) errManyWait(keys int) string {
 	return fmt.Sprintf("%s. This command would add %d keys and %d bytes", ErrManyWait, keys, len(ctx.Waiting.Item))
 }
 
-// ErrManyDrawn is the error for a draw of more than MaxDrawn elements. Redis does not have it.
+// ErrManyDrawn is the error for a request to draw more than MaxDrawn random elements. Redis does not have it.
 func ErrManyDrawn(ctx *Context, n int64) string {
 	if !ctx.HasLevelSizes() {
 		return ErrOutOfRange
@@ -75,13 +75,13 @@ func ErrExpire(name string) string {
 
 // ErrSubcommand is the error for invalid arguments of a subcommand.
 func ErrSubcommand(ctx *Context) string {
-	const maxQuoted = 128 // bytes of what the client wrote
+	const maxQuoted = 128 // maximum bytes of the subcommand's name to quote
 	word := Quoted(ctx.Args[1])
 	return "ERR unknown subcommand or wrong number of arguments for '" + word[:min(len(word), maxQuoted)] +
 		"'. Try " + strings.ToUpper(string(ctx.Args[0])) + " HELP."
 }
 
-// Quoted returns an argument as errors quote it: up to a zero byte.
+// Quoted returns an argument in the form that error messages quote: cut off at the first zero byte.
 func Quoted(arg []byte) string {
 	text, _, _ := bytes.Cut(arg, []byte{0})
 	return bigcopy.String(text)

@@ -21,7 +21,7 @@ const (
 	EventMiss    EventClass = 'm' // a read did not find a key
 
 	EventOverwritten EventClass = 'o' // the whole value of a key was replaced
-	EventTypeChanged EventClass = 'c' // it was replaced by a value of another type
+	EventTypeChanged EventClass = 'c' // the value of a key was replaced by a value of another type
 )
 
 // Event reports a keyspace event of the command's database to the observer. Handlers call it after Touched, once for each
@@ -35,7 +35,7 @@ func (ctx *Context) EventIn(number int, class EventClass, event string, key []by
 	ctx.Host.Event(class, event, number, key)
 }
 
-// NotifyIfEmpty publishes the event of a deleted key if its value has no elements left.
+// NotifyIfEmpty publishes the event "del" for key if length, the number of elements left in its value, is 0.
 func (ctx *Context) NotifyIfEmpty(key []byte, length int) {
 	if length == 0 {
 		ctx.Event(EventGeneric, "del", key)
@@ -49,7 +49,7 @@ type OldValue struct {
 	typ    string
 }
 
-// OldValueAt describes the result of a lookup. A handler calls it before it replaces the value.
+// OldValueAt describes the value at ref, which is the result of a lookup. A handler calls it before it replaces the value.
 func (ctx *Context) OldValueAt(db *keyspace.Database, ref keyspace.Ref) OldValue {
 	if !ctx.State.Observed || !ref.Found() || ctx.HasExpired(ref) {
 		return OldValue{}

@@ -6,9 +6,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// scriptHelp has the replies of HELP to scripts, by the name of the container. A script can store the reply, and nodes of different
-// versions must store the same. So these texts never change, even if the summaries of the commands do. In a container that is not
-// listed here, scripts cannot call HELP.
+// scriptHelp holds the replies that scripts get from HELP, keyed by the name of the container command. A script can store the reply, and
+// nodes of different versions must store the same bytes. So these texts never change, even if the summaries of the commands do. Scripts
+// cannot call the HELP of a container that is not listed here.
 var scriptHelp = map[string]string{
 	"function": `FUNCTION <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
 DELETE <library-name>

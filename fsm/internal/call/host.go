@@ -15,7 +15,7 @@ type Host interface {
 	FieldsExpired(db int, key []byte, fields [][]byte)
 	// CountExpiredField counts a field whose new deadline has passed, or an expired field that is overwritten, for INFO.
 	CountExpiredField()
-	// RepeatChange remembers the last change n more times; see Context.TouchedNCompat.
+	// RepeatChange records the most recent change n more times; see Context.TouchedNCompat.
 	RepeatChange(n int)
 	// Event publishes a keyspace event.
 	Event(class EventClass, event string, db int, key []byte)
@@ -24,7 +24,8 @@ type Host interface {
 	HasDatabase(db int) bool
 	// OnlySourceMayWrite reports whether the command must not change the data, because the cluster follows another server.
 	OnlySourceMayWrite() bool
-	// Follow lets the client of a command that only reads wait. It returns false if the client must not wait.
+	// Follow makes the client of a read-only command, such as XREAD BLOCK, wait for the keys of r. It returns false if the client must not
+	// wait.
 	Follow(r Reader) bool
 
 	// FirstChanged returns the first key that the command has changed. Only a Replicator may call it.
@@ -32,9 +33,9 @@ type Host interface {
 	// SendKey sends the value and the deadline of a key to the replicas, or DEL if the key does not exist.
 	SendKey(db int, key []byte)
 
-	// Codecs returns the types of modules that a payload may have at the current feature level.
+	// Codecs returns the codecs of the module types that a payload may contain at the current feature level.
 	Codecs() module.Codecs
-	// AppendPayload appends the payload of the value at ref, and reports what the RDB version cannot represent.
+	// AppendPayload appends the payload of the value at ref, and reports to the operator anything that the RDB version cannot represent.
 	AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte
 	// ReportLeftOut tells this node's operator what an RDB version could not represent.
 	ReportLeftOut(version int, what snapshot.LeftOut)
@@ -46,13 +47,15 @@ type Host interface {
 
 // A Limiter is a Host that limits the size of the data.
 type Limiter interface {
-	// Grow counts bytes that the command is about to store, and reports whether there is room for all that it has counted.
+	// Grow counts bytes that the command is about to store, and reports whether there is room for all the bytes counted so far.
 	Grow(bytes int64) bool
 	// Fits reports whether there is room for that many bytes in addition to the data. It counts nothing, and is true below LevelProduction.
 	Fits(bytes int64) bool
-	// ReserveLocally raises the read's reservation of this node's memory to bytes, of which allocated are already in use. It reports whether
-	// there was enough free memory. That differs between nodes, so no entry may depend on it.
+	// ReserveLocally raises the amount of this node's memory that is reserved for a read to bytes. allocated says how much of that amount
+	// is already in use. ReserveLocally reports whether there was enough free memory. The result differs between nodes, so no entry may
+	// depend on it.
 	ReserveLocally(bytes, allocated int64) bool
-	// ReplyBytes returns the counter of KeepReply. It belongs to the entry, or to the reads that run together.
+	// ReplyBytes returns the counter in which KeepReply adds up the sizes of replies. The counter is shared by the commands of an entry, or
+	// by the reads that run together.
 	ReplyBytes() *int64
 }

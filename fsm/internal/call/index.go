@@ -5,13 +5,14 @@ import "github.com/redraftdb/redraft/fsm/reply"
 // IndexHooks are the command.Spec.Hooks of a command that names a search index. Each function may be nil.
 type IndexHooks struct {
 	SlotHooks
-	// Merge writes the reply to a query from the partial results of all groups, or an error if merging needs more units of work than
-	// the argument work allows. It may modify results.
-	Merge  func(args, results [][]byte, out reply.Sink, work int64)
+	// Merge writes the reply to a query from the partial results of all groups. It writes an error instead if merging needs more than
+	// maxWork units of work. It may modify results.
+	Merge  func(args, results [][]byte, out reply.Sink, maxWork int64)
 	Cursor CursorOption
 	// DeletesKeys reports whether the last argument asks to delete the keys of the index.
 	DeletesKeys func(args [][]byte) bool
 }
 
-// A CursorOption reports whether a query asks for its rows in pages of count. The machine answers with all rows, and the server keeps them.
+// A CursorOption reports whether a query asks for its rows in pages of count rows. The machine still answers with all rows, and the server
+// stores them for the cursor.
 type CursorOption func(args [][]byte) (count int, maxIdleMS int64, ok bool)

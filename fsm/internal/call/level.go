@@ -11,13 +11,13 @@ const (
 	// LevelBoundedWork limits the work of a command, and of an entry.
 	LevelBoundedWork = 1
 	// LevelAllWork also counts work that LevelBoundedWork does not count, such as checking ACL rules. The limit for an
-	// entry is lower, so that clients do not wait for several expensive commands of others. Scripts calculate powers, sines and
-	// the like with package elementary. All changes of a key by one command are remembered as one change.
+	// entry is lower, so that a client does not have to wait for several expensive commands from other clients. Scripts calculate powers,
+	// sines and the like with package elementary. All changes of a key by one command are recorded as one change.
 	LevelAllWork = 2
 	// LevelFailover lets applications continue while the leader changes: their blocking commands keep waiting, and
 	// notify-keyspace-events is a replicated parameter.
 	LevelFailover = 3
-	// LevelMigration lets data come from other servers and go to them: RESTORE takes the payloads of all versions, and values that
+	// LevelMigration lets data be migrated from and to other servers: RESTORE accepts payloads of all versions, and values that
 	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
 	LevelMigration = 4
 
@@ -26,24 +26,25 @@ const (
 	LevelGroups = 5
 	// LevelSafeguards closes ways in which a command could lose data or exceed its user's permissions.
 	//   - ACL rules see all keys of the commands that a script calls.
-	//   - DUMP keeps the deadlines of fields while rdb-version was never set (DumpVersion).
+	//   - DUMP keeps the deadlines of fields as long as rdb-version has never been set (DumpVersion).
 	//   - migration-one-shard is a replicated parameter.
 	LevelSafeguards = 6
 
-	// LevelPipelines lets reads travel in the proposal of the writes around them, and limits the work of a pipeline
+	// LevelPipelines lets reads be included in the same proposal as the writes around them, and limits the work of a pipeline
 	// (fsm/internal/machine/pipeline.go).
 	LevelPipelines = 7
 
 	// LevelSizes lets commands, scripts and keys be as large as in Redis.
-	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/internal/settings/levels.go), and the limit of an entry
-	//     does not. The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts the long
-	//     strings that its patterns lead to, and limits the result of several GET patterns.
-	//   - Any write may come in parts. The parts name its class, and the last item names the watched keys (package uploads).
+	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/internal/settings/levels.go), but the work limit of
+	//     an entry does not. The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts
+	//     the long strings that its patterns lead to, and limits the result of several GET patterns.
+	//   - Any write may come in parts. The parts say which class of write it is, and the last item names the watched keys (package
+	//     uploads).
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
 	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
-	//   - The leader may limit how large an item makes the data (package headroom), and say why it is out of memory.
-	//   - A renamed key has the size that it has after a restart (keyspace.Database.Inline).
+	//   - The leader may limit the size to which an item can grow the data (package headroom), and say why it is out of memory.
+	//   - A renamed key has the same size as it would have after a restart (keyspace.Database.Inline).
 	LevelSizes = 8
 
 	// LevelRedis8 adds the commands and options of Redis 8.6 and Valkey 9.1, and the parameter redis-version (package dialect).
@@ -62,8 +63,8 @@ const (
 	//   - A JSON path with a filter needs read access in scripts too.
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
-	//   - Keys that a move or a migration brings are indexed only within the leader's limit. That also covers the memory of scripts, and the
-	//     sum of an entry's replies to JSON reads and queries.
+	//   - Keys that arrive by a move or a migration are indexed only within the leader's limit. The limit also covers the memory of
+	//     scripts, and the sum of an entry's replies to JSON reads and queries.
 	//   - The records of the change feed identify their history (changefeed.History).
 	//   - The change feed records what one command does to many elements as several changes (Sent.Early).
 	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for the copies of many members.

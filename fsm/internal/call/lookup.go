@@ -6,17 +6,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// Access says how lookups treat expired keys, and how they update the access words by which eviction chooses its victims.
+// Access says how lookups treat expired keys, and how they update access words. A key's access word holds its last access time or its LFU
+// counter, and eviction uses it to choose victims.
 type Access struct {
 	Time    keyspace.Access // the access word for keys that the command uses
-	Random  random.Source   // for the LFU counter, on which no answer depends
+	Random  random.Source   // used only for the LFU counter; no reply depends on it
 	NoTouch bool            // the command leaves access times as they are
 
 	Imports bool // the client has sent CLIENT IMPORT-SOURCE ON; see Context.FindsExpired
 	Nested  bool // the command is nested in another one, such as a transaction; see Parameters.NestedExpire
 }
 
-// Lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if this is an entry.
+// Lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if the command is part of an
+// entry.
 func (ctx *Context) Lookup(key []byte) (keyspace.Ref, bool) {
 	ref, ok := ctx.LookupNoTouch(key)
 	if ok {
@@ -59,9 +61,9 @@ func (ctx *Context) Peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool)
 	return ref, ok && !ctx.HasExpired(ref)
 }
 
-// DeleteExpired deletes an expired key. A read must not do that. Instead it sets Result.Unfinished, so that an entry is proposed,
-// unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
-// stays, too. In import mode only a write deletes it.
+// DeleteExpired deletes an expired key. A read outside an entry must not delete anything, so DeleteExpired then sets Result.Unfinished to
+// get an entry proposed, unless active expiry will propose one anyway. During a migration, the key is kept until the source deletes it. A
+// key in a frozen slot is also kept. In import mode, only a write deletes the key.
 func (ctx *Context) DeleteExpired(ref keyspace.Ref) {
 	keptForImport := ctx.Parameters.ImportMode && !MayChange(ctx.Spec)
 	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) || keptForImport {
@@ -135,7 +137,8 @@ func (ctx *Context) touch(ref keyspace.Ref) {
 	}
 }
 
-// touchModified updates the access word of a key that the command has changed. With an LRM policy, lookups do not do that.
+// touchModified updates the access word of a key that the command has changed. It is for the LRM (least recently modified) policies, under
+// which lookups leave the access word unchanged.
 func (ctx *Context) touchModified(number int, key []byte) {
 	if ref, found := ctx.State.Databases[number].Find(key); found {
 		ref.SetAccess(ctx.Access.Time)

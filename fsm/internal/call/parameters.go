@@ -13,8 +13,8 @@ type Parameters struct {
 	Version        dialect.Version // redis-version; see Context.Dialect
 	Limits         keyspace.Limits // of the compact encodings
 	StreamNode     stream.Limits   // of a node of a stream
-	HLLSparse      int             // bytes up to which a HyperLogLog is sparse
-	ProtoMaxBulk   int64           // bytes of the longest string
+	HLLSparse      int             // maximum size of a sparse HyperLogLog, in bytes
+	ProtoMaxBulk   int64           // maximum length of a string, in bytes
 	ActiveExpire   bool            // entries delete the keys that have expired
 	AccessExpired  bool            // commands find expired keys and fields that are not deleted yet
 	ImportMode     bool            // import-mode: expired keys stay for the clients with Access.Imports, and nothing is evicted
@@ -22,10 +22,10 @@ type Parameters struct {
 	Eviction       eviction.Config
 	RDBVersion     int
 	RDBVersionSet  bool // see DumpVersion
-	ReplicaVersion int  // of the replicas that are Redis servers, such as Redis70
+	ReplicaVersion int  // the Redis version of the replicas, such as Redis70
 }
 
-// SetVersion sets Version, which must be known, and the limits that follow from it.
+// SetVersion sets Version, which must be a supported version, and the limits that follow from it.
 func (p *Parameters) SetVersion(v dialect.Version) {
 	listpacks := v.Dialect().Collections.Listpacks
 	p.Version = v
@@ -36,7 +36,8 @@ func (p *Parameters) SetVersion(v dialect.Version) {
 // Dialect returns the replies that depend on redis-version.
 func (ctx *Context) Dialect() *dialect.Dialect { return ctx.Parameters.Version.Dialect() }
 
-// RawByKey reports whether the value at ref is stored as embstr, but is called raw because it is too long together with its key.
+// RawByKey reports whether the value at ref is stored as embstr, but is reported as raw because the value and its key together are too
+// long.
 func (p *Parameters) RawByKey(db *keyspace.Database, ref keyspace.Ref) bool {
 	embstr := ref.Type() == keyspace.TypeString && !ref.IsInt() && !ref.IsRaw()
 	return embstr && len(db.Key(ref))+db.TextAt(ref, nil).Len() > p.Version.Dialect().Keys.EmbstrWithKey
@@ -50,8 +51,8 @@ func (p *Parameters) EncodingName(db *keyspace.Database, ref keyspace.Ref) strin
 	return ref.Encoding().Name(p.Limits)
 }
 
-// AccessedAt returns the access word of a key that is used at a time, in ms since the epoch. An access word contains the access
-// time or, with an LFU policy, the access counter.
+// AccessedAt returns the access word of a key that is used at the time ms, in milliseconds since the epoch. An access word contains the
+// access time or, with an LFU policy, the access counter.
 func (p *Parameters) AccessedAt(ms int64) keyspace.Access {
 	return keyspace.AccessedAt(ms, p.Eviction.Policy.LFU())
 }
@@ -71,14 +72,14 @@ func (p *Parameters) StreamRDBVersion() int {
 	return p.RDBVersion
 }
 
-// Versions of Redis that the stream can be made for, as major version × 100 + minor version; see repl-redis-version.
+// Versions of Redis that the replication stream can target, as major version × 100 + minor version; see repl-redis-version.
 const (
 	Redis70 = 700
 	Redis74 = 704
 	Redis86 = 806
 )
 
-// DumpVersion returns the version of the payload of DUMP, at a feature level, for a value with the given number of field deadlines.
+// DumpVersion returns the RDB version that DUMP uses at the given feature level, for a value with the given number of field deadlines.
 func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
 	if deadlines > 0 && level >= LevelSafeguards && !p.RDBVersionSet {
 		return snapshot.VersionFieldDeadlines
@@ -86,7 +87,7 @@ func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
 	return p.RDBVersion
 }
 
-// DumpVersionOfStream returns the version of the payload of DUMP for a stream. Unless rdb-version has been set, it is the lowest
+// DumpVersionOfStream returns the RDB version that DUMP uses for a stream. Unless rdb-version has been set, it is the lowest
 // version that keeps everything that commands can see.
 func (p *Parameters) DumpVersionOfStream(s *stream.Stream) int {
 	switch {

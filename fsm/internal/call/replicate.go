@@ -10,19 +10,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// A replica must arrive at the same data as the cluster, although it has another clock, other random numbers, and perhaps another
-// version. So each command that writes declares how it is sent to replicas (command.Spec.Replicate):
+// A replica must arrive at the same data as the cluster, even though it has a different clock, different random numbers, and perhaps a
+// different version. So each command that writes declares how it is sent to replicas (command.Spec.Replicate):
 //
 //   - AsIs, if the command has the same effect on every replica
 //   - a Replicator that rewrites it; EXPIRE, for example, is sent as PEXPIREAT
 //   - ByHandler, if only the handler knows what to send, such as the members that SPOP has drawn
-//   - nil, to send the new values of the keys that it has changed. That is always right, but expensive if a small command
+//   - nil, to send the new values of the keys that it has changed. That is always correct, but expensive if a small command
 //     changes a large value.
 //
 // The change feed gets the same commands, if each names one key (package capture).
 //
-// What is sent for a command is a format. All nodes must produce the same bytes, so a change needs a feature level. Sending costs no
-// work (work.go): a command has the same result whether the cluster has replicas or not. replication.MaxEntryBytes limits it instead.
+// What is sent for a command is a fixed format: all nodes must produce the same bytes, so changing it needs a new feature level. Sending
+// does not count as work (work.go), so that a command has the same result whether or not the cluster has replicas. Instead,
+// replication.MaxEntryBytes limits how much is sent.
 
 // A Replicator sends a command to the replicas. It is called after the handler, if the handler has changed something. It must not change
 // anything itself, so it does not use the lookup methods of the context.
@@ -31,16 +32,18 @@ type Replicator func(ctx *Context)
 // Sent collects what the running command sends, for the change feed (package capture).
 type Sent struct {
 	Wanted   bool
-	Whole    bool     // the values of the command's keys take the place of the commands
+	Whole    bool     // record the whole values of the command's keys instead of Commands
 	Commands Commands // the commands that are not recorded yet
-	// Early takes the commands whenever many have accumulated, so that they need not be in memory at once. It is nil below LevelProduction.
+	// Early records the commands whenever many have accumulated, so that they need not all be in memory at once. It is nil below
+	// LevelProduction.
 	Early EarlyRecorder
 
 	total     int  // bytes that count toward maxSent
-	exclusive bool // the replicas currently get nothing; see Receivers
+	exclusive bool // Send currently reaches only the feed, not the replicas; see Receivers
 }
 
-// An EarlyRecorder records Sent.Commands while the command is still running. At least one more command follows them.
+// An EarlyRecorder records Sent.Commands while the command is still running. At least one more command is always added to Sent.Commands
+// afterwards.
 type EarlyRecorder interface{ RecordEarly(ctx *Context) }
 
 const (
@@ -61,7 +64,8 @@ func (s *Sent) add(ctx *Context, name string, args [][]byte) (size int) {
 	return s.Commands.Size() - before
 }
 
-// Sends reports whether anybody gets what the command sends. If not, a handler need not prepare it.
+// Sends reports whether the replicas or the change feed receive what the command sends. If not, a handler need not prepare anything to
+// send.
 func (st *State) Sends() bool { return st.Sent.Wanted || st.Replicating() }
 
 // Send sends a command for the selected database to the replicas and to the change feed, whichever of them is on. A long argument must not
@@ -81,8 +85,8 @@ func (ctx *Context) Send(name string, args ...[]byte) {
 // SendElements is like Context.Send, but for a command that has a key and any number of elements, such as SREM. version comes from
 // Receivers.
 //
-// From LevelProduction on, the feed gets many elements as several commands. These do not count toward maxSent, because the elements of each
-// are longer than the key that it repeats.
+// From LevelProduction on, a long list of elements is split into several commands for the feed. These commands do not count toward maxSent,
+// because repeating the key adds little: a command is only split off once its elements are at least as long as the key.
 func (ctx *Context) SendElements(version int, name string, key []byte, elements []value.Value) {
 	sent := &ctx.State.Sent
 	if version != ChangeFeed || sent.Early == nil {
@@ -173,20 +177,20 @@ func AsDeadline(ctx *Context) {
 	}
 }
 
-// AsPop returns a replicator for a command that pops from the first of several keys that has elements. It sends the command with the
-// given name for that key.
+// AsPop returns a replicator for a command that pops from the first of several keys that has elements. The replicator sends the command
+// name, with the key that was popped from as its argument.
 func AsPop(name string) Replicator {
 	return func(ctx *Context) { ctx.Send(name, ctx.Host.FirstChanged()) }
 }
 
 // AsMultiPop is like AsPop, but for a command that has a count, and says at which end it pops: LMPOP, ZMPOP, and their blocking forms.
 func AsMultiPop(ctx *Context) {
-	end := ctx.Args[len(ctx.Args)-1]
-	if last := end[len(end)-1]; '0' <= last && last <= '9' {
-		end = ctx.Args[len(ctx.Args)-3] // COUNT and a number follow it
+	direction := ctx.Args[len(ctx.Args)-1]
+	if lastByte := direction[len(direction)-1]; '0' <= lastByte && lastByte <= '9' {
+		direction = ctx.Args[len(ctx.Args)-3] // the command ends in COUNT and a number, so the direction precedes them
 	}
 	for _, pop := range [][2]string{{"LEFT", "LPOP"}, {"RIGHT", "RPOP"}, {"MIN", "ZPOPMIN"}, {"MAX", "ZPOPMAX"}} {
-		if command.IsWord(end, pop[0]) {
+		if command.IsWord(direction, pop[0]) {
 			ctx.Send(pop[1], ctx.Host.FirstChanged(), Decimal(int(ctx.Result.Changes)))
 		}
 	}

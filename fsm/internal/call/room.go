@@ -1,28 +1,30 @@
 package call
 
-// NeedRoom stops a command in an entry, as Spend does, unless that many bytes fit in addition to the data. It has no effect below
-// LevelProduction. The number must be the same on all nodes, and the handler must not be in the middle of a change.
+// NeedRoom stops a command in an entry, as Spend does, unless the leader's memory limit leaves room for the given bytes in addition to the
+// data. It has no effect below LevelProduction. The number must be the same on all nodes, and the handler must not be in the middle of a
+// change.
 func (ctx *Context) NeedRoom(bytes int64) {
 	if l, ok := ctx.Host.(Limiter); ok && ctx.Writing && !l.Fits(bytes) {
 		ctx.stop(NoRoom)
 	}
 }
 
-// GrowWorkingMemory is like NeedRoom, but for memory that the command needs only while it runs, and that is about to grow from one size to
-// another. It checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply. A read
-// outside of an entry is checked at every feature level, and reserves the memory on this node.
-func (ctx *Context) GrowWorkingMemory(from, to int64) {
-	if to>>20 <= from>>20 {
+// GrowWorkingMemory is like NeedRoom, but for memory that the command needs only while it runs, and that is about to grow from oldSize to
+// newSize bytes. It checks once per MiB. It asks for twice the size, because such memory is copied, either when it grows or when it is
+// written to the reply. A read outside of an entry is checked at every feature level, and reserves the memory on this node.
+func (ctx *Context) GrowWorkingMemory(oldSize, newSize int64) {
+	if newSize>>20 <= oldSize>>20 {
 		return
 	}
-	if l, ok := ctx.Host.(Limiter); ok && !ctx.Writing && !l.ReserveLocally(2*to, from) {
+	if l, ok := ctx.Host.(Limiter); ok && !ctx.Writing && !l.ReserveLocally(2*newSize, oldSize) {
 		ctx.stop(NoRoom)
 	}
-	ctx.NeedRoom(2 * to)
+	ctx.NeedRoom(2 * newSize)
 }
 
 // KeepReply is like GrowWorkingMemory, but for a reply of roughly the given size, which the command has not begun to write. The replies of
-// an entry or a transaction stay in memory until it ends, so their sum must fit. A script counts the replies that it keeps by itself.
+// an entry or a transaction stay in memory until it ends, so their sum must fit. Replies to a script are not added to the sum, because the
+// script does its own accounting for those that it keeps.
 //
 // All nodes must make the same calls to KeepReply, even those that discard the reply.
 func (ctx *Context) KeepReply(bytes int64) {

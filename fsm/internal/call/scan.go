@@ -30,7 +30,7 @@ func (ctx *Context) ParseScan(args [][]byte, withType bool) (o ScanOptions, ok b
 	return ctx.parseScan(args, withType, "")
 }
 
-// parseScan is like ParseScan, but for a command that also has the option namesOnly, unless that is empty.
+// parseScan is like ParseScan, but also accepts the option whose name is in namesOnly, unless namesOnly is empty.
 func (ctx *Context) parseScan(args [][]byte, withType bool, namesOnly string) (o ScanOptions, ok bool) {
 	o.Count = 10
 	for i := 0; i < len(args); i += 2 {
@@ -93,8 +93,8 @@ func Cursor(arg []byte) (uint64, bool) {
 	return n, err == nil && len(bytes.TrimLeft(arg[:zeros], "0")) == 0
 }
 
-// Scanner scans a value from a cursor on, over about count positions. It calls show for each element, with the name that a pattern is
-// compared with and the other values for the reply. It returns the next cursor, 0 at the end.
+// Scanner scans about count positions of a value, starting at cursor. It calls show for each element, passing the name to match against the
+// pattern, and any other values that belong in the reply. It returns the next cursor, or 0 when the scan is complete.
 type Scanner func(cursor uint32, count int, show func(name value.Value, rest ...value.Value)) uint32
 
 // ScanValue executes a scan of a value's elements. open looks up the value; its results are like those of Context.LookupTyped.

@@ -8,13 +8,13 @@ import (
 // SlotHooks say how a command without keys depends on slots (command.Spec.Hooks).
 type SlotHooks struct {
 	// Slot returns the slot of database 0 at which the command starts reading, such as the slot of a SCAN cursor, or command.NoSlot. If a
-	// script runs the command, the group need not own that slot.
+	// script runs the command, the group does not have to own that slot.
 	Slot func(args [][]byte) int
 	// AllKeys reports whether the command uses all keys of database 0 when it runs in the database db.
 	AllKeys func(db int) bool
 }
 
-// SlotHooksOf returns the SlotHooks of a command. They are zero for most.
+// SlotHooksOf returns the SlotHooks of a command. Most commands have none, and get the zero value.
 func SlotHooksOf(spec *command.Spec) SlotHooks {
 	if h, ok := spec.Hooks.(*IndexHooks); ok {
 		return h.SlotHooks

@@ -7,13 +7,13 @@ import (
 )
 
 // State is the part of the machine's state that the commands on data use. The machine owns it. Handlers change the contents of the
-// databases, and set no field.
+// databases, but do not assign to its fields.
 type State struct {
 	Databases   []*keyspace.Database
 	Clock       int64              // the last entry's timestamp, ms since the epoch
 	Level       uint64             // the feature level; see level.go
 	Seed        uint64             // seeds all hash functions; taken from the first entry, and 0 before that
-	Blocked     *blocked.Commands  // the blocking commands that wait
+	Blocked     *blocked.Commands  // the blocking commands that are waiting
 	Replication replication.Stream // for replicas that are Redis servers
 	Sent        Sent               // not replicated
 	Guarded     bool               // commands must be checked against the ownership of slots (machine.Footprint)

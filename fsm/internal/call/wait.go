@@ -36,7 +36,7 @@ type Reader interface {
 // A Wait says what a blocking command waits for.
 type Wait struct {
 	Keys     [][]byte
-	Type     keyspace.Type         // of the values that it can use
+	Type     keyspace.Type         // the type of value that the command can use
 	Timeout  int64                 // ms; 0 for none
 	Serve    func(key []byte) bool // answers the command and returns true, or returns false if the key has nothing for it
 	NeedsKey bool                  // see blocked.Command
@@ -70,7 +70,7 @@ func (ctx *Context) serveReady(w Wait) bool {
 	return w.Serve(ctx.Waiting.Ready)
 }
 
-// Block lets a blocking command wait. If it must not wait, Block answers it.
+// Block makes a blocking command wait. If the command is not allowed to wait, Block answers it immediately.
 func (ctx *Context) Block(w Wait) {
 	if ctx.Waiting.Origin == nil {
 		if w.Empty != nil {
@@ -97,7 +97,7 @@ func (ctx *Context) Block(w Wait) {
 	ctx.State.Blocked.Add(c)
 }
 
-// Timeout parses a timeout in seconds and returns it in ms. If that is not possible, it answers with an error.
+// Timeout parses a timeout in seconds and returns it in ms. If arg is invalid, it answers with an error.
 func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
 	if ctx.Waiting.Ready != nil {
 		return 0, true // the command already has its deadline, and must not fail because the clock or redis-version has changed
@@ -121,8 +121,8 @@ func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
 	return 0, false
 }
 
-// parseExtreme parses a number that fits into a long double, but not into a double. It returns an infinity, or the double of the same sign
-// that is nearest to zero.
+// parseExtreme parses a number that fits into a long double, but not into a double. It returns an infinity, or, for a tiny number, the
+// smallest nonzero double with the same sign.
 func parseExtreme(arg []byte) (f float64, ok bool) {
 	if _, ok := number.ParseLongDouble(arg); !ok {
 		return 0, false

@@ -14,7 +14,7 @@ import (
 // apply the command, and apply it again after a restart.
 //
 // A command must reach the limit at the same point on every node. So work is calculated from numbers of elements and bytes, never
-// from time. What differs between nodes does not count: copies for a snapshot, caches, the layout of memory.
+// from time. Anything that differs between nodes is not counted: copies for a snapshot, caches, the layout of memory.
 //
 // A handler calls Spend before it changes or answers anything. So a command that exceeds the limit has no effect.
 const (
@@ -23,11 +23,11 @@ const (
 
 	// The cost of common operations, in units.
 	WorkCommand = 10 // any command
-	WorkWord    = 8  // each of its arguments, because a key or a member is looked up
+	WorkWord    = 8  // each argument of a command, because a key or a member is looked up
 	WorkVisit   = 4  // visiting an element in order, and answering with it
 	WorkFind    = 10 // looking up an element
 	WorkKey     = 10 // visiting a key
-	WorkCopy    = 15 // copying an element together with all others
+	WorkCopy    = 15 // copying an element as part of copying the whole value
 	WorkStore   = 40 // adding an element to a value, or removing one
 )
 
@@ -53,31 +53,32 @@ type taskLimit struct {
 type supervision struct {
 	supervisor Supervisor
 	began      int64 // Budget when Supervise was called
-	renewed    int64 // units that were added to Budget since
+	renewed    int64 // units that renewals have added to Budget since then
 	askBelow   int64 // check runs before Budget falls below this; 0 without a supervisor or a taskLimit
 	task       taskLimit
 }
 
-// A Supervisor decides for how long a read may go on.
+// A Supervisor decides how long a read may keep running.
 type Supervisor interface {
-	// Unwanted reports whether to stop a read that has counted spent units, and is about to count next more.
-	Unwanted(spent, next int64) bool
-	// Renews reports whether the read gets its full budget back after each call of Unwanted. Then the budget limits only the steps
-	// during which the read cannot be stopped.
+	// Unwanted reports whether to stop a read. spent is the work that the read has done so far, and upcoming is the work that it is about
+	// to do, both in units.
+	Unwanted(spent, upcoming int64) bool
+	// Renews reports whether the read gets its full budget back after each call of Unwanted. In that case the budget limits only the work
+	// between two such calls, during which the read cannot be stopped.
 	Renews() bool
 }
 
 // askEvery is the work between two calls of Supervisor.Unwanted, in units.
 const askEvery = 1 << 20
 
-// Supervise puts the commands that use the current Budget under s.
+// Supervise makes s the supervisor of the commands that use the current Budget.
 func (m *Meter) Supervise(s Supervisor) {
 	m.watch = supervision{supervisor: s, began: m.Budget, askBelow: max(0, m.Budget-askEvery)}
 }
 
-// Within runs task, and stops it before it counts more than limit units. In that case it returns false, and the command continues. The
-// work also counts for Budget, whose renewal does not extend the limit. Calls must not be nested.
-func (m *Meter) Within(limit int64, task func()) (ended bool) {
+// Within runs task, and stops it before it counts more than limit units. If task was stopped, Within returns false, and the command
+// continues. The work is also deducted from Budget. Renewing Budget does not extend limit. Calls must not be nested.
+func (m *Meter) Within(limit int64, task func()) (completed bool) {
 	w := &m.watch
 	w.task = taskLimit{active: true, floor: m.Budget - limit}
 	w.askBelow = max(w.askBelow, w.task.floor)
@@ -95,7 +96,7 @@ func (m *Meter) Within(limit int64, task func()) (ended bool) {
 	return true
 }
 
-// A Stop is the reason for which a handler was stopped.
+// A Stop is the reason why a handler was stopped.
 type Stop uint8
 
 // The reasons.
@@ -103,7 +104,7 @@ const (
 	NotStopped Stop = iota
 	OverBudget      // it needs more work than is left
 	NonLocal        // it has looked up a key of a slot that the machine does not serve
-	Unwanted        // its Supervisor has said so
+	Unwanted        // Supervisor.Unwanted has returned true
 	NoRoom          // it needs more memory than the leader has allowed
 
 	overTaskLimit // Within recovers from it
@@ -112,7 +113,7 @@ const (
 // Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
 // command answers with an error.
 func (m *Meter) Spend(n int64) {
-	if n > m.Budget-m.watch.askBelow { // not Afford, so that Spend is inlined
+	if n > m.Budget-m.watch.askBelow { // repeats the body of Afford instead of calling it, so that Spend can be inlined
 		m.check(n)
 	}
 	m.Budget -= n
@@ -151,7 +152,7 @@ func (m *Meter) check(n int64) {
 }
 
 // SpendUnchecked counts n units of work without stopping the command. It is for work that is already done, and for a command that has
-// begun to write its answer. The commands that follow have less left.
+// begun to write its answer. It reduces the budget of the commands that follow.
 func (m *Meter) SpendUnchecked(n int64) { m.Budget -= n }
 
 // SpendBytes is like Spend, but for n bytes that are copied or compared.
@@ -164,7 +165,7 @@ func (m *Meter) Visit(v value.Value) (size int) {
 	return size
 }
 
-// SpendSorting counts the work of sorting n elements that have size bytes together: each is compared about log n times.
+// SpendSorting counts the work of sorting n elements with a total of size bytes: each is compared about log n times.
 func (m *Meter) SpendSorting(n, size int) {
 	m.Spend(int64(n+size/BytesPerUnit) * int64(bits.Len(uint(n))))
 }
@@ -178,7 +179,7 @@ func (m *Meter) stop(why Stop) {
 // CountsAllWork reports whether the command counts all of its work, including what counts only from LevelAllWork on.
 func (ctx *Context) CountsAllWork() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
 
-// HasLevelSizes reports whether the command has the rules of LevelSizes. A read always has them, because no other node runs it.
+// HasLevelSizes reports whether the rules of LevelSizes apply to the command. They always apply to a read, because no other node runs it.
 func (ctx *Context) HasLevelSizes() bool { return !ctx.Writing || ctx.State.Level >= LevelSizes }
 
 // WorkToFind returns the work of finding an element of size bytes in a value. The bytes are hashed, and compared with those of
@@ -193,9 +194,9 @@ func (ctx *Context) WorkToFind(size int) int64 {
 // longElement is the size in bytes at which Long begins to count an element.
 const longElement = 1 << 10
 
-// Long counts the work of answering with an element if the element is long, and returns the element. For short elements the
-// average size is enough, which SpendElements counts. But one element may have most of the bytes, and a transaction may ask for
-// it many times.
+// Long counts the work of answering with an element if the element is long, and returns the element. For short elements it is enough that
+// SpendElements counts the average size. But a single element may hold most of a value's bytes, and a transaction may ask for it many
+// times.
 func (ctx *Context) Long(b []byte) []byte {
 	if len(b) >= longElement && ctx.CountsAllWork() {
 		ctx.SpendUnchecked(int64(len(b) / BytesPerUnit))
@@ -236,7 +237,8 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 	const triesPerUnit = 4
 	affordable := min(max(ctx.Budget, 0), math.MaxInt/triesPerUnit-1)
 	if ctx.watch.supervisor != nil {
-		// A match cannot be stopped. So it starts again with twice the limit, and the supervisor is asked in between.
+		// A running match cannot be interrupted. So run it with a small limit, and restart it with twice the limit each time it gives up.
+		// The supervisor is asked between the runs.
 		for units := int64(askEvery); units < affordable/4; units *= 2 {
 			ok, tries := match(triesPerUnit * int(units))
 			ctx.Spend(int64(tries / triesPerUnit))

@@ -6,7 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// This file records the changes that no command on keys describes. The feed must be on.
+// This file records the changes that cannot be derived from a command's keys: expiry, flushes and swaps. Call these methods only while the
+// feed is on.
 
 // Expired records that a key has expired.
 func (r *Recorder) Expired(db int, key []byte) { r.values.deleted(changefeed.Expire, db, key) }

@@ -16,28 +16,30 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A command gets no further element once it has this many words or bytes. A change gets no further command once it has batchBytes.
+// No more elements are added to a command once it has this many words or bytes. No more commands are added to a change once it has
+// batchBytes.
 const (
 	batchWords = 1000
 	batchBytes = 32 << 10
 )
 
-// longKey is the length in bytes up to which a key may be repeated for each element.
+// longKey is the maximum length in bytes of a key that may be repeated for each element.
 const longKey = 1 << 10
 
 // A valueWriter turns a whole value into the commands that create it. It uses ordinary commands wherever possible, so that consumers
 // need not read RDB. A large collection takes several changes.
 //
-// A long command is streamed into the frames of its change. A copy of it could exhaust the memory of every node, at the same entry.
+// A long command is streamed into the frames of its change. Copying the command could exhaust the memory of all nodes at once, because they
+// all apply the same entry.
 type valueWriter struct {
 	write func(change *changefeed.Record, rest stream) // see changefeed.Writer.WriteStreamed
 
 	change changefeed.Record
 	words  [][]byte // the arguments of the next command, beginning with the key
-	text   []byte   // their storage
+	text   []byte   // the storage of words
 }
 
-// A stream emits bytes in pieces, each of which is valid during the call. It emits the same bytes each time.
+// A stream emits bytes in pieces, each of which is valid only during that call of emit. It emits the same bytes each time.
 type stream = func(emit func([]byte))
 
 // replacesValue reports whether commands begin with a SET, whose result does not depend on the key's old value.
@@ -124,7 +126,7 @@ func (w *valueWriter) hash(key []byte, h value.Hash) {
 	})
 }
 
-// other writes a stream or the value of a module. If that takes RESTORE, it uses the oldest RDB version that can hold the data.
+// other writes a stream or the value of a module. If that requires RESTORE, it uses the oldest RDB version that can hold the data.
 func (w *valueWriter) other(key []byte, db *keyspace.Database, ref keyspace.Ref) {
 	version := snapshot.Version
 	if ref.Type() == keyspace.TypeStream {
@@ -149,13 +151,13 @@ func (w *valueWriter) begin(kind changefeed.Kind, db int, key []byte) {
 	w.words = append(w.words[:0], key)
 }
 
-// element adds the words of an element to the next command. It returns true, so that an iteration goes on.
+// element adds the words of an element to the next command. It always returns true, so that an iteration callback can return its result.
 func (w *valueWriter) element(name string, words ...value.Value) bool {
 	var digits [24]byte
 	hasLongWord := false
 	for _, v := range words {
 		word := v.Bytes(digits[:0])
-		if len(word) >= max(batchBytes, len(w.change.Key)) { // it ends the command, so it needs no copy
+		if len(word) >= max(batchBytes, len(w.change.Key)) { // the command is written below, so the word needs no copy
 			w.words = append(w.words, v.Bytes(nil))
 			hasLongWord = true
 			continue
@@ -164,7 +166,8 @@ func (w *valueWriter) element(name string, words ...value.Value) bool {
 		w.text = bigcopy.Append(w.text, word)
 		w.words = append(w.words, w.text[start:])
 	}
-	// Each command repeats the key. A long one must not multiply the size of the value.
+	// Each command repeats the key. To keep a long key from multiplying the size of the output, keep adding elements until they are at
+	// least as long as the key.
 	outweighsKey := len(w.text) >= len(w.change.Key)
 	full := len(w.words) > batchWords || len(w.text) >= batchBytes
 	if hasLongWord || full && outweighsKey {
@@ -193,11 +196,11 @@ func (w *valueWriter) command(name string, args ...[]byte) {
 	w.change.Commands = w.change.Commands.Append(name, args...)
 }
 
-// commandEndingIn is like command, with a last argument that comes from a stream. If that argument is long, it is produced twice,
+// commandEndingIn is like command, but the last argument comes from the stream lastArg. If that argument is long, it is produced twice,
 // because its length precedes it.
-func (w *valueWriter) commandEndingIn(name string, args [][]byte, last stream) {
+func (w *valueWriter) commandEndingIn(name string, args [][]byte, lastArg stream) {
 	size := 0
-	last(func(piece []byte) {
+	lastArg(func(piece []byte) {
 		size += len(piece)
 		if size < batchBytes {
 			w.text = append(w.text, piece...)
@@ -206,13 +209,13 @@ func (w *valueWriter) commandEndingIn(name string, args [][]byte, last stream) {
 	if size < batchBytes {
 		w.command(name, append(args, w.text)...)
 	} else {
-		w.longCommand(name, args, size, last)
+		w.longCommand(name, args, size, lastArg)
 	}
 	w.text = w.text[:0]
 }
 
-// longCommand ends the change with a command of at least batchBytes. size is the length of its last argument.
-func (w *valueWriter) longCommand(name string, args [][]byte, size int, last stream) {
+// longCommand ends the change with a command of at least batchBytes. size is the length of lastArg.
+func (w *valueWriter) longCommand(name string, args [][]byte, size int, lastArg stream) {
 	w.flushIfFull()
 	w.flush(func(emit func([]byte)) {
 		emit(wire.AppendBytes(binary.AppendUvarint(nil, uint64(len(args)+2)), name))
@@ -221,7 +224,7 @@ func (w *valueWriter) longCommand(name string, args [][]byte, size int, last str
 			emit(arg)
 		}
 		emit(binary.AppendUvarint(nil, uint64(size)))
-		last(emit)
+		lastArg(emit)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// Retention says how much of the feed is kept. Either limit suffices to drop a record.
+// Retention says how much of the feed is kept. A record is dropped as soon as it is beyond either limit.
 type Retention struct {
 	Bytes  int64 // 0 switches the feed off
 	Millis int64
@@ -28,7 +28,7 @@ type Extent struct {
 // A segment has the records of consecutive entries.
 type segment struct {
 	start       uint64
-	first, last int64 // the times of its records
+	first, last int64 // the times of its first and last records
 }
 
 // Start returns the oldest offset that is kept.
@@ -39,7 +39,7 @@ func (x *Extent) Start() uint64 {
 	return x.segments[0].start
 }
 
-// Due returns when the oldest segment is dropped, in ms since the epoch; 0 if there is none.
+// Due returns the time at which the oldest segment is to be dropped, in ms since the epoch, or 0 if there are no segments.
 func (x *Extent) Due(keep Retention) int64 {
 	if len(x.segments) == 0 {
 		return 0
@@ -48,25 +48,26 @@ func (x *Extent) Due(keep Retention) int64 {
 }
 
 // Interrupt makes all cursors invalid, because the data has changed in a way that the feed does not show. The offsets jump past any
-// offset that a node may have handed out for an entry that the others have skipped.
+// offset that a node may have handed out for an entry that the other nodes have skipped.
 func (x *Extent) Interrupt() {
 	const jump = 1 << 40
 	x.End += jump
 	x.segments = nil
 }
 
-// Switch switches the feed on or off. unused says that the group has never had a key; its consumers begin at offset 0.
-func (x *Extent) Switch(on, unused bool) {
+// Switch switches the feed on or off. neverHadKeys says that the group has never had a key. In that case the offsets are left unchanged, so
+// that its consumers can begin at offset 0.
+func (x *Extent) Switch(on, neverHadKeys bool) {
 	x.On = on
-	if !unused {
+	if !neverHadKeys {
 		x.End++
 		x.History = 0
 		x.segments = nil
 	}
 }
 
-// BeginHistory gives the feed a History if it is on and does not have one yet. The random seed of an entry stands for all that has
-// happened to the data before, which the feed does not show.
+// BeginHistory gives the feed a History if it is on and does not have one yet. The random seed of an entry stands in for everything that
+// happened to the data earlier and is not in the feed.
 func (x *Extent) BeginHistory(seed uint64) {
 	if x.On && x.History == 0 {
 		x.History = max(1, changefeed.History(seed))
@@ -93,7 +94,7 @@ func (x *Extent) grow(start, end uint64, now int64) {
 	x.segments[len(x.segments)-1].last = now
 }
 
-// trim drops the segments that are too old, and those that are not needed to keep keep.Bytes.
+// trim drops the segments that are too old, and those that can go while still leaving at least keep.Bytes of the feed.
 func (x *Extent) trim(now int64, keep Retention) {
 	for len(x.segments) > 0 {
 		tooOld := x.Due(keep) <= now

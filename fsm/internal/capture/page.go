@@ -12,9 +12,9 @@ const (
 	pageVisits = 100_000
 )
 
-// CopyKeys returns the frames of a page with about count keys, chosen by the function wants, and the cursor after them. more is false
-// at the end of the database. The page ends before a slot of another group, and before a key that does not fit. A key that has expired
-// is included as long as its deletion is still to come.
+// CopyKeys returns the frames of a page with about count keys, and the cursor after them. The function wants chooses the keys. more is
+// false at the end of the database. The page ends before a slot of another group, and before a key that does not fit. An expired key is
+// included if it has not been deleted yet.
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (frames []byte, next uint64, more bool) {
 	page := newPageWriter(db, from.DB, now)
@@ -37,7 +37,7 @@ func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64
 	for at, visits := from.Cursor, 1; ; at, visits = next, visits+1 {
 		before := len(page.out.Frames)
 		next = db.ScanToHidden(at, 1, visit)
-		if refused { // no cursor lies between the keys of one step
+		if refused { // no cursor lies between the keys of one step, so leave the whole step to the next page
 			return page.out.Frames[:before], at, true
 		}
 		if next == 0 || next == at || count <= 0 || visits == pageVisits || len(page.out.Frames) >= pageBytes {
@@ -46,7 +46,7 @@ func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64
 	}
 }
 
-// A pageWriter collects the frames of a page. It measures each key first, because the memory that a key takes is only an estimate of
+// A pageWriter collects the frames of a page. It measures each key first, because a key's size in memory is only an estimate of the size of
 // its frames.
 type pageWriter struct {
 	db     *keyspace.Database
@@ -78,7 +78,7 @@ func (w *pageWriter) measure(ref keyspace.Ref) int64 {
 	return int64(w.discarded.End() - start)
 }
 
-// add adds a key whose frames have size bytes. The page grows only once for that.
+// add adds a key whose frames have size bytes. It grows the page's buffer once, in advance.
 func (w *pageWriter) add(ref keyspace.Ref, size int64) {
 	w.out.Frames = bigcopy.Grow(w.out.Frames, int(size)+changefeed.MaxFrame)
 	w.values.whole(changefeed.Copy, w.number, w.db, ref)

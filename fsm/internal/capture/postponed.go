@@ -5,11 +5,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// wholeAtOnce is the number of bytes of whole values that a unit records in the order of its commands. Further keys are postponed to the end
-// of the unit, and recorded once. Otherwise a script that renames a large key in a loop would fill the disks.
+// wholeAtOnce is the number of bytes of whole values that a unit (see Recorder) records immediately, in the order of its commands. Keys
+// that exceed this allowance are postponed to the end of the unit, and recorded only once. Otherwise a script that renames a large key in a
+// loop would fill the disks.
 const wholeAtOnce = 1 << 20
 
-// postponed has the keys whose whole values follow at the end of the unit.
+// postponed holds the keys whose whole values will be recorded at the end of the unit.
 type postponed struct {
 	spent int64 // bytes that count toward wholeAtOnce
 	keys  []postponedKey

@@ -7,11 +7,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
-// A Recorder writes the feed of one machine, under its write lock. Its methods may be called while the feed is off, and do nothing then.
+// A Recorder writes the feed of one machine, under its write lock. It records nothing while the feed is off. Changed and the methods in
+// cmd_events.go must not be called then.
 //
-// A unit is what one item has changed: a command, a transaction or a script.
+// A unit is the set of changes made by one item, that is, by a command, a transaction or a script.
 type Recorder struct {
-	Sink  changefeed.Sink // nil if nobody keeps the feed; the offsets grow all the same
+	Sink  changefeed.Sink // nil if nobody keeps the feed; the offsets advance even then
 	Table *command.Table  // the commands of the machine
 
 	state       *call.State // nil unless an entry is being recorded
@@ -72,7 +73,8 @@ func (r *Recorder) Publish(h changefeed.Head) {
 	}
 }
 
-// Skip tells a sink with the method SkipFrom that the leader's snapshot replaces the entries after the published head.
+// Skip tells the sink that the leader's snapshot replaces the entries after the published head. It does nothing if the sink has no SkipFrom
+// method.
 func (r *Recorder) Skip() {
 	if sink, ok := r.Sink.(interface{ SkipFrom(offset uint64) }); ok {
 		sink.SkipFrom(r.published.End)
@@ -100,7 +102,7 @@ func (r *Recorder) spill(offset uint64, frames []byte) {
 	}
 }
 
-// write adds a change to the unit, unless the whole value of its key follows anyway.
+// write adds a change to the unit, unless its key is postponed, in which case the whole value is recorded later.
 func (r *Recorder) write(change *changefeed.Record) { r.writeStreamed(change, nil) }
 
 // writeStreamed is like write, but for a change whose commands continue in rest.
@@ -112,7 +114,7 @@ func (r *Recorder) writeStreamed(change *changefeed.Record, rest stream) {
 	}
 }
 
-// Mark adds a marker.
+// Mark ends the current unit and adds a marker, which is a record about a group or a move of slots instead of a key.
 func (r *Recorder) Mark(kind changefeed.Kind, group int, attempt uint64) {
 	if r.On() {
 		r.EndUnit()
@@ -121,10 +123,11 @@ func (r *Recorder) Mark(kind changefeed.Kind, group int, attempt uint64) {
 	}
 }
 
-// Interrupt calls Extent.Interrupt at the end of the entry.
+// Interrupt arranges for EndEntry to call Extent.Interrupt.
 func (r *Recorder) Interrupt() { r.interrupted = r.On() }
 
-// MapChanged adds the markers for a change of the cluster map. A group that is abandoned may lose writes that consumers have seen.
+// MapChanged adds the markers for a change of the cluster map. If a group was abandoned, MapChanged also interrupts the feed, because that
+// group may have lost writes that consumers have seen.
 func (r *Recorder) MapChanged(old, next *clustermap.Map) {
 	if len(next.Abandoned) > len(old.Abandoned) {
 		r.Interrupt()

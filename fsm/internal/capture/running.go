@@ -15,7 +15,7 @@ type running struct {
 	names    []byte       // the storage of these keys
 	key      []byte       // the only key of the command, if single is set
 	single   bool
-	deadline int64 // of that key before the command
+	deadline int64 // the deadline of that key before the command
 	// expiringFields says that the key had both a deadline and fields with deadlines before the command.
 	expiringFields bool
 	// early has the keys for which RecordEarly has recorded commands, unless single is set.
@@ -27,10 +27,10 @@ type changedKey struct {
 	name []byte
 }
 
-// maxBuffer is the size up to which a buffer is kept for the next command.
+// maxBuffer is the largest capacity of a buffer that is kept for the next command.
 const maxBuffer = 64 << 10
 
-// emptied returns an empty buffer.
+// emptied returns buffer with length 0, or nil if it is too large to keep.
 func emptied[S ~[]E, E any](buffer S) S {
 	if cap(buffer) > maxBuffer {
 		return nil
@@ -99,8 +99,8 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 	}
 }
 
-// RecordEarly implements call.EarlyRecorder. The commands are right even if the end of the command records whole values, which replace
-// whatever a consumer has.
+// RecordEarly implements call.EarlyRecorder. Recording commands early is harmless even if EndCommand later records whole values, because
+// those replace whatever a consumer has.
 func (r *Recorder) RecordEarly(ctx *call.Context) {
 	c, sent := &r.running, &ctx.State.Sent
 	if c.single {
@@ -136,7 +136,8 @@ func (r *Recorder) writeCommands(db int, key []byte, series ...call.Commands) {
 	})
 }
 
-// EndCommand records what the command has changed. replicated says that it has ended, and that its call.Replicator has run.
+// EndCommand records what the command has changed. replicated says that its handler ran to completion, and that its call.Replicator has
+// run.
 func (r *Recorder) EndCommand(ctx *call.Context, replicated bool) {
 	if sent := &ctx.State.Sent; sent.Wanted {
 		if sent.Whole {
@@ -155,8 +156,9 @@ func (r *Recorder) EndCommand(ctx *call.Context, replicated bool) {
 	r.WriteChanged(changefeed.Write)
 }
 
-// maxRenewed is the size in bytes up to which a key is recorded whole when its deadline is postponed or removed. A Redis that gets the
-// change late has deleted the key at the old deadline. For a larger key that would cost too much, since EXPIRE often follows each write.
+// maxRenewed is the maximum size in bytes of a key whose whole value is recorded when its deadline is extended or removed. A Redis server
+// that receives the change late needs the value, because it has already deleted the key at the old deadline. Recording a larger key would
+// cost too much, since EXPIRE often follows each write.
 const maxRenewed = 16 << 10
 
 // endWithOneKey records the commands that were sent, or leaves the key to WriteChanged.
@@ -173,7 +175,8 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 			r.Changed(ctx.DBNumber, c.key)
 			return
 		}
-		// At a late consumer the hash may have expired with its last field. Then the commands create it again, without a deadline.
+		// On a consumer that lags behind, the hash may have disappeared when its last field expired. The commands would then recreate it
+		// without a deadline, so send the deadline again.
 		if c.expiringFields && ref.Deadline() == c.deadline {
 			commands.Append("PEXPIREAT", c.key, call.Decimal(c.deadline))
 		}
@@ -224,10 +227,11 @@ type effects struct {
 	byKey map[string][]call.Commands // each element is a series of consecutive commands
 }
 
-// divide divides commands among their keys. It leaves out those that do not name exactly one key, and ok is false then.
+// divide divides commands among their keys. It leaves out any command that does not name exactly one key, and in that case returns false
+// for ok.
 func divide(table *command.Table, commands call.Commands) (e effects, ok bool) {
-	var series call.Commands  // from the first command of the current series on
-	var ofKey []call.Commands // all series of its key; nil between two series
+	var series call.Commands  // the commands, starting at the first one of the current series
+	var ofKey []call.Commands // all series of seriesKey; nil between two series
 	var seriesKey []byte
 	ok = true
 	for args, rest := commands.Next(nil); args != nil; args, rest = rest.Next(args[:0]) {

@@ -41,7 +41,8 @@ import (
 // All returns the components of a machine.
 //
 // Their order is part of the stored formats: snapshots and the shared state have the components' sections in this order, and the machine
-// calls their hooks in it. So never reorder the list. Append a new component, unless it has the hook Share: then it must precede search.
+// also calls their hooks in this order. So never reorder the list. Append a new component, unless it has the hook Share: then it must
+// precede search.
 func All() []machine.Component {
 	return []machine.Component{
 		{Name: "keys", Commands: keys.Commands},
@@ -86,7 +87,7 @@ func NewCatalog(components []machine.Component) *machine.Catalog {
 	return catalog
 }
 
-// Parameters returns new declarations of the replicated parameters of the core and of components, in the order in which snapshots have them.
+// Parameters returns new declarations of the replicated parameters of the core and of components, in snapshot order.
 func Parameters(components []machine.Component) []*parameter.Spec {
 	specs := settings.Core()
 	for i := range components {

@@ -1,7 +1,7 @@
 package components
 
 // releasedOrder lists parameters in the order in which released versions write them to snapshots, so that all versions write the same
-// bytes. A new parameter needs no line here: it follows these.
+// bytes. A new parameter need not be listed here: it is written after the listed ones.
 func releasedOrder() []string {
 	return []string{
 		"databases", "redis-version", "requirepass", "acl-pubsub-default", "rename-command", "proto-max-bulk-len",

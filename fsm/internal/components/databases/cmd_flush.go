@@ -23,8 +23,8 @@ func flushallCommand(ctx *machine.Context) { flush(ctx, CommandFlushAll, 0, len(
 // flush deletes all keys of the databases with numbers in [from, to). The garbage collector frees their memory later. name is for
 // Flush.Command.
 //
-// In a sharded cluster, a node may name the slots that a group should empty, in an extra last argument. The reply is then the slots that it
-// has emptied.
+// In a sharded cluster, a node may name the slots that a group should empty, in an extra last argument. The reply then lists the slots that
+// the group has emptied.
 func flush(ctx *machine.Context, name string, from, to int) {
 	st := ctx.State
 	wanted := slots.All()
@@ -71,7 +71,7 @@ func flush(ctx *machine.Context, name string, from, to int) {
 	if keyByKey {
 		ctx.Result.Changes = 0 // so that replicas get the changes instead of the command
 	} else if ctx.Result.Changes == 0 {
-		call.AsIs(&ctx.Context) // as Redis does: somebody may have written to a replica
+		call.AsIs(&ctx.Context) // send the flush anyway, as Redis does: somebody may have written to a replica
 	}
 	if namesSlots {
 		ctx.Out.Bulk([]byte(emptied.String()))
@@ -95,7 +95,7 @@ func areFlushOptions(args [][]byte) bool {
 	return command.IsWord(args[0], "ASYNC") || command.IsWord(args[0], "SYNC")
 }
 
-// flushSlotsKeys is the number of deleted keys after which flushSlots starts no further slot.
+// flushSlotsKeys is the number of deleted keys after which flushSlots does not start on another slot.
 const flushSlotsKeys = 20_000
 
 // flushSlots empties wanted slots of database 0 key by key, and returns those that it has emptied. It is for a group that must keep the

@@ -1,6 +1,6 @@
 // Package databases has the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL and SWAPDB.
 //
-// It also tells the node which entry has flushed, so that the node can keep what is needed to undo that.
+// It also tells the node which entries contain a flush, so that the node can keep the files needed to undo the flush.
 package databases
 
 import (
@@ -21,8 +21,8 @@ func Component() machine.Component {
 
 // Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied. Nodes store it as JSON, with the files that undo it.
 type Flush struct {
-	Command    string `json:"command"`               // with its databases, such as "FLUSHDB of database 3"
-	Keys       uint64 `json:"keys"`                  // how many it has deleted or swapped
+	Command    string `json:"command"`               // the command and its databases, such as "FLUSHDB of database 3"
+	Keys       uint64 `json:"keys"`                  // the number of keys deleted or swapped
 	ScriptUser string `json:"script_user,omitempty"` // the user whose script has called the command, if any
 	// Part is set if the command concerns database 0 of a sharded cluster, so that other groups apply it too. Slots then lists the
 	// slots that it has emptied in this group.
@@ -41,7 +41,7 @@ func (f *Flush) String() string {
 	return fmt.Sprintf("%s (keys: %d)", f.Command, f.Keys)
 }
 
-// Flushes is the component's instance. It remembers the first flush in an entry, which is not replicated.
+// Flushes is the component's instance. It remembers the first flush of the latest entry (see noteFlush). This is not replicated state.
 type Flushes struct {
 	first *Flush // nil if there was none
 	item  int    // the position of its item
@@ -64,13 +64,14 @@ func (fs *Flushes) Last() (item int, flush fmt.Stringer) {
 	return fs.item, fs.first
 }
 
-// A flushSink is a sink that needs to know if a script or a write with a token has flushed. The reply does not show that.
+// A flushSink is a sink that needs to be told when a script, or a write with a RAFT ONCE token, has flushed, because the reply does not
+// show it.
 type flushSink interface {
 	Flushed(command string, index uint64)
 }
 
-// noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only if Flush.Part is set,
-// because it then proves that its slots were empty.
+// noteFlush records a flush, unless an earlier flush in the entry has affected keys. A flush that affects no keys is recorded only if it is
+// the first and Flush.Part is set, because it then proves that its slots were empty.
 func noteFlush(ctx *machine.Context, f Flush) {
 	entry := ctx.Machine.Entry()
 	_, hasToken := ctx.Out.(machine.Keeper)

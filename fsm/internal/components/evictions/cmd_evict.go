@@ -19,8 +19,8 @@ func evictCommands() []*command.Spec {
 	}
 }
 
-// Evict returns the item that deletes keys of a database to free memory. It skips keys that the policy protects by the time the item is
-// applied, because they have lost their TTL. It also skips keys in slots that are frozen or not owned.
+// Evict returns the item that deletes keys of a database to free memory. When it is applied, the item skips keys that have lost their TTL
+// in the meantime and are therefore protected by the policy. It also skips keys in slots that are frozen or not owned.
 func Evict(db int, keys [][]byte) []byte {
 	return logitem.Append(nil, db, append([][]byte{[]byte(nameEvict)}, keys...))
 }

@@ -46,14 +46,14 @@ func Policy(values *settings.Values) eviction.Policy {
 	return values.Data.Eviction.Policy
 }
 
-// Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns no keys if the policy
+// Choose returns keys whose deletion frees at least bytesNeeded bytes, or as many as one call may return. It returns no keys if the policy
 // protects them all, if a migration is running, or if import mode is on. elapsed is as for machine.Machine.Read; random choices depend on seed.
-func Choose(m *machine.Machine, chooser *eviction.Chooser, elapsed int64, seed uint64, need int64) []eviction.Victim {
+func Choose(m *machine.Machine, chooser *eviction.Chooser, elapsed int64, seed uint64, bytesNeeded int64) []eviction.Victim {
 	m.RLock()
 	defer m.RUnlock()
 	st := m.State()
 	if st.Following() || st.Settings.Data.ImportMode {
 		return nil
 	}
-	return chooser.Choose(st.Databases, st.Settings.Data.Eviction, st.Clock+elapsed, seed, need)
+	return chooser.Choose(st.Databases, st.Settings.Data.Eviction, st.Clock+elapsed, seed, bytesNeeded)
 }

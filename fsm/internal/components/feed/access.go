@@ -19,10 +19,10 @@ func Access(m *machine.Machine) ChangeFeed { return ChangeFeed{m} }
 // SetSink sets the sink that stores the feed. It must be called before anything is applied.
 func (f ChangeFeed) SetSink(s changefeed.Sink) { Of(f.machine).recorder.Sink = s }
 
-// Sync has the sink make the feed durable, up to the last entry that was applied. It waits for the disk.
+// Sync tells the sink to make the feed durable, up to the last entry that was applied. It waits for the disk.
 func (f ChangeFeed) Sync() { Of(f.machine).sync() }
 
-// KeepMillis returns for how long changes are kept, and 0 if the feed is off. It takes no lock.
+// KeepMillis returns how long changes are kept, or 0 if the feed is off. It takes no lock.
 func (f ChangeFeed) KeepMillis() int64 {
 	if keep := retention(f.machine.Settings()); keep.Bytes > 0 {
 		return keep.Millis
@@ -43,56 +43,56 @@ func (f ChangeFeed) Position() changefeed.Position {
 	for i := range o.Arrivals {
 		move := changefeed.Move{Group: o.Arrivals[i].From, Attempt: o.Arrivals[i].Number}
 		if o.Arrivals[i].Outcome != ownership.Taken {
-			move.Attempt-- // this arrival has replaced the record of earlier ones
+			move.Attempt-- // this attempt was not taken, but earlier ones may have been, and their record is gone
 		}
 		p.Taken = append(p.Taken, move)
 	}
 	return p
 }
 
-// Page copies about count keys, chosen by the function wants, starting at the place from. It reads a view, so entries do not wait for
-// it. ok is false if the place is not in this group, or the machine is unloaded.
-func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Chooser) (p changefeed.Page, ok bool) {
-	return f.PageBySize(from, count, wants, func([]byte, int64) bool { return true })
+// Page copies about count keys, beginning at start. The function wants chooses the keys. Page reads a view, so it does not block entries.
+// ok is false if start is not in this group, or the machine is unloaded.
+func (f ChangeFeed) Page(start changefeed.Place, count int, wants changefeed.Chooser) (p changefeed.Page, ok bool) {
+	return f.PageBySize(start, count, wants, func([]byte, int64) bool { return true })
 }
 
 // PageBySize is like Page, but for a caller that must know the size of a key before it is copied.
-func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefeed.Chooser,
+func (f ChangeFeed) PageBySize(start changefeed.Place, count int, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (p changefeed.Page, ok bool) {
-	src, ok := f.freeze(from)
+	src, ok := f.freeze(start)
 	if !ok {
 		return p, false
 	}
 	defer f.machine.ReleaseDatabase(src.view)
 	p = src.page
 	var more bool
-	p.Frames, from.Cursor, more = capture.CopyKeys(src.db, from, count, src.now, wants, fits)
+	p.Frames, start.Cursor, more = capture.CopyKeys(src.db, start, count, src.now, wants, fits)
 	if more {
-		p.Next = from
+		p.Next = start
 	}
 	return p, true
 }
 
 // A pageSource is a database as it was at one offset of the feed.
 type pageSource struct {
-	page changefeed.Page // without keys, and as if it reached the end of the database
+	page changefeed.Page // has no keys yet, and its Next assumes that it reaches the end of the database
 	view *keyspace.View
 	db   *keyspace.Database
 	now  int64
 }
 
-// freeze takes a view of the database of a place. ok is false if the machine does not have the place.
-func (f ChangeFeed) freeze(from changefeed.Place) (src pageSource, ok bool) {
+// freeze takes a view of the database that start points into. ok is false if this machine does not hold that place.
+func (f ChangeFeed) freeze(start changefeed.Place) (src pageSource, ok bool) {
 	m := f.machine
 	m.RLock()
 	defer m.RUnlock()
 	st := m.State()
-	if !hasPlace(st, from) {
+	if !hasPlace(st, start) {
 		return src, false
 	}
-	src.page = changefeed.Page{Group: m.Group(), Offset: extentOf(st).End, Next: changefeed.Place{DB: nextUsedDatabase(st, from.DB)}}
+	src.page = changefeed.Page{Group: m.Group(), Offset: extentOf(st).End, Next: changefeed.Place{DB: nextUsedDatabase(st, start.DB)}}
 	src.now = st.Clock
-	m.Freezing(func() { src.view, src.db = st.Databases[from.DB].FreezeReadable() })
+	m.Freezing(func() { src.view, src.db = st.Databases[start.DB].FreezeReadable() })
 	return src, true
 }
 

@@ -1,7 +1,8 @@
 // Package feed records the change feed: what each entry does to the keys.
 //
-// How far the feed reaches is replicated state, so that offsets mean the same on all members of a group. The records are not
-// replicated: each node passes them to its own changefeed.Sink. Package capture makes the records, and package changefeed has their format.
+// The range of offsets that the feed covers is replicated state, so that offsets mean the same thing on all members of a group. The records
+// are not replicated: each node passes them to its own changefeed.Sink. Package capture makes the records, and package changefeed has their
+// format.
 package feed
 
 import (

@@ -27,7 +27,7 @@ func pubsubCommands() []*command.Spec {
 	}
 }
 
-// publicationsPerEntry is the number of messages after which an entry starts no further item. The
+// publicationsPerEntry is the number of messages after which an entry does not start another item. The
 // work for a message depends on the subscribers of each node, so it cannot be counted like other work, which must be the
 // same everywhere.
 const publicationsPerEntry = 500

@@ -10,8 +10,8 @@ import (
 // The letters of notify-keyspace-events.
 const (
 	eventLetters  = "g$lshzxetd" + "noc"  // classes of events, in the order of CONFIG GET
-	allEvents     = len(eventLetters) - 3 // how many of them A stands for
-	targetLetters = "KEm"                 // the channels, and key misses; CONFIG GET shows them after the classes
+	allEvents     = len(eventLetters) - 3 // A stands for this many letters at the start of eventLetters
+	targetLetters = "KEm"                 // the channels, and key misses; CONFIG GET shows them after the classes, or right after A
 )
 
 var errEventLetter = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
@@ -76,7 +76,7 @@ func checkEvents(value string) (string, error) {
 	return f.String(), err
 }
 
-// checkEarlierEvents is checkEvents below call.LevelRedis8.
+// checkEarlierEvents is used instead of checkEvents below call.LevelRedis8. It rejects the letters that this level adds.
 func checkEarlierEvents(value string) (string, error) {
 	if strings.ContainsAny(value, string(call.EventOverwritten)+string(call.EventTypeChanged)) {
 		return "", errEventLetter

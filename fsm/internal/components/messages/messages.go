@@ -1,7 +1,7 @@
 // Package messages passes the messages of PUBLISH and SPUBLISH, and keyspace events, to a node's subscribers.
 //
-// A message changes no key. It goes through the log so that it reaches the subscribers of every node, and so that each node has the data
-// that was written before it. Subscriptions belong to a node, and package server keeps them.
+// A message changes no key. It goes through the log so that it reaches the subscribers of every node, and so that a node delivers it only
+// after applying the writes that precede it. Subscriptions belong to a node, and package server keeps them.
 package messages
 
 import (
@@ -33,7 +33,7 @@ func parameters() []*parameter.Spec {
 	}
 }
 
-// Publication is a message of PUBLISH or SPUBLISH. Its bytes are valid during the call that passes it.
+// Publication is a message of PUBLISH or SPUBLISH. Its byte slices are valid only during the call that receives it.
 type Publication struct {
 	Channel, Message []byte
 	Shard            bool // from SPUBLISH, whose channels have their own subscribers and no patterns
@@ -59,8 +59,8 @@ func Of(m *machine.Machine) *Messages { return machine.Find[*Messages](m) }
 // Hooks implements machine.Instance.
 func (ms *Messages) Hooks() machine.Hooks { return machine.Hooks{ParametersChanged: ms.updateObserver} }
 
-// Deliver sets the function that passes publications to this node's subscribers; nil for none. It is called under the machine's
-// lock and in the order of the log. If the publication is Counted, it returns how many clients on all nodes receive it.
+// Deliver sets the function that passes publications to this node's subscribers; nil for none. That function is called under the machine's
+// lock, in log order. If the publication is Counted, the function returns how many clients on all nodes receive it.
 func (ms *Messages) Deliver(deliver func(p Publication) (receivers int)) {
 	ms.machine.Lock()
 	defer ms.machine.Unlock()
@@ -68,8 +68,8 @@ func (ms *Messages) Deliver(deliver func(p Publication) (receivers int)) {
 }
 
 // Observe sets the function that chooses the observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, and
-// returns nil if no events are wanted. ok is false if the cluster has no value, and each node uses its own. The function is called under the
-// machine's lock: now, and whenever the cluster's value may have changed. The next event is reported to the new observer.
+// returns nil if no events are wanted. ok is false if the cluster has no value, in which case each node uses its own. The function is
+// called under the machine's lock: now, and whenever the cluster's value may have changed. The next event is reported to the new observer.
 func (ms *Messages) Observe(choose func(value string, ok bool) machine.Observer) {
 	ms.machine.Lock()
 	defer ms.machine.Unlock()
@@ -93,8 +93,8 @@ func (ms *Messages) updateObserver() {
 	})
 }
 
-// TellAfter suppresses the publications and keyspace events of the entries up to an index. These were in the log when the node
-// started, before anybody could subscribe.
+// TellAfter suppresses the publications and keyspace events of the entries up to and including index. Those entries were already in the log
+// when the node started, before anybody could subscribe.
 func (ms *Messages) TellAfter(index uint64) {
 	ms.machine.Lock()
 	defer ms.machine.Unlock()

@@ -79,7 +79,7 @@ func (do moveStep) handle(ctx *machine.Context) {
 	ctx.Out.Status(answer.Status(index))
 }
 
-// plainStep returns a step that concerns nothing but the ownership.
+// plainStep returns a step that changes only the ownership state.
 func plainStep(change func(*ownership.State, ownership.Attempt) ownership.Answer) moveStep {
 	return func(m *machine.Machine, a ownership.Attempt, _ ownership.Receipt) (answer ownership.Answer) {
 		m.ChangeOwnership(func(o *ownership.State) { answer = change(o, a) })

@@ -34,7 +34,7 @@ func keysItem(a *ownership.Attempt, sent ownership.Receipt, file, access, record
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args), next
 }
 
-// digestPage adds the arguments of an item after its head to a digest.
+// digestPage adds a page to a digest. The page consists of the item's arguments that follow the head argument.
 func digestPage(digest uint64, page [][]byte) uint64 {
 	for _, b := range page {
 		digest = xxh3.HashSeed(b, digest)
@@ -51,7 +51,7 @@ func moveKeysCommand(ctx *machine.Context) {
 	after := head.Uvarint()
 	answer := ownership.Invalid
 	switch {
-	case len(page) > 2 && ctx.State.Level < ctx.Spec.Level: // the source has reached the feature level first
+	case len(page) > 2 && ctx.State.Level < ctx.Spec.Level: // the source has reached this command's feature level before this group has
 		answer = ownership.Busy
 	case head.Done() && source <= math.MaxInt32 && digestPage(before, page) == after:
 		ctx.Machine.ChangeOwnership(func(o *ownership.State) {

@@ -13,9 +13,10 @@ import (
 
 const nameFence = "redraft-move-fence"
 
-// Fence returns the item for ownership.State.Fence, to be applied by the group target. ParseFenced reads its status.
-func Fence(source, target int, known uint64) []byte {
-	return stepItem(nameFence, ownership.Attempt{From: source, To: target, Number: known + 1, Slots: slots.All()}, ownership.Receipt{})
+// Fence returns the item for ownership.State.Fence, which the target group applies. knownAttempt is the number of the source's last attempt
+// in the cluster map. ParseFenced parses the item's reply.
+func Fence(source, target int, knownAttempt uint64) []byte {
+	return stepItem(nameFence, ownership.Attempt{From: source, To: target, Number: knownAttempt + 1, Slots: slots.All()}, ownership.Receipt{})
 }
 
 func fenceCommand(ctx *machine.Context) {
@@ -29,7 +30,8 @@ func fenceCommand(ctx *machine.Context) {
 	ctx.Out.Status(fmt.Sprintf("%v %d %d %s", last.Outcome, last.Number, last.Index, last.Slots.String()))
 }
 
-// ParseFenced parses the reply to the item that Fence returns. The result has no From and To. Its outcome is Invalid for any other text.
+// ParseFenced parses the reply to the item that Fence returns. From and To are not set in the result. If status is not such a reply, the
+// outcome is Invalid.
 func ParseFenced(status string) (last ownership.Arrival) {
 	var outcome, set string
 	_, err := fmt.Sscan(status, &outcome, &last.Number, &last.Index, &set)
@@ -43,13 +45,13 @@ func ParseFenced(status string) (last ownership.Arrival) {
 }
 
 // SendSalvaged is like Send, but for a machine that no longer belongs to a group, and to which nothing will be applied. It replaces the
-// machine's ownership with one in which the attempt is frozen. end has the number of keys and the clock for the receipt.
-func SendSalvaged(m *machine.Machine, a ownership.Attempt) (s *Sender, end ownership.Receipt, err error) {
+// machine's ownership with one in which the attempt is frozen. totals holds the number of keys and the clock, for the receipt.
+func SendSalvaged(m *machine.Machine, a ownership.Attempt) (s *Sender, totals ownership.Receipt, err error) {
 	m.Lock()
 	st := m.State()
 	st.SetOwnership(&ownership.State{Group: a.From, Owned: a.Slots, Outgoing: a, Stage: ownership.Frozen, LastAttempt: a.Number})
-	end = ownership.Receipt{Keys: st.KeysIn(a.Slots), Clock: st.Clock}
+	totals = ownership.Receipt{Keys: st.KeysIn(a.Slots), Clock: st.Clock}
 	m.Unlock()
 	s, err = Send(m, a)
-	return s, end, err
+	return s, totals, err
 }

@@ -15,14 +15,14 @@ func stepItem(name string, a ownership.Attempt, r ownership.Receipt) []byte {
 // Leave returns the item for ownership.State.Leave. It also answers Refused while the cluster follows another server.
 func Leave(a ownership.Attempt) []byte { return stepItem(nameLeave, a, ownership.Receipt{}) }
 
-// Freeze returns the item for ownership.State.Freeze. It ends the blocking commands that wait for the slots with a refusal.
+// Freeze returns the item for ownership.State.Freeze. Blocking commands that are waiting for keys in the slots are refused.
 func Freeze(a ownership.Attempt) []byte { return stepItem(nameFreeze, a, ownership.Receipt{}) }
 
 // Abort returns the item for ownership.State.Abort.
 func Abort(a ownership.Attempt) []byte { return stepItem(nameAbort, a, ownership.Receipt{}) }
 
 // Give returns the item for ownership.State.Give. r is the Sender's receipt after Next has returned nil in the stage Frozen. The
-// item adds the number of keys and the clock. The complete receipt for Take is in ownership.State.Receipt from then on.
+// item adds the number of keys and the clock. After that, ownership.State.Receipt holds the complete receipt for Take.
 func Give(a ownership.Attempt, r ownership.Receipt) []byte { return stepItem(nameGive, a, r) }
 
 // Drop returns the item for ownership.State.Drop. It deletes some keys, and answers Pending if more are left. Every later entry
@@ -32,7 +32,7 @@ func Drop(a ownership.Attempt) []byte { return stepItem(nameDropSlots, a, owners
 // Retake returns the item for ownership.State.Retake.
 func Retake(a ownership.Attempt) []byte { return stepItem(nameRetake, a, ownership.Receipt{}) }
 
-// Arrive returns the item for ownership.State.Arrive. It also answers Busy until a data group has the shared state.
+// Arrive returns the item for ownership.State.Arrive. In a data group, it also answers Busy until the group has received the shared state.
 func Arrive(a ownership.Attempt) []byte { return stepItem(nameArrive, a, ownership.Receipt{}) }
 
 // Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock forward to r.Clock.

@@ -53,7 +53,8 @@ type Moves struct {
 	machine *machine.Machine
 	senders []*Sender
 
-	// The command whose effects are being collected, as it was before its handler ran.
+	// While collecting is set, the effects of a command are being collected. budget and random are that command's values from before its
+	// handler ran.
 	collecting bool
 	budget     int64
 	random     random.Source
@@ -75,7 +76,8 @@ func (mv *Moves) Hooks() machine.Hooks {
 	}
 }
 
-// stats adds the memory of the effects that wait to be sent. It does not count as used, because evicting keys would not free it.
+// stats adds the memory of the effects that are waiting to be sent. This memory counts as pending instead of used, because evicting keys
+// would not free it.
 func (mv *Moves) stats(stats *machine.Stats) {
 	for _, s := range mv.senders {
 		mv.machine.Freezing(func() { stats.Memory.Pending += s.queue.Backlog() }) // Sender.fill changes it under the read lock
@@ -109,7 +111,8 @@ func causeOfExpiry(c machine.KeyChange, now int64) move.Cause {
 	return move.Cause{Command: hdel, Work: call.WorkStore * int64(len(x.Fields))} // with the clock at 0, so that HDEL still finds the fields
 }
 
-// beginCommand starts to collect the effects of a command. Such a command runs no others, so these calls do not nest.
+// beginCommand starts to collect the effects of a command. A command that has effects never runs other commands, so these calls do not
+// nest.
 func (mv *Moves) beginCommand(ctx *machine.Context) {
 	if len(mv.senders) == 0 || ctx.DBNumber != 0 || ctx.FindsExpired() || !call.HasEffects(ctx.Spec) {
 		return
@@ -122,14 +125,14 @@ func (mv *Moves) beginCommand(ctx *machine.Context) {
 }
 
 // endHandler gives the effects of the command to the senders.
-func (mv *Moves) endHandler(ctx *machine.Context, ended bool) {
+func (mv *Moves) endHandler(ctx *machine.Context, completed bool) {
 	if !mv.collecting {
 		return
 	}
 	mv.collecting = false
-	ctx.UpdateSizes() // announces the changes in place
+	ctx.UpdateSizes() // announces the keys that were changed in place
 	c := move.Cause{Clock: ctx.Now, Work: mv.budget - ctx.Budget}
-	if ended && !ctx.Result.Effects.Incomplete {
+	if completed && !ctx.Result.Effects.Incomplete {
 		c.Stated = ctx.Result.Effects.Commands
 		if ctx.Random == mv.random { // the command has drawn no random number, so it can be repeated
 			c.Command = ctx.Args

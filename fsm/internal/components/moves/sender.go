@@ -72,11 +72,12 @@ func (s *Sender) keyChanged(key []byte) {
 }
 
 // Next returns the next item for the target: first the keys that were not sent yet, then those that have changed since. It returns nil if
-// there are none now. If this machine had applied Freeze before the call, nil is final.
+// there is nothing to send at the moment. If this machine had applied Freeze before the call, nil means that everything has been sent.
 //
-// An item has about maxBytes, and may exceed that by one element of a key or one command; without SendsEffects, by one key. So it may still
-// need uploads.Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, even if
-// it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
+// An item is about maxBytes long. It may exceed that by one element of a key or by one command or, if SendsEffects is false, by a whole
+// key. So it may still need uploads.Split. Next blocks entries while it reads whole keys. The target must apply all items in order. An item
+// answers OK, even if it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot
+// succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)
 	encodedTokens, spent, err := s.fill(p, maxBytes)
@@ -86,7 +87,7 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	}
 	file, access, records, err := p.Close()
 	if err != nil {
-		s.Close() // the keys count as sent
+		s.Close() // the page's keys are already marked as sent, so the Sender cannot continue
 		return nil, fmt.Errorf("writing keys for another group: %w", err)
 	}
 	item, s.receipt = keysItem(&s.attempt, s.receipt, file, access, records, encodedTokens)
@@ -95,8 +96,8 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 
 // fill fills a page under the read lock. It returns the tokens that go with it, and the views that are no longer needed.
 //
-// Each round begins with the tokens that waited at its start. Newer tokens get only half of each page, so that they cannot keep a round
-// from ending.
+// Each round (see Rounds) first sends the tokens that were waiting when it began. Newer tokens get only half of each page, so that they
+// cannot keep a round from ending.
 func (s *Sender) fill(p *move.Page, maxBytes int) (encodedTokens []byte, spent []*keyspace.View, err error) {
 	backlog := s.tokens.TakeBacklog(maxBytes) // without the lock, because it has to skip the tokens of all other slots
 	s.machine.RLock()
@@ -124,14 +125,14 @@ func (s *Sender) fill(p *move.Page, maxBytes int) (encodedTokens []byte, spent [
 	return encodedTokens, spent, nil
 }
 
-// release releases views. The caller does not hold the lock.
+// release releases views. The caller must not hold the machine's lock.
 func (s *Sender) release(views []*keyspace.View) {
 	for _, v := range views {
 		s.machine.ReleaseDatabase(v)
 	}
 }
 
-// addUnsent adds keys from the cursor on, and reports whether it has reached the end.
+// addUnsent adds keys to p, starting at the cursor, and reports whether the scan is complete.
 func (s *Sender) addUnsent(db *keyspace.Database, p *move.Page) (done bool) {
 	var refs []keyspace.Ref // more than one only if their hashes are equal
 	for {
@@ -157,8 +158,9 @@ func (s *Sender) addUnsent(db *keyspace.Database, p *move.Page) (done bool) {
 }
 
 // Pending returns how many keys are waiting to be sent, and their memory in bytes. For the keys that were never sent, both are
-// estimates. largestKey is the largest of those that must be sent again. All are zero after the attempt has ended.
-// If only the changes of a key are sent, their bytes and their units of work count instead of the key. The bytes include tokens.
+// estimates. largestKey is the largest key in the queue. All are zero after the attempt has ended.
+// If only the changes to a key are sent, the key counts with the bytes and the units of work of those changes, instead of with its size.
+// The bytes include tokens.
 func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	s.machine.RLock()
 	defer s.machine.RUnlock()
@@ -180,13 +182,14 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	return keys, bytes + s.tokens.Pending(), largestKey
 }
 
-// Rounds returns how many rounds Next has completed. The first round is the scan. Each later one has the keys that waited at its start.
+// Rounds returns how many rounds Next has completed. The first round is the scan. Each later round sends the keys that were waiting when it
+// began.
 func (s *Sender) Rounds() int { return s.queue.Rounds() }
 
 // SendsEffects reports whether the feature level lets the Sender cut large keys into pieces, and send only the changes of a key.
 func (s *Sender) SendsEffects() bool { return s.effects }
 
-// Receipt returns the number and the digest of the items that Next has returned. Give adds the rest.
+// Receipt returns the number and the digest of the items that Next has returned. The Give item fills in the other fields.
 func (s *Sender) Receipt() ownership.Receipt { return s.receipt }
 
 // Close ends the tracking of changes. It may be called more than once.

@@ -82,9 +82,9 @@ func (r *Replicas) endCommand(_ *machine.Context, replicated bool) {
 }
 
 // endUnit ends a group of commands that replicas must execute together. Sending costs no work; see call.Replicator.
-func (r *Replicas) endUnit(active bool) (work int64) {
+func (r *Replicas) endUnit(byActiveExpiry bool) (work int64) {
 	st := r.machine.State()
-	if !active && st.Replicating() && st.Settings.Data.Version.Dialect().Scripts.SelectInMulti {
+	if !byActiveExpiry && st.Replicating() && st.Settings.Data.Version.Dialect().Scripts.SelectInMulti {
 		st.Replication.EndItemWithSelect()
 	} else {
 		st.Replication.EndItem()
@@ -121,7 +121,7 @@ func (r *Replicas) sendKey(number int, key []byte) {
 		s.Command(number, "DEL", key)
 		return
 	}
-	fits := s.Fits(db.Size(ref)) // if the value is too large, Fits ends the stream
+	fits := s.Fits(db.Size(ref)) // if the value is too large, Fits breaks the stream, which then gets a new ID
 	if fits {
 		payload := r.machine.AppendPayload(nil, db, ref, st.Settings.Data.StreamRDBVersion())
 		s.Command(number, "RESTORE", key, call.Decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL"))

@@ -67,8 +67,8 @@ type Replicas struct {
 	machine *machine.Machine
 	unsent  unsent
 
-	send func(from replication.Position, data []byte) // see OnReplication; nil if nobody gets the stream
-	sent replication.Position                         // where the last call of send has ended
+	send func(start replication.Position, data []byte) // see OnReplication; nil if nobody gets the stream
+	sent replication.Position                          // the position after the bytes last passed to send
 }
 
 // Of returns m's Replicas component.
@@ -111,8 +111,8 @@ func (r *Replicas) stopIfUnused() {
 	}
 }
 
-// mapChanged turns the stream off when the cluster is sharded. It would lack the writes of the data groups, so no replica may
-// continue it later.
+// mapChanged turns the stream off when the cluster is sharded. The stream would lack the writes of the data groups, so no replica may
+// resume from it later.
 func (r *Replicas) mapChanged(_, next *clustermap.Map) {
 	if next.IsSpread() && r.stream().On() {
 		r.stream().Stop()
@@ -126,11 +126,11 @@ func (r *Replicas) Position() replication.Position {
 	return r.stream().Position()
 }
 
-// OnReplication sets the function that gets the replication stream. It is called under the machine's lock: now, after each entry that
-// has added bytes, and whenever the position has jumped. data has the new bytes, which are valid during the call, and from is the
-// position of the first one. If from is not where the previous call has ended, the stream is not continuous: it was turned on or off, it
-// has a new ID, or a snapshot was installed.
-func (r *Replicas) OnReplication(send func(from replication.Position, data []byte)) {
+// OnReplication sets the function that gets the replication stream. That function is called under the machine's lock: immediately, after
+// each entry that has added bytes, and whenever the position has jumped. data has the new bytes, which are valid only during the call, and
+// start is the position of the first byte. If start is not where the previous call ended, the stream is not continuous: it was turned on or
+// off, it has a new ID, or a snapshot was installed.
+func (r *Replicas) OnReplication(send func(start replication.Position, data []byte)) {
 	r.machine.Lock()
 	defer r.machine.Unlock()
 	r.send = send

@@ -85,7 +85,7 @@ func fcallCommand(ctx *machine.Context) {
 		ctx.Out.Error(errScriptWrites)
 		return
 	}
-	flags.Declared = true // a library always declares its flags, in its first line
+	flags.Declared = true // a function counts as declaring its flags, even if it was registered without any
 	runLua(ctx, true, readOnly, flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
 		outcome := e.CallFunction(f.Library, f.Name, c, ctx.Out)
 		if ctx.Writing && c.Limits.Large {
@@ -299,11 +299,11 @@ func loadPayload(ctx *machine.Context, e *lua.Engine, payload []byte) (*scripts.
 	return nil, err
 }
 
-// addLibraries returns the state's libraries plus others. If replace is set, they replace libraries of the same name. Otherwise a duplicate
-// name is an error.
-func addLibraries(ctx *machine.Context, others *scripts.Libraries, replace bool) (*scripts.Libraries, error) {
+// addLibraries returns the state's libraries plus those in added. If replace is set, the added libraries replace existing ones of the same
+// name. Otherwise a duplicate name is an error.
+func addLibraries(ctx *machine.Context, added *scripts.Libraries, replace bool) (*scripts.Libraries, error) {
 	all := storeOf(ctx.State).libraries
-	for _, l := range others.All() {
+	for _, l := range added.All() {
 		if !all.Has(l.Name) {
 			continue
 		}
@@ -313,7 +313,7 @@ func addLibraries(ctx *machine.Context, others *scripts.Libraries, replace bool)
 		ctx.Spend(changeWork(ctx, all, all.Named(l.Name)))
 		all = all.Without(l.Name)
 	}
-	for _, l := range others.All() {
+	for _, l := range added.All() {
 		ctx.Spend(changeWork(ctx, all, l))
 		var err error
 		all, err = all.With(l)

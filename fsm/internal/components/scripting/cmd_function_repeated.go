@@ -9,7 +9,7 @@ import (
 )
 
 // In Redis Cluster each master has its own libraries, so clients send a change to all masters. Here the first of these commands changes
-// the libraries of the whole cluster, and the others fail. This file recognises these duplicates, so that they succeed too; see
+// the libraries of the whole cluster, so the others would fail. This file recognises these duplicates, so that they succeed too; see
 // machine.ItemHooks.Repeated.
 
 func repeatedLoad(ctx *machine.Context) bool {

@@ -16,7 +16,7 @@ import (
 // The functions in this file implement some of the server's commands for scripts (command.Spec.InScript). A script runs on all nodes,
 // so the replies depend on the log alone, and on nothing that differs between nodes.
 
-// PingInScript is PING.
+// PingInScript implements PING.
 func PingInScript(_ *Host, ctx *machine.Context) {
 	switch len(ctx.Args) {
 	case 1:
@@ -28,10 +28,10 @@ func PingInScript(_ *Host, ctx *machine.Context) {
 	}
 }
 
-// EchoInScript is ECHO.
+// EchoInScript implements ECHO.
 func EchoInScript(_ *Host, ctx *machine.Context) { ctx.Out.Bulk(ctx.Args[1]) }
 
-// TimeInScript is TIME. It returns the time of the script's entry or, in a read-only script, of the last entry.
+// TimeInScript implements TIME. It returns the time of the script's entry or, in a read-only script, of the last entry.
 func TimeInScript(_ *Host, ctx *machine.Context) {
 	const second = 1000
 	ctx.Out.Array(2)
@@ -39,10 +39,10 @@ func TimeInScript(_ *Host, ctx *machine.Context) {
 	ctx.Out.Text(strconv.FormatInt(ctx.Now%second*1000, 10))
 }
 
-// LastsaveInScript is LASTSAVE. It returns the time of the script's entry, since everything before it is in the log.
+// LastsaveInScript implements LASTSAVE. It returns the time of the script's entry, since everything before it is in the log.
 func LastsaveInScript(_ *Host, ctx *machine.Context) { ctx.Out.Int(ctx.Now / 1000) }
 
-// SelectInScript is SELECT. It selects the database of the commands that the script calls after it.
+// SelectInScript implements SELECT. It selects the database of the commands that the script calls after it.
 func SelectInScript(h *Host, ctx *machine.Context) {
 	n, ok := ctx.Integer(ctx.Args[1])
 	if !ok {
@@ -60,7 +60,7 @@ func SelectInScript(h *Host, ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// WaitInScript is WAIT. It always reports 0 replicas, because each node knows different things about them.
+// WaitInScript implements WAIT. It always reports 0 replicas, because the real number would differ between nodes.
 func WaitInScript(_ *Host, ctx *machine.Context) {
 	if !ctx.Dialect().Scripts.CallsBlocking {
 		ctx.Out.Error(call.ErrScriptForbidden)
@@ -69,7 +69,7 @@ func WaitInScript(_ *Host, ctx *machine.Context) {
 	}
 }
 
-// WaitAOFInScript is WAITAOF. Like WaitInScript, it always reports 0.
+// WaitAOFInScript implements WAITAOF. Like WaitInScript, it always reports 0.
 func WaitAOFInScript(_ *Host, ctx *machine.Context) {
 	local, localOK := number.ParseInt(ctx.Args[1])
 	replicas, replicasOK := number.ParseInt(ctx.Args[2])
@@ -105,7 +105,7 @@ func checkWaitTimeout(ctx *machine.Context, arg []byte) bool {
 	return false
 }
 
-// InfoInScript is INFO with the sections that are the same on all nodes.
+// InfoInScript implements INFO, but only the sections that are the same on all nodes.
 func InfoInScript(_ *Host, ctx *machine.Context) {
 	wanted := func(section string) bool {
 		selected := len(ctx.Args) == 1
@@ -132,8 +132,9 @@ func InfoInScript(_ *Host, ctx *machine.Context) {
 	ctx.Out.Verbatim("txt", strings.Join(sections, "\r\n"))
 }
 
-// DebugInScript is DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG only after DEBUG SET-DISABLE-DENY-SCRIPTS. SLEEP counts
-// as many instructions as a script executes in that time, and takes about as long. The script's clock does not advance then.
+// DebugInScript implements DEBUG PROTOCOL and DEBUG SLEEP. Scripts may call DEBUG only after DEBUG SET-DISABLE-DENY-SCRIPTS. SLEEP is
+// charged as many instructions as a script would execute in the given time, and takes about that long. The script's clock does not advance
+// during the sleep.
 func DebugInScript(h *Host, ctx *machine.Context) {
 	word := strings.ToLower(string(ctx.Args[1]))
 	switch {
@@ -160,7 +161,7 @@ func DebugInScript(h *Host, ctx *machine.Context) {
 	}
 }
 
-// DebugProtocol answers with a value of a type, as DEBUG PROTOCOL does. Attributes and push messages need a connection, so
+// DebugProtocol answers with a sample value of the given kind, as DEBUG PROTOCOL does. Attributes and push messages need a connection, so
 // they are errors here.
 func DebugProtocol(kind string, out reply.Sink) {
 	switch kind {

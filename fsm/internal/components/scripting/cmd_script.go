@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// Items about scripts that clients cannot send.
+// The names of the internal items for scripts. Clients cannot send them.
 const (
 	nameScript     = "redraft-script"
 	nameKeepScript = "redraft-keep-script"
@@ -76,7 +76,7 @@ func scriptSubcommands() []*command.Spec {
 // nodeOnlyCommand is the handler of subcommands that a node answers without its machine.
 func nodeOnlyCommand(ctx *machine.Context) { ctx.Out.Error(errNodes) }
 
-// ForScript returns an item that executes item, a command that runs a script, with a user's permissions.
+// ForScript wraps item, which holds a command that runs a script, in another item that executes it with the permissions of user.
 func ForScript(user string, item []byte) []byte {
 	args := [][]byte{[]byte(nameScript), []byte(user), item}
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
@@ -140,7 +140,7 @@ func keepScriptCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// keepScript adds a script of EVAL to the cache, and counts the scripts that this evicts.
+// keepScript adds a script that was sent with EVAL to the cache, and counts the scripts that this evicts.
 func keepScript(ctx *machine.Context, s *lua.Script) {
 	cache := &storeOf(ctx.State).cache
 	if cache.Find([]byte(s.SHA)) != nil {
@@ -211,7 +211,7 @@ func compile(ctx *machine.Context, source []byte) (*lua.Script, error) {
 // workCompile returns the work of compiling a source of size bytes, not counting the lookup of names.
 func workCompile(size int) int64 { return 500 + 20*int64(size) }
 
-// scriptKeys parses the number of a script's arguments that are keys, or answers with an error. notNumber is the error
+// scriptKeys parses numkeys, which says how many of a script's arguments are keys, or answers with an error. notNumber is the error
 // for an argument that is not an integer.
 func scriptKeys(ctx *machine.Context, notNumber string) (int, bool) {
 	n, ok := number.ParseInt(ctx.Args[2])

@@ -6,7 +6,7 @@ const (
 	ErrNoFunction = "ERR Function not found"
 )
 
-// Errors of scripts, and of the commands that they call. Like those above, they are Redis' texts, because clients compare them.
+// Errors of scripts, and of the commands that they call. Like those above, they use Redis' exact wording, because clients compare the text.
 const (
 	errNegativeKeys   = "ERR Number of keys can't be negative"
 	errScriptFlush    = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"

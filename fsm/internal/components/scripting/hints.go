@@ -26,7 +26,7 @@ func FindScript(m *machine.Machine, digest []byte) CachedScript {
 	return c
 }
 
-// ScriptDigest returns the digest under which the script cache has a source.
+// ScriptDigest returns the digest that identifies source in the script cache.
 func ScriptDigest(source []byte) []byte { return []byte(lua.Digest(source)) }
 
 // WithSource turns EVALSHA or EVALSHA_RO into the equivalent EVAL or EVAL_RO. It does not
@@ -57,7 +57,7 @@ func HintScript(m *machine.Machine, spec *command.Spec, args [][]byte) (h Script
 	case command.ByDigest:
 		m.RLock()
 		defer m.RUnlock()
-		h.Name = string(args[1]) // this node may not know it yet
+		h.Name = string(args[1]) // the script may not be in this node's cache yet
 		if s := storeOf(m.State()).cache.Find(args[1]); s != nil {
 			h.ReadsOnly = s.Flags.NoWrites
 			h.Declared = s.Flags.Declared

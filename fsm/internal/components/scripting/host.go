@@ -34,8 +34,8 @@ func (h *Host) release() {
 	h.scripting.hosts.Put(h)
 }
 
-// Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must
-// stop and run again: as an item, because it writes, or with a larger budget.
+// Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must stop and
+// run again, either as an item, because it needs to write or to delete an expired key, or with a larger budget.
 func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	args = h.realNames(args)
 	spec, problem := h.find(args)
@@ -65,14 +65,14 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	h.execute(spec, args, out)
 	mustExpire := h.inner.Result.Unfinished && !h.ctx.Parameters.ActiveExpire && h.ctx.HasRedis8() // nothing else deletes the key
 	if h.inner.Again || mustExpire && !h.readOnly {
-		return false // the script runs again as an item
+		return false // the script runs again, with a larger budget or as an item
 	}
 	h.reportCall(spec, db, args, false, out.Failed())
 	return true
 }
 
-// realNames translates a command that a script calls. A script from another server's stream or AOF has run there already, so it may also
-// use the original names of commands that are renamed here.
+// realNames maps the command name in args back to its original name if rename-command has changed it. A script from another server's stream
+// or AOF has run there already, so it may also use the original names of commands that are renamed here.
 func (h *Host) realNames(args [][]byte) [][]byte {
 	if real := h.ctx.State.Settings.Renames.Translate(args); real != nil || !h.ctx.State.Foreign {
 		return real
@@ -190,8 +190,8 @@ func (h *Host) callWork(out lua.CommandReply) int64 {
 	return h.ctx.Budget
 }
 
-// trackRead reports a read of the script, for client-side caching. Depending on redis-version, the client tracks the keys of
-// this read from now on, or the declared keys after the script.
+// trackRead reports a read of the script, for client-side caching. Depending on redis-version, either the keys of this read are tracked
+// immediately, or the script's declared keys are tracked when the script ends.
 func (h *Host) trackRead(spec *command.Spec, args [][]byte) {
 	switch ctx := h.ctx; {
 	case !ctx.Dialect().Scripts.TracksCalls:

@@ -28,7 +28,7 @@ func (h *Host) allowed(spec *command.Spec, args [][]byte, limit int64) (v acl.De
 	return v, problem, limit - int64(left)
 }
 
-// checkScript compares a command of a script with its user's rules, as the feature level demands.
+// checkScript checks a command that a script calls against the ACL rules of the script's user. The details depend on the feature level.
 func (h *Host) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
 	st := h.ctx.State
 	script := acl.Script{User: h.ctx.User, Place: acl.Place{DB: h.db, Databases: st.Settings.Databases},

@@ -57,8 +57,9 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 	ctx.Again = h.inner.Again
 }
 
-// shortageFor returns the shortage of the leader that applies to a script. If the leader is short of memory, a script that declares its
-// flags runs only with no-writes or allow-oom. If it is short of disk space, the script runs only with no-writes.
+// shortageFor returns the leader's shortage of memory or disk space, if it applies to a script with these flags. If the leader is short of
+// memory, a script that declares its flags runs only with no-writes or allow-oom. If it is short of disk space, the script runs only with
+// no-writes.
 func shortageFor(ctx *machine.Context, flags lua.Flags) headroom.Shortage {
 	if !ctx.Writing {
 		return headroom.NoShortage
@@ -77,7 +78,7 @@ func scriptLimits(ctx *machine.Context) lua.Limits {
 	p := &ctx.State.Settings
 	l := scriptRules(ctx)
 	l.Steps, l.Memory = p.LuaSteps, p.LuaMemory
-	if ctx.State.Foreign && ctx.HasRedis8() { // only Redis 6 and older replicate scripts, and their numbers have 17 digits
+	if ctx.State.Foreign && ctx.HasRedis8() { // only Redis 6 and older replicate scripts, and like 7.0 they print numbers with 17 digits
 		l.Edition = lua.EditionOf(dialect.Redis70)
 	}
 	switch {
@@ -104,8 +105,8 @@ func edition(st *state.State) lua.Edition {
 	return lua.EditionOf(st.Settings.Data.Version)
 }
 
-// scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the room, because the script may also
-// store as much. A script always gets a minimum, so that it can still delete keys when memory is full.
+// scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the remaining room, because the
+// script may also store the same amount in keys. A script always gets a minimum, so that it can still delete keys when memory is full.
 func scriptRoom(ctx *machine.Context) int64 {
 	const minRoom = 8 << 20 // bytes
 	if !ctx.Writing {

@@ -1,7 +1,7 @@
 // Package scripting runs Lua scripts and functions, and keeps the script cache and the libraries of functions.
 //
-// A script runs as part of one command, such as EVAL. If that is an item of an entry, the script may read and write. A node first tries it
-// as a read, without an entry. When such a script calls a command that writes, it is abandoned before anything has changed
+// A script runs as part of one command, such as EVAL. If that command is an item of an entry, the script may read and write. A node first
+// tries the script as a read, without an entry. When such a script calls a command that writes, it is abandoned before anything has changed
 // (machine.Call.Abandoned), and the node proposes the whole script as an item ([ForScript]).
 //
 // In a sharded cluster, all groups get the libraries with the shared state. The scripts themselves are not copied: the cache of a data
@@ -53,7 +53,8 @@ func parameters() []*parameter.Spec {
 	}
 }
 
-// ScriptHooks are functions that the machine calls for scripts, under its lock. A script that reads a view calls them without it.
+// ScriptHooks are functions that the machine calls for scripts, under its lock. For a script that reads a view, they are called without the
+// lock.
 //
 // Called, Denied and Repeated are called on only one node: the one that answers the client or, for a write that a follower has
 // forwarded, the leader.
@@ -84,7 +85,7 @@ type Scripting struct {
 
 	libraries atomic.Pointer[scripts.Libraries] // after the last entry
 	deleted   deletedLibraries
-	evicted   uint64 // scripts of EVAL that have made room for others
+	evicted   uint64 // the number of EVAL scripts that were evicted from the cache
 }
 
 // Of returns m's Scripting component.
@@ -132,18 +133,18 @@ func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (
 	}
 	engine := s.engines.Get().(*lua.Engine)
 	defer s.engines.Put(engine)
-	own := s.store()
-	libraries, err := own.libraries.Replace(engine, stored)
+	local := s.store()
+	libraries, err := local.libraries.Replace(engine, stored)
 	if err != nil {
 		return nil, fmt.Errorf("a library of the shared state: %w", err)
 	}
 	flushesBefore := ctx.State.Shared.ScriptFlushes
 	return func() {
-		if libraries != own.libraries {
+		if libraries != local.libraries {
 			storeLibraries(ctx, libraries)
 		}
 		if ctx.State.Shared.ScriptFlushes != flushesBefore {
-			own.cache = scripts.Cache{}
+			local.cache = scripts.Cache{}
 		}
 	}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The auxiliary fields of a snapshot. The libraries themselves have a place in the RDB format.
+// The auxiliary fields of a snapshot. The libraries themselves need no such field, because the RDB format supports them.
 const (
 	FieldScript  = "redraft-script"  // a script of the cache
 	FieldLibrary = "redraft-library" // the name of a library, and its lua.Library.Steps
@@ -87,9 +87,9 @@ func reloadLibrary(st *state.State, source []byte) (err error) {
 	return err
 }
 
-// ImportLibrary adds a library of an RDB file to the first state of a cluster. A library from another server is loaded by the rules of the
-// newest feature level, as if a client had sent it. A library from a redraft snapshot keeps its old rules. After an error, the state has
-// not changed.
+// ImportLibrary adds a library of an RDB file to the initial state of a cluster. A library from another server is loaded by the rules of
+// the newest feature level, as if a client had sent it. A library from a redraft snapshot keeps its old rules. After an error, the state
+// has not changed.
 func ImportLibrary(st *state.State, engine *lua.Engine, source []byte) (err error) {
 	s := storeOf(st)
 	var updated *scripts.Libraries

@@ -12,9 +12,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// The items of a live migration. Clients cause the first three. The others are steps, which the leader proposes.
-// A step begins with the SourcePosition that it expects. It answers 1 if the machine was at that position and the arguments are valid, and
-// otherwise 0.
+// The items of a live migration. The first three result from clients' commands. The others are steps, which the leader proposes.
+// The first arguments of a step are the SourcePosition that it expects. It answers 1 if the machine was at that position and the arguments
+// are valid, and otherwise 0.
 const (
 	nameFollow       = "redraft-follow"
 	nameUnfollow     = "redraft-unfollow"
@@ -117,9 +117,9 @@ type stepArguments struct {
 	failed bool
 }
 
-// number reads an unsigned number that fits into bits bits.
-func (a *stepArguments) number(bits int) uint64 {
-	n, err := strconv.ParseUint(string(a.rest[0]), 10, bits)
+// number reads an unsigned number of at most bitSize bits.
+func (a *stepArguments) number(bitSize int) uint64 {
+	n, err := strconv.ParseUint(string(a.rest[0]), 10, bitSize)
 	a.rest = a.rest[1:]
 	a.failed = a.failed || err != nil
 	return n
