@@ -1,8 +1,8 @@
 // Package componenttest is the test suite that every component of the state machine passes.
 //
 // A component that forgets a declaration still compiles, and usually works on one node. The fault shows only when another node restores a
-// snapshot, and then differs. This suite looks for such faults. The component supplies a [Scenario], which uses all its commands, parameters
-// and snapshot fields. The suite then checks, in this order:
+// snapshot and then diverges. This suite looks for such faults. The component supplies a [Scenario], which uses all its commands,
+// parameters and snapshot fields. The suite then checks that:
 //
 //  1. The declaration is consistent (declaration.go).
 //  2. After each entry of the scenario, several twins of the machine agree with it. Each twin differs in something that must not matter,
@@ -50,11 +50,11 @@ func RunIn(t *testing.T, list []machine.Component, name string, scenario Scenari
 	check(t, list, name, scenario)
 }
 
-// A suite is one run of a scenario. Every failure ends the test, because machines that differ once go on differing.
+// A suite is one run of a scenario. Every failure ends the test, because machines that have diverged stay diverged.
 type suite struct {
 	t         testing.TB
 	component machine.Component
-	catalog   *machine.Catalog                        // with the probe
+	catalog   *machine.Catalog                        // includes the probe; see probe.go
 	damage    func(field string, value []byte) []byte // changes the component's fields as they are loaded; nil for none
 
 	now            int64 // the leader's clock, in ms since the epoch
@@ -93,8 +93,8 @@ func check(t testing.TB, list []machine.Component, name string, scenario Scenari
 	s.checkEarlierLevel()
 }
 
-// disturb applies events that any component must survive, to the state that the scenario has left. That state may refuse some of these
-// commands.
+// disturb takes the state that the scenario has left, and applies events that any component must survive. That state may refuse some of
+// these commands.
 func (s *suite) disturb() {
 	s.t.Helper()
 	l := s.control

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// checkDeclaration checks what can be known about the component without applying an entry. others are the rest of the list.
+// checkDeclaration checks what can be known about the component without applying an entry. others are all the other components.
 func (s *suite) checkDeclaration(others []machine.Component) {
 	s.t.Helper()
 	m := machine.New(s.catalog)

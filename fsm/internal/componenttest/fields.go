@@ -117,7 +117,8 @@ func damagedCopies(value []byte) (copies [][]byte) {
 	return copies
 }
 
-// restoreDamaged restores the sample of a field with another value. That may fail or succeed, but must not panic.
+// restoreDamaged restores the sample snapshot of a field, with the field's value replaced by damaged. The restore may fail or succeed, but
+// must not panic.
 func (s *suite) restoreDamaged(name string, damaged []byte) {
 	s.t.Helper()
 	intact := s.samples[name]
@@ -140,8 +141,8 @@ func (s *suite) restoreDamaged(name string, damaged []byte) {
 	}
 }
 
-// checkEarlierLevel applies the entries of group 0 again, at the feature level before the component's. Like a node, it leaves out the
-// commands that this level does not have.
+// checkEarlierLevel applies the entries of group 0 again, at the feature level just below the one that introduces the component. Like a
+// node, it leaves out the commands that this level does not have.
 func (s *suite) checkEarlierLevel() {
 	s.t.Helper()
 	level := s.level()

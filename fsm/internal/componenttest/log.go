@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A Log applies the entries of one group to a machine and to its twins, and ends the test if they disagree.
+// A Log applies the entries of one group to a machine and to its twins (twins.go), and ends the test if they disagree.
 //
 // Replies are text in the format of reply.Recorder, without the last newline: for example +OK, :1, or "value" with the quotes.
 type Log struct {
@@ -43,10 +43,10 @@ func (s *suite) newNode(group int) *machinetest.Log {
 	return &machinetest.Log{T: s.t, M: (*fsm.Machine)(machine.NewForDataGroup(s.catalog, group))}
 }
 
-// Item returns the item of a command in database 0. The line is split into words as an inline command of Redis is.
+// Item returns the item of a command in database 0. The line is split by Words.
 func Item(line string) []byte { return logitem.Append(nil, 0, Words(line)) }
 
-// Words splits a line as an inline command of Redis is split. It panics if a quote is not closed.
+// Words splits a line into words the way Redis splits an inline command. It panics if a quote is not closed.
 func Words(line string) [][]byte {
 	words, ok := command.SplitLine([]byte(line))
 	if !ok {
@@ -56,10 +56,10 @@ func Words(line string) [][]byte {
 }
 
 // Machine returns the machine whose replies the scenario gets. Attach to it what only one node would have, such as a waiting client. The
-// twins do not get that, so the suite checks that it makes no difference.
+// twins lack such additions, so the suite checks that they make no difference.
 func (l *Log) Machine() *machine.Machine { return l.node.Core() }
 
-// DataGroup returns the log of group 1. That group has no slots at first, and gets each new version of the shared state by itself.
+// DataGroup returns the log of group 1. That group has no slots at first, and gets each new version of the shared state automatically.
 func (l *Log) DataGroup() *Log { return l.suite.data }
 
 // Do runs a command in database 0, as an entry or as a read, and returns its reply. An error reply ends the test.
@@ -89,15 +89,15 @@ func (l *Log) Fail(line string) {
 }
 
 // Apply applies one entry, and returns the reply to its last item. An error reply to any item ends the test.
-func (l *Log) Apply(items ...[]byte) (last string) {
+func (l *Log) Apply(items ...[]byte) (lastReply string) {
 	l.suite.t.Helper()
 	for i, answer := range l.apply(items...) {
 		if strings.HasPrefix(answer, "-") {
 			l.suite.t.Fatalf("%s answers %s", describe(items[i]), answer)
 		}
-		last = answer
+		lastReply = answer
 	}
-	return last
+	return lastReply
 }
 
 // Set changes a replicated parameter.
@@ -113,8 +113,8 @@ func (l *Log) NewTerm() {
 	l.apply()
 }
 
-// Wait lets time pass. Like a leader, it applies an empty entry whenever something is due. It also applies one a millisecond earlier, and
-// one at the end.
+// Wait lets time pass. Like a leader, it applies an empty entry whenever something is due. It also applies an empty entry one millisecond
+// before each such time, and another when d has passed.
 func (l *Log) Wait(d time.Duration) {
 	s := l.suite
 	s.t.Helper()
@@ -181,8 +181,8 @@ func (l *Log) apply(items ...[]byte) []string {
 	return replies
 }
 
-// share gives the data group the shared state if an entry of group 0 has changed its version. Then both groups must have the same
-// shared state.
+// share gives the data group the shared state if e, an entry of group 0, has changed that state's version. Either way, both groups must
+// then have the same shared state.
 func (s *suite) share(e entry) {
 	s.t.Helper()
 	data := s.data.Machine()
@@ -207,7 +207,7 @@ type entry struct {
 	items       [][]byte
 }
 
-// String describes the entry for a failure.
+// String describes the entry in a failure message.
 func (e entry) String() string {
 	var commands []string
 	for _, item := range e.items {

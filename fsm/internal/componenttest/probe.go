@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/state"
 )
 
-// A probe is the instance of a component that the suite adds directly after the component under test. It makes a machine call the tested
-// component in ways that must make no difference. It has no replicated state.
+// A probe is the instance of a component that the suite adds directly after the component under test. The probe causes extra calls to the
+// tested component's hooks, which must make no difference. It has no replicated state.
 type probe struct {
 	hooks machine.Hooks // of the tested component
 
@@ -21,7 +21,7 @@ type probe struct {
 
 func probeOf(m *machine.Machine) *probe { return machine.Find[*probe](m) }
 
-// withProbe returns a copy of a list in which the probe follows the component at a position. suite.damage applies to that component.
+// withProbe returns a copy of list with the probe inserted after list[position]. suite.damage applies to that component.
 func (s *suite) withProbe(list []machine.Component, position int) []machine.Component {
 	tested := list[position]
 	tested.Section.Fields = s.damageable(tested.Section.Fields)
@@ -66,7 +66,8 @@ func (p *probe) Hooks() machine.Hooks {
 	}
 }
 
-// due reports a time in the past, but only during an entry, so that Machine.Due stays comparable.
+// due reports a time in the past if alwaysDue is set. It does so only during an entry, so that between entries Machine.Due is the same for
+// all twins.
 func (p *probe) due() int64 {
 	if p.alwaysDue && p.inEntry {
 		return 1
@@ -87,7 +88,7 @@ func (p *probe) standIn() *machine.WriteHooks {
 	return &w
 }
 
-// nameSpend is a read that does a given amount of work. It answers whether it runs on a view.
+// nameSpend is a read that does a given amount of work. Its reply says whether it ran on a view.
 const nameSpend = "redraft-probe-spend"
 
 func probeCommands() []*command.Spec {

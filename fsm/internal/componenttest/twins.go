@@ -18,7 +18,7 @@ type twin struct {
 	hint string // what has probably been forgotten if the twin disagrees
 	// prepare is called before each entry, with a snapshot of the Log's machine.
 	prepare  func(node *machinetest.Log, snapshot io.Reader) error
-	discards bool // it discards the replies, as all nodes but the client's do
+	discards bool // the twin discards the replies, like every node except the client's
 
 	node *machinetest.Log
 }
@@ -102,7 +102,7 @@ func (l *Log) applyAndCompare(e entry) []string {
 	return replies
 }
 
-// require ends the test unless the description of a twin's difference is empty.
+// require ends the test if difference, which describes how a twin differs, is not empty.
 func (l *Log) require(tw *twin, when string, e entry, difference string) {
 	l.suite.t.Helper()
 	if difference != "" {
@@ -110,7 +110,7 @@ func (l *Log) require(tw *twin, when string, e entry, difference string) {
 	}
 }
 
-// applyTo applies the entry, and returns the replies to its items. They are empty if discard is set.
+// applyTo applies the entry, and returns the replies to its items. The replies are empty if discard is set.
 func (e entry) applyTo(node *machinetest.Log, discard bool) (replies []string) {
 	recorders := make([]reply.Recorder, len(e.items))
 	var sinks []reply.Sink
@@ -160,7 +160,7 @@ func readAfterWork(m *machine.Machine, c machine.Call, work int) (answer string,
 	return textOf(&out), textOf(&spent) == "#t"
 }
 
-// An observation has what must be the same on all nodes between two entries.
+// An observation holds the values that must be the same on all nodes between two entries.
 type observation struct {
 	snapshot  []byte
 	dataBytes int64

@@ -1,7 +1,8 @@
 // Package datatype is the extension point for data types: a type is one package, and one line in components.All.
 //
 // A type's package contains its module.Value, its commands and its test transcripts, and exports a function that returns a Type. Snapshots,
-// DUMP and RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go follow from that.
+// DUMP and RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go are all derived from
+// that Type.
 package datatype
 
 import (
@@ -36,7 +37,7 @@ func At[V module.Value](db *keyspace.Database, ref keyspace.Ref) (v V, ok bool) 
 	return v, ok
 }
 
-// Read looks up a key as call.Context.LookupTyped does: if it has another type, Read answers with an error and ok is false. The caller
+// Read looks up a key as call.Context.LookupTyped does: if the key has another type, Read answers with an error and ok is false. The caller
 // must not change the value.
 func Read[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
 	_, v, found, ok = lookup[V](ctx, key)
@@ -52,7 +53,7 @@ func Write[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) 
 	return v, found, ok
 }
 
-// Writable is like Write, but for a key that the handler has already looked up. Its value must be a V. ref is not valid afterwards.
+// Writable is like Write, but for a key that the handler has already looked up. The key's value must be a V. ref is not valid afterwards.
 func Writable[V module.Value](ctx *call.Context, key []byte, ref keyspace.Ref) V {
 	ctx.ChangesInPlace(key)
 	return ctx.DB.WritableModule(ref).(V)

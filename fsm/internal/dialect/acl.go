@@ -2,10 +2,10 @@ package dialect
 
 // ACL lists the differences in the ACL commands.
 type ACL struct {
-	// RulesAsGiven makes ACL GETUSER, LIST and SAVE show the rules about commands instead of a summary (acl.Notation).
+	// RulesAsGiven makes ACL GETUSER, LIST and SAVE show the command rules as they were given, instead of a summary (acl.Notation).
 	RulesAsGiven bool
 
-	// DenialsNameUser chooses the messages of NOPERM, ACL DRYRUN and denials in scripts (acl.Wording).
+	// DenialsNameUser selects the wording that names the user, for NOPERM, ACL DRYRUN and denials in scripts (acl.Wording).
 	DenialsNameUser bool
 
 	// LogHasIDs adds entry-id and two timestamps to the entries of ACL LOG.

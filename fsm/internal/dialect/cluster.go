@@ -2,7 +2,8 @@ package dialect
 
 // Cluster lists the differences in cluster mode.
 type Cluster struct {
-	// InvalidPort is the error of CLUSTER MEET, with formatting verbs for "base" or "bus", and for the argument.
+	// InvalidPort is the format of CLUSTER MEET's error for an invalid port. The first verb takes "base" or "bus", and the second takes the
+	// argument.
 	InvalidPort string
 	// MigrationInfo adds the fields cluster_slot_migration_* to CLUSTER INFO.
 	MigrationInfo bool

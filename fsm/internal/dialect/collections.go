@@ -2,15 +2,16 @@ package dialect
 
 // Collections lists the differences in lists, sets and blocking commands.
 type Collections struct {
-	// Listpacks gives small lists and sets the encoding listpack. Values read it from their limits, such as value.SetLimits.
+	// Listpacks gives small lists and sets the encoding listpack. Lists and sets get this switch through their limits, such as
+	// value.SetLimits.
 	Listpacks bool
 	// SymmetricCounts rejects the smallest integer, which cannot be negated, as the count of LREM and the rank of LPOS.
 	SymmetricCounts bool
-	// TimeoutRange returns a separate error for a timeout whose end does not fit into 64 bits.
+	// TimeoutRange returns a separate error for a timeout whose deadline does not fit into 64 bits.
 	TimeoutRange bool
 	// RerunsBlocked lets a blocking pop that has waited look at all its keys again, not only at the one that is ready.
 	RerunsBlocked bool
-	// LeavesExpired does not delete an expired key when it becomes ready, unless a command waits for its deletion.
+	// LeavesExpired leaves an expired key in place when it is marked as ready for blocked commands, unless its deletion would end a wait.
 	LeavesExpired bool
 }
 

@@ -9,7 +9,7 @@ package dialect
 
 import "github.com/redraftdb/redraft/fsm/value/number"
 
-// A Version identifies a Dialect. The numbers are part of a format: they travel with the keys of slots that move.
+// A Version identifies a Dialect. The numbers are part of a wire format: they are sent along with the keys when slots move.
 type Version int
 
 // The versions. The zero value applies to a cluster in which redis-version is not set.
@@ -24,7 +24,7 @@ type Dialect struct {
 	Release       string // what HELLO, INFO and scripts report
 	ReleaseNumber int    // the same as a number, with one byte per component
 
-	// Defaults replaces the defaults of parameters, by their names. These must have the flag parameter.Explicit.
+	// Defaults overrides the defaults of parameters, and is keyed by name. These parameters must have the flag parameter.Explicit.
 	Defaults map[string]string
 
 	// AppendDouble appends a score, or a number that a script passes to a command.

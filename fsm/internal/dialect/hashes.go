@@ -1,7 +1,7 @@
 package dialect
 
 // Hashes lists the differences in the commands on hashes. Redis 7.0 has no field deadlines, so its dialect follows Redis 7.4 and
-// 8.0 for them.
+// 8.0 wherever those are concerned.
 type Hashes struct {
 	// AnyOrderErrors gives HEXPIRE, HGETEX and HSETEX the errors of a server that takes their options in any order.
 	AnyOrderErrors bool

@@ -6,13 +6,14 @@ import "math"
 type Keys struct {
 	// BitRangeCheckedFirst makes BITCOUNT and BITPOS reject an invalid range before they look at the key.
 	BitRangeCheckedFirst bool
-	// EmbstrWithKey is the maximum combined size in bytes of a key and its string for the encoding to be reported as embstr.
+	// EmbstrWithKey is a size in bytes. If a key and its string value together are longer, the encoding is not reported as embstr.
 	EmbstrWithKey int
-	// ScanExpiresOnlyMatches makes SCAN leave an expired key that does not match the pattern.
+	// ScanExpiresOnlyMatches makes SCAN delete an expired key only if the key matches the pattern.
 	ScanExpiresOnlyMatches bool
 	// RandomKeyExpires makes RANDOMKEY delete the expired keys that it draws.
 	RandomKeyExpires bool
-	// ExpiresUnnamedSingly sends the deletions of SCAN and RANDOMKEY to replicas without MULTI, because the keys may be in any slots.
+	// ExpiresUnnamedSingly concerns the expired keys that SCAN and RANDOMKEY delete. It sends these deletions to replicas without MULTI,
+	// because the keys may be in different slots.
 	ExpiresUnnamedSingly bool
 	// PatternDepth is the greatest glob.Depth of a pattern of KEYS or a scan. A deeper pattern matches nothing.
 	PatternDepth int
@@ -22,7 +23,7 @@ type Keys struct {
 	OptionalChecksum bool
 	// SortsDecimals makes SORT reject hexadecimal numbers and leading spaces, and accept numbers beyond the range of a double.
 	SortsDecimals bool
-	// SortsWithinSlot allows patterns of SORT that stay in the slot of its key, in cluster mode and in a sharded cluster.
+	// SortsWithinSlot allows SORT patterns in cluster mode and in a sharded cluster, if they can only refer to the slot of the sorted key.
 	SortsWithinSlot bool
 	// SortDenied follows "BY" or "GET" in the error for a pattern that cluster mode rejects.
 	SortDenied string

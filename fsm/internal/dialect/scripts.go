@@ -10,14 +10,14 @@ type Scripts struct {
 	TracksCalls bool
 	// KeepsUsed evicts the least recently used EVAL script, rather than the oldest.
 	KeepsUsed bool
-	// ValkeyConstants adds SERVER_NAME, VALKEY_VERSION and VALKEY_VERSION_NUM to the table redis.
+	// ValkeyConstants adds SERVER_NAME, VALKEY_VERSION and VALKEY_VERSION_NUM to the Lua table "redis".
 	ValkeyConstants bool
-	// NamesServer says "server.log" in place of "redis.log" in errors, as Valkey does, once a script has used the name server.
+	// NamesServer says "server.log" in place of "redis.log" in errors, as Valkey does, once a script has used the name "server".
 	NamesServer bool
-	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, rather than before it.
+	// SelectInMulti puts the first SELECT of a transaction after MULTI in the replication stream, rather than before it.
 	SelectInMulti bool
-	// FollowersAsMasters lets a follower that forwards writes act more like a Redis master. It tries scripts as reads, which SCRIPT
-	// KILL can stop, and it refuses to queue commands while memory is full.
+	// FollowersAsMasters lets a follower that forwards writes act more like a Redis master. The follower first tries to run a script as a
+	// read, which SCRIPT KILL can stop, and it refuses to queue commands while memory is full.
 	FollowersAsMasters bool
 	// SubscribeNeedsMemory rejects SUBSCRIBE and its variants when maxmemory is exceeded.
 	SubscribeNeedsMemory bool

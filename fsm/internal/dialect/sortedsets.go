@@ -4,7 +4,7 @@ import "github.com/redraftdb/redraft/fsm/value/number"
 
 // SortedSets lists the differences in the commands on sorted sets and geographic points.
 type SortedSets struct {
-	// ShortScores gives scores and coordinates the text of Dialect.AppendDouble, in replies and in listpacks.
+	// ShortScores formats scores and coordinates with Dialect.AppendDouble, in replies and in listpacks.
 	// ZSCAN shows 17 digits for a skiplist in both versions.
 	ShortScores bool
 	// AppendDigested appends the text of a score that DEBUG DIGEST hashes.

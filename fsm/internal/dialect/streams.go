@@ -2,22 +2,22 @@ package dialect
 
 // Streams lists the differences in the commands on streams.
 type Streams struct {
-	// ActiveTimes lets every attempt to read or to claim create the consumer, and set the time at which it was seen. The time of
-	// its last success is kept separately, and XINFO shows both. Otherwise only a success has an effect.
+	// ActiveTimes makes every attempt to read or claim entries create the consumer and update its seen time. The time of the consumer's
+	// last successful attempt is kept separately, and XINFO shows both. Without this switch, only a successful attempt has an effect.
 	ActiveTimes bool
 	// ShowsProducers adds the fields about idempotent producers to XINFO STREAM.
 	ShowsProducers bool
-	// LagOverGaps corrects a group's lag and its number of entries read for entries that were removed before it could read them.
+	// LagOverGaps makes a group's lag and its entries-read counter account for entries that were removed before the group could read them.
 	LagOverGaps bool
-	// LimitsEntriesRead reduces ENTRIESREAD to the number of entries that were ever added.
+	// LimitsEntriesRead caps ENTRIESREAD at the number of entries that were ever added.
 	LimitsEntriesRead bool
 	// CountsRereads makes INFO count a change when a consumer rereads its pending entries.
 	CountsRereads bool
 	// RerunsBlocked lets a read that has waited reply as if it had just arrived: from all its streams, and with the same errors.
 	RerunsBlocked bool
 
-	ErrSequenceUsedUp      string // XADD with "ms-*" finds no sequence number
-	ErrSetIDBelowDeleted   string // XSETID goes back before a deleted entry; empty if that is not an error
+	ErrSequenceUsedUp      string // XADD with "ms-*" has run out of sequence numbers
+	ErrSetIDBelowDeleted   string // XSETID was given an ID below that of a deleted entry; empty if that is not an error
 	ErrReadUnbalanced      string // XREAD was not given an ID for each key
 	ErrReadGroupUnbalanced string // the same for XREADGROUP
 	ErrReadGroupNewest     string // XREADGROUP was given the ID "+"

@@ -21,7 +21,8 @@ import (
 type Export struct {
 	// Position is the place in the replication stream at which a replica continues after it has loaded the export.
 	Position replication.Position
-	// Selected is the database that the stream has selected at Position. It is negative if the stream is going to select one.
+	// Selected is the database that the stream has selected at Position. It is negative if the stream will send a SELECT before its next
+	// command on a key.
 	Selected int
 	// Version is the RDB version that Write writes. It is the value of rdb-version at Position. The caller may change it to any valid
 	// value of that parameter.
@@ -45,8 +46,8 @@ type Options struct {
 	NoKeys, NoFunctions bool
 }
 
-// New takes a view of the data as it is now. One file is written at a time: until Release is called, snapshots and other exports fail with
-// machine.ErrSnapshotRunning. New also fails while a migration is loading.
+// New takes a view of the data as it is now. Only one file can be written at a time: until Release is called, snapshots and other exports
+// fail with machine.ErrSnapshotRunning. New also fails while a migration is loading.
 func New(m *machine.Machine) (*Export, error) {
 	e := &Export{machine: m}
 	view, err := m.FreezeVisible(func(st *state.State) error {
@@ -67,8 +68,8 @@ func New(m *machine.Machine) (*Export, error) {
 	return e, nil
 }
 
-// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the RDB
-// version cannot represent is left out, and reported to the function of Machine.OnLeftOut.
+// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. Anything that
+// the RDB version cannot represent is left out, and reported to the function that was set with Machine.OnLeftOut.
 func (e *Export) Write(w io.Writer, o Options) error { return e.write(w, o, nil) }
 
 // WriteShard is like Write, but for one master of a sharded cluster. The file has e's functions, and database 0 from every export in

@@ -19,25 +19,26 @@ import (
 // ErrOOM is Redis' error for a command that needs memory while there is none.
 const ErrOOM = "OOM command not allowed when used memory > 'maxmemory'."
 
-// limitedHead begins an item that has a limit, an error text and another item as its arguments. Only the leader makes it.
+// limitedHead is the prefix of the items that Limited returns. Their arguments are the limits, an error text and the wrapped item. Only the
+// leader creates such items.
 const limitedHead = "\x00\x04\x0fredraft-limited"
 
 // A Growth limits how large an item makes the data.
 //
 // The leader cannot know what a script or a command such as COPY will store, and it admits many of them before the first is applied. So it
-// says how large the data may get. Apply compares that with a size that all nodes compute in the same way:
+// says how large the data may get. Apply compares that limit with a size that all nodes compute in the same way:
 //
-//  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
+//  1. A command with the flag Amplifies asks for room before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (AllowsCall).
 //  3. An upload needs room for its copy.
-//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.Context.NeedRoom).
-//  5. From level 12 on, keys that a move or a migration brings are indexed only within the limit. They are always stored.
+//  4. From level 12 on, commands ask for room for their working memory, and for what they add to search indexes (call.Context.NeedRoom).
+//  5. From level 12 on, keys that a move or a migration brings are always stored, but are indexed only within the limit.
 //  6. From level 12 on, the replies to JSON reads and queries count until the entry ends (call.Context.KeepReply). In a script they become Lua
 //     values on every node, so the memory of a script is limited too.
 //  7. From level 12 on, a new token of RAFT ONCE needs room, because the leader cannot know the length of the reply that it keeps.
 type Growth struct {
 	Limit      int64 // bytes; 0 for no limit
-	TokenLimit int64 // for the bytes of all tokens; 0 for no limit
+	TokenLimit int64 // limits the total bytes of all RAFT ONCE tokens; 0 for no limit
 	Upload     int64 // bytes of the item if it came in parts; they stay in memory while it runs
 
 	refusal         string // the leader's error for its shortage of memory; empty for Redis' text
@@ -47,8 +48,8 @@ type Growth struct {
 }
 
 // Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes. A new token of RAFT ONCE gets OOM
-// if all tokens take more than tokenLimit bytes. A tokenLimit of 0 means no limit, and any other value needs call.LevelProduction. refusal,
-// unless it is empty, replaces the error of scripts that Short has wrapped.
+// if all tokens take more than tokenLimit bytes. A tokenLimit of 0 means no limit, and any other value needs call.LevelProduction. If
+// refusal is not empty, it replaces ErrOOM as the error for a script that Short has marked as OutOfMemory.
 func Limited(item []byte, limit, tokenLimit int64, refusal string) []byte {
 	limits := binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(limit))
 	if tokenLimit != 0 {
@@ -94,13 +95,13 @@ func (g *Growth) Measure(st *state.State) {
 	}
 }
 
-// Add counts bytes, and reports whether the size is within the limit.
+// Add adds bytes to the measured size, and reports whether that size is still within the limit.
 func (g *Growth) Add(bytes int64) bool {
 	g.size += bytes
 	return g.Limit == 0 || g.size <= g.Limit
 }
 
-// UnlimitedRoom is the room without a limit. A size can be added to it without overflow.
+// UnlimitedRoom is what Room returns if there is no limit. A size can be added to it without overflow.
 const UnlimitedRoom = 1 << 61
 
 // Room returns by how many bytes the data may grow (see rule 4 of Growth). The result may be negative.
@@ -117,7 +118,7 @@ func (g *Growth) needed(st *state.State) int64 {
 	return st.DataBytes() + g.Upload + max(0, st.EstimatedBytes()-g.estimatedBefore)
 }
 
-// Fits reports whether there is room for that many more bytes.
+// Fits reports whether there is room for the given number of additional bytes.
 func (g *Growth) Fits(st *state.State, bytes int64) bool {
 	if bytes <= g.Room(st) {
 		return true

@@ -15,7 +15,8 @@ const ErrDisksFull = "MISCONF the disks of the nodes are nearly full, so command
 // A Shortage says what the leader was short of when it proposed an item.
 //
 // A leader that is out of memory or disk space does not propose commands that need more of it. But it cannot know what a script will do, or
-// a transaction that contains one. So it marks such an item, and all nodes refuse the script's first write if it needs the scarce resource.
+// a transaction that contains one. So it marks such an item, and all nodes refuse the script's first write if that write needs the scarce
+// resource.
 type Shortage int
 
 // The shortages.
@@ -53,7 +54,7 @@ func wrapperHead(name string) []byte { return append([]byte{0, 2, byte(len(name)
 
 var starvedHead, noSpaceHead = wrapperHead(nameOutOfMemory), wrapperHead(nameNoSpace)
 
-// UnwrapShortage returns the item that is wrapped in another, and the shortage. An item that is not wrapped is returned as it is.
+// UnwrapShortage reverses Short: it returns the wrapped item and the shortage. An item that is not wrapped is returned as it is.
 func UnwrapShortage(item []byte) (inner []byte, s Shortage) {
 	switch {
 	case bytes.HasPrefix(item, starvedHead):

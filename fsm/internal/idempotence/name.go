@@ -7,8 +7,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// NameOf returns the name that IDMPAUTO gives a message with alternating fields and values. The order of the fields does not
-// matter. Names are stored in RDB files, so these are the 16 bytes that Redis calculates on a 64-bit little-endian machine.
+// NameOf returns the name that IDMPAUTO gives a message. pairs holds the message's fields and values, alternating. The order of the fields
+// does not matter. Names are stored in RDB files, so these are the 16 bytes that Redis calculates on a 64-bit little-endian machine.
 func NameOf(pairs [][]byte) string {
 	var sum, parity xxh3.Uint128
 	var length [8]byte

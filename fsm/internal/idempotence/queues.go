@@ -9,7 +9,7 @@ type queues struct {
 	byAge     *btree.BTreeG[producer]
 	byMessage *btree.BTreeG[*record]
 	inOrder   *btree.BTreeG[*record]
-	pushed    uint64 // gives records and producers their numbers, which differ between nodes
+	pushed    uint64 // counts the records pushed, and so numbers records and producers. The numbers differ between nodes
 	nameBytes int64  // total size of the names of producers and messages
 }
 
@@ -17,7 +17,7 @@ type producer struct {
 	name    string
 	number  uint64
 	records int
-	since   uint64 // the time in the ID of its oldest record
+	since   uint64 // the time part, in ms, of the stream ID in its oldest record
 }
 
 // A record never changes, so tables may share it.

@@ -2,7 +2,7 @@
 //
 // A producer gives each message a name, which Redis calls its idempotent ID. A Record maps that name to the message's entry. The
 // records of a producer form a queue: the oldest is removed when the queue is full, or when the time in its entry's ID is too far
-// in the past. A record counts until it is removed, even if its entry is deleted.
+// in the past. Until then the record still identifies duplicates, even if its entry has been deleted.
 package idempotence
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The default and the limits of the fields of a Retention. The minimum is 1.
+// The default for both fields of a Retention, and the maximum of each. The minimum of both is 1.
 const (
 	Default    = 100
 	MaxSeconds = 86_400
@@ -86,7 +86,7 @@ func (t *Table) Bytes() int64 {
 	return treeBytes + perProducer*int64(producers) + perRecord*int64(records) + t.queues.nameBytes
 }
 
-// Fork returns a writable table with the same contents, and leaves t unchanged for the view that sees it. It takes constant time.
+// Fork returns a writable table with the same contents, so that t stays unchanged for a view that still reads it. It takes constant time.
 func (t *Table) Fork() Table {
 	c := *t
 	if t.queues != nil {
@@ -115,8 +115,7 @@ func (t *Table) Find(producer, message string) (id snapshot.StreamID, found bool
 }
 
 // Append adds records to a producer's queue, and removes the oldest records if the queue is full. A new record replaces any earlier
-// record for the same message.
-// The caller counts new records in Added.
+// record for the same message. Append does not update Added; the caller must do that.
 func (t *Table) Append(producer string, records ...Record) {
 	if len(records) == 0 {
 		return
@@ -139,13 +138,14 @@ func (t *Table) Append(producer string, records ...Record) {
 	q.attach(p)
 }
 
-// deadline returns the expiry time of a record whose ID has the time ms. It is a whole second, so that expiry needs few log entries.
+// deadline returns the expiry time of a record whose ID has the time ms. The result is rounded up to a whole second, so that expiry needs
+// few log entries.
 func (t *Table) deadline(ms uint64) int64 {
 	const never = math.MaxInt64 / 2
 	return ((int64(min(ms, never))+999)/1000 + int64(t.Retention().Seconds)) * 1000
 }
 
-// NextDeadline returns when Expire has something to remove, in ms since the epoch; it returns 0 if there are no records.
+// NextDeadline returns the time at which the next record expires, in ms since the epoch, or 0 if there are no records.
 func (t *Table) NextDeadline() int64 {
 	if t.queues == nil {
 		return 0
@@ -157,7 +157,7 @@ func (t *Table) NextDeadline() int64 {
 // ExpireStep is the maximum number of records that one call to Expire removes.
 const ExpireStep = 250
 
-// Expire removes records that have expired at the time now, and returns how many it removed.
+// Expire removes records that have expired by now, at most ExpireStep of them, and returns how many it removed.
 func (t *Table) Expire(now int64) (n int) {
 	for n < ExpireStep && t.queues != nil && t.NextDeadline() <= now {
 		q := t.queues
@@ -174,13 +174,13 @@ func (t *Table) Expire(now int64) (n int) {
 	return n
 }
 
-// Next returns the first producer whose name is not smaller than from, with its records oldest first. There are no records if there
-// is no such producer.
-func (t *Table) Next(from string) (name string, records []Record) {
+// Next returns the first producer whose name is at least minName, with its records oldest first. If there is no such producer, it returns
+// no records.
+func (t *Table) Next(minName string) (name string, records []Record) {
 	if t.queues == nil {
 		return "", nil
 	}
-	t.queues.byName.Ascend(producer{name: from}, func(p producer) bool {
+	t.queues.byName.Ascend(producer{name: minName}, func(p producer) bool {
 		name = p.name
 		records = t.queues.recordsOf(p)
 		return false

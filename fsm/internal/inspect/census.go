@@ -10,15 +10,16 @@ import (
 
 // The functions in this file compute figures for INFO on demand, so that writes need not maintain counters for them.
 
-// ScanLengths visits about a thousand keys of a database, starting at a SCAN cursor, and returns the next cursor. visit gets the name of
-// the type and the length: in bytes for a string, and otherwise in elements. It runs under the machine's lock. Streams are left out.
-func ScanLengths(m *machine.Machine, number int, cursor uint64, visit func(typ string, length int)) uint64 {
+// ScanLengths visits about a thousand keys of a database, starting at a SCAN cursor, and returns the next cursor. For each key, visit gets
+// the type's name and the value's length: in bytes for a string, and otherwise in elements. visit runs under the machine's lock. Streams
+// and module types, such as JSON, are left out.
+func ScanLengths(m *machine.Machine, dbNumber int, cursor uint64, visit func(typ string, length int)) uint64 {
 	m.RLock()
 	defer m.RUnlock()
-	if number >= len(m.State().Databases) {
+	if dbNumber >= len(m.State().Databases) {
 		return 0
 	}
-	db := m.State().Databases[number]
+	db := m.State().Databases[dbNumber]
 	digits := make([]byte, 0, len("-9223372036854775808"))
 	return db.Scan(cursor, slotPage, func(ref keyspace.Ref) {
 		switch typ := ref.Type(); typ {

@@ -20,7 +20,7 @@ func DebugDigest(m *machine.Machine) string {
 	return hex.EncodeToString(s[:])
 }
 
-// DebugDigestPart returns what the keys in the machine's slots of database 0 add to the digest of all keys.
+// DebugDigestPart returns this group's share of the digest of all keys. It covers the keys of database 0 in the machine's slots.
 func DebugDigestPart(m *machine.Machine) []byte {
 	m.RLock()
 	defer m.RUnlock()
@@ -36,7 +36,7 @@ func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 	for _, share := range shares {
 		keys.Xor(share)
 	}
-	if keys != all { // all is still zero, so database 0 has keys
+	if keys != all { // compares with the zero digest: true if database 0 has keys
 		all.Mix(make([]byte, 4)) // the number of the database
 		all.Xor(keys[:])
 	}
@@ -54,7 +54,7 @@ func DebugDigestValue(m *machine.Machine, db int, key []byte) string {
 }
 
 // DebugObject describes the value at a key, as DEBUG OBJECT does. found is false if the key does not exist. In the text, the
-// address is the position of the record in this node's arena. lru has the format of Redis: seconds since the epoch in 24 bits or,
+// address is the position of the record in this node's arena. The lru field has Redis' format: seconds since the epoch in 24 bits or,
 // with an LFU policy, minutes in 16 bits and the counter in 8.
 func DebugObject(m *machine.Machine, db int, key []byte, elapsed int64) (text string, found bool) {
 	found = visitKey(m, db, key, func(database *keyspace.Database, ref keyspace.Ref) {
@@ -86,18 +86,18 @@ func visitKey(m *machine.Machine, db int, key []byte, visit func(database *keysp
 	return found
 }
 
-// ErrReloadTwice is returned by Reload if keep is set and the state is not empty.
+// ErrReloadTwice is returned by Reload if noFlush is set and the state is not empty.
 var ErrReloadTwice = errors.New("the snapshot has keys or libraries that are there already")
 
 // Reload writes the state to a snapshot in memory and reads it back, as DEBUG RELOAD does. It is for tests: like a restart, it must not
 // change any data.
 //
-// If keep is set, the snapshot is added to the current state, as by DEBUG RELOAD NOFLUSH. That fails with ErrReloadTwice unless the
+// If noFlush is set, the snapshot is added to the current state, as by DEBUG RELOAD NOFLUSH. That fails with ErrReloadTwice unless the
 // state is empty, because everything in the snapshot exists already.
-func Reload(m *machine.Machine, keep bool) error {
+func Reload(m *machine.Machine, noFlush bool) error {
 	return m.Reload(func(st *state.State) error {
 		empty := st.Keys() == 0 && len(scripting.Libraries(st).All()) == 0
-		if keep && !empty {
+		if noFlush && !empty {
 			return ErrReloadTwice
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// slotPage is about how many keys are visited under one lock.
+// slotPage is the approximate number of keys that are visited each time the lock is taken.
 const slotPage = 1024
 
 // CountKeysInSlot returns the number of keys of database 0 in a hash slot.
@@ -21,7 +21,7 @@ func CountKeysInSlot(m *machine.Machine, slot uint16) int {
 	return m.State().Databases[0].SlotLen(slot)
 }
 
-// scanSlot visits about count keys of database 0 in a hash slot, from a cursor on, under the read lock.
+// scanSlot visits about count keys of database 0 in a hash slot, starting at the cursor from, under the read lock.
 func scanSlot(m *machine.Machine, slot uint16, from uint32, count int, visit func(*keyspace.Database, keyspace.Ref)) (next uint32, more bool) {
 	m.RLock()
 	defer m.RUnlock()
@@ -30,7 +30,7 @@ func scanSlot(m *machine.Machine, slot uint16, from uint32, count int, visit fun
 }
 
 // KeysInSlot returns at most limit keys of database 0 in a hash slot, in the order of SCAN. Entries may be applied after every slotPage
-// keys. No key is returned twice, and no key is missed that exists during the whole call.
+// keys. No key is returned twice, and a key that exists during the whole call is never missed.
 func KeysInSlot(m *machine.Machine, slot uint16, limit int) (keys []string) {
 	add := func(db *keyspace.Database, ref keyspace.Ref) { keys = append(keys, string(db.Key(ref))) }
 	for from, more := uint32(0), true; more && len(keys) < limit; {
@@ -56,8 +56,9 @@ func SlotBytes(m *machine.Machine, slot int) (keys int, bytes int64) {
 	return m.State().EstimateSlot(slot)
 }
 
-// DigestSlots returns the digest of the keys of database 0 in a set of slots, with their deadlines, in hexadecimal. It includes hidden
-// keys. It holds the read lock all the time, so it is for tests and DEBUG.
+// DigestSlots returns the digest of the keys of database 0 in a set of slots, with their deadlines, in hexadecimal. It includes the keys
+// that are hidden from clients because their slots are arriving or have left. It holds the read lock throughout, so it is for tests and
+// DEBUG.
 func DigestSlots(m *machine.Machine, set slots.Set) string {
 	m.RLock()
 	defer m.RUnlock()

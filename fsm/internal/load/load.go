@@ -23,18 +23,18 @@ type Options struct {
 	Now int64
 	// Seed is a random number, from which the seed of all hashes is made.
 	Seed uint64
-	// Settings are the values of the replicated parameters. If redraft has written the file, the file's values take precedence, except for
-	// the parameters that Fixed names.
+	// Settings are the values of the replicated parameters. If the file was written by redraft, the file's values take precedence, except
+	// for the parameters that Fixed names.
 	Settings []settings.Setting
 	Fixed    []string
-	// Users replace the users of a file. If it is nil, the file's users are kept, or the default user if the file has none.
+	// Users replace the users of a file. If Users is nil, the file's users are kept, or the default user if the file has none.
 	Users *acl.Users
-	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key of a type that redraft does not have, a library
-	// that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails. If it returns nil, the thing is left
-	// out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the reason.
+	// Unsupported is called for anything that cannot be loaded, but can be skipped: a key of a type that redraft does not have, a library
+	// that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails. If the function returns nil,
+	// loading goes on without it. Otherwise loading fails with the returned error. If Unsupported is nil, loading fails with the reason.
 	Unsupported func(reason error) error
-	// ModuleData, if set, is called for the data that a module keeps outside of keys, which is then left out. Otherwise it is unsupported.
-	// This does not apply to the definitions of search indexes.
+	// ModuleData, if set, is called for the data that a module keeps outside of keys, which is then left out. If ModuleData is nil, such
+	// data counts as unsupported. This does not apply to the definitions of search indexes.
 	ModuleData func(module string)
 }
 
@@ -107,7 +107,8 @@ func (l *Loader) skip(reason error) error {
 	return l.options.Unsupported(reason)
 }
 
-// setUsers replaces the file's password and users with the ones in the options, if any.
+// setUsers replaces the file's password if the options have a different one and name it in Fixed. It replaces the file's users if
+// Options.Users is set.
 func (l *Loader) setUsers() error {
 	st := l.scratch.State()
 	for _, s := range l.options.Settings {
@@ -123,7 +124,7 @@ func (l *Loader) setUsers() error {
 	return nil
 }
 
-// Finish leaves out what has expired, and makes the result the state of the Machine.
+// Finish deletes the keys and hash fields that have expired, and makes the result the state of the Machine.
 func (l *Loader) Finish() (Summary, error) {
 	if err := l.setUsers(); err != nil {
 		return Summary{}, err

@@ -21,8 +21,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// ReadRDB reads an RDB file of any server. It may read past the end of the file in r. It returns the length of the file in bytes, or -1
-// if the file is compressed: then nothing can follow it. Errors name the offset in the file.
+// ReadRDB reads an RDB file written by any server. It may consume bytes of r beyond the end of the file. It returns the length of the file
+// in bytes, or -1 if the file is compressed: then nothing can follow it. Errors name the offset in the file.
 //
 // If the file is a redraft snapshot, ReadRDB also keeps the users, the parameters and the scripts. It drops what belongs to the old
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
@@ -84,7 +84,7 @@ func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
 	return nil
 }
 
-// database returns the selected database, or an error that says how to get it.
+// database returns the selected database, or, if there are too few databases, an error that says how to configure more.
 func (l *Loader) database() (*keyspace.Database, error) {
 	all := l.scratch.State().Databases
 	if l.db >= len(all) {
@@ -94,7 +94,7 @@ func (l *Loader) database() (*keyspace.Database, error) {
 	return all[l.db], nil
 }
 
-// readKey reads a key, whether it has expired or not: a command may still change its deadline.
+// readKey reads a key, even if it has expired, because a later command may still change its deadline.
 func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	db, err := l.database()
 	if err == nil {
@@ -109,7 +109,7 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	}
 	err = db.ReadKey(rd, e, l.scratch.State().ReadOptions())
 	if errors.Is(err, value.ErrEmpty) {
-		return nil // some releases of Redis have left such keys behind, and Redis skips them, too
+		return nil // some releases of Redis wrote keys with empty values, and Redis skips them, too
 	}
 	return err
 }
@@ -139,7 +139,8 @@ func (l *Loader) readAux(name string, value []byte) error {
 	return l.indexes.ReadAux(name, value)
 }
 
-// checkSource returns an error if a snapshot was taken while a migration was loading. The new cluster follows no server in any case.
+// checkSource returns an error if a snapshot was taken while a migration was loading. The migration's state is not kept, because a new
+// cluster never follows a server.
 func checkSource(st *state.State, value []byte) error {
 	s := source.In(st)
 	defer func() { *s = source.Source{} }()
@@ -180,8 +181,8 @@ func (l *Loader) createIndexes() error {
 	return nil
 }
 
-// readParameter sets a parameter of the file, unless it is fixed. The file's password is always read, because its users
-// belong to it; see setUsers.
+// readParameter sets a parameter to the file's value, unless Options.Fixed names it. The file's password is always read, because the file's
+// users must match it. setUsers applies a fixed password afterwards.
 func (l *Loader) readParameter(name, value string) error {
 	st := l.scratch.State()
 	if st.Keys() > 0 {
@@ -192,6 +193,6 @@ func (l *Loader) readParameter(name, value string) error {
 	if fixed || st.Settings.CountsAsUnset(l.level, name, value) {
 		return nil
 	}
-	defer l.scratch.Publish() // for Run
+	defer l.scratch.Publish() // Run reads the published parameters
 	return st.LoadParameter(name, value)
 }

@@ -15,7 +15,7 @@ type Access struct {
 // Access returns the users after the last entry. It takes no lock.
 func (m *Machine) Access() *Access { return m.published.access.Load() }
 
-// ObserveAccess sets the function that is called, under the machine's lock, when users have changed; nil for none.
+// ObserveAccess sets the function that is called, under the machine's lock, when the users have changed. Pass nil to remove it.
 func (m *Machine) ObserveAccess(notify func(earlier, current *Access)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	freePerEntry   = 512 // cells of deleted values that each entry frees, at least
-	defragPerEntry = 64  // cells that each entry looks at while memory is fragmented
+	freePerEntry   = 512 // minimum number of cells of deleted values that each entry frees
+	defragPerEntry = 64  // number of cells that each entry examines while memory is fragmented
 )
 
 // Apply runs the items of one committed entry in order. stamp is the leader's clock, in ms since the epoch, and seed is the source
@@ -23,7 +23,7 @@ const (
 // otherwise diverge from the other nodes' data.
 //
 // Apply returns how many items it has run. It stops once the entry has reached its work limit, and the remaining items
-// must be proposed again. An entry in which an item was refused does not end early; see refusals.
+// must be proposed again. An entry in which an item was refused does not end early; see the type refusals.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
@@ -170,10 +170,10 @@ func (m *Machine) Skip(index, term uint64, name string) {
 	m.publish()
 }
 
-// Prepare lets run execute commands outside of any entry. It holds the write lock, and uses the newest feature level while run
-// executes. It is for building the first state of a cluster, so the machine must not have applied any entries. now is the time in ms
-// since the epoch.
-func (m *Machine) Prepare(now int64, run func() error) error {
+// Prepare calls runCommands, which may execute commands outside of any entry. During that call it holds the write lock, and uses the newest
+// feature level. Prepare is for building the first state of a cluster, so the machine must not have applied any entries. now is the time in
+// ms since the epoch.
+func (m *Machine) Prepare(now int64, runCommands func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	st := m.state
@@ -182,7 +182,7 @@ func (m *Machine) Prepare(now int64, run func() error) error {
 	st.Clock = max(st.Clock, now)
 	st.UpdateAccessTime()
 	m.writeHooks.update()
-	err := run()
+	err := runCommands()
 	st.Level = level
 	for _, db := range st.Databases {
 		db.FreeSome(freePerEntry)

@@ -23,7 +23,7 @@ type Catalog struct {
 }
 
 // NewCatalog combines components. parameters lists the core's and the components' parameters, in the order in which snapshots store
-// them. It returns an error if a command is declared wrongly.
+// them. It returns an error if a command's declaration is invalid.
 func NewCatalog(components []Component, parameters []*parameter.Spec) (*Catalog, error) {
 	commands, err := command.NewTable(Commands(components)...)
 	if err != nil {
@@ -46,7 +46,7 @@ func NewCatalog(components []Component, parameters []*parameter.Spec) (*Catalog,
 	return c, nil
 }
 
-// Commands returns new declarations of the commands of the components, followed by the core's commands.
+// Commands returns newly allocated specs for the components' commands, followed by the core's commands.
 func Commands(components []Component) []*command.Spec {
 	var all []*command.Spec
 	for i := range components {
@@ -63,9 +63,9 @@ func Commands(components []Component) []*command.Spec {
 		}
 		all = append(all, specs...)
 	}
-	own := slices.Concat(parameterCommands(), levelCommands(), sharedCommands(), digestCommands(), refusalCommands())
-	wrapHandlers(own, recheckingIdle)
-	all = append(all, own...)
+	core := slices.Concat(parameterCommands(), levelCommands(), sharedCommands(), digestCommands(), refusalCommands())
+	wrapHandlers(core, recheckingIdle)
+	all = append(all, core...)
 	wrapHandlers(all, keptInGroup0)
 	return all
 }
@@ -99,7 +99,7 @@ func keptInGroup0(spec *command.Spec, do call.Handler) call.Handler {
 	return InGroup0(do)
 }
 
-// InGroup0 returns a handler that runs do in group 0, and answers with an error in a data group.
+// InGroup0 wraps a handler so that it runs only in group 0. In a data group, the wrapper answers with an error.
 func InGroup0(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if ContextOf(ctx).Machine.group != 0 {

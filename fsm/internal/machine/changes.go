@@ -19,8 +19,8 @@ type KeyChange struct {
 
 // An Expiry says which part of a value has expired.
 type Expiry struct {
-	Active bool     // active expiry has deleted it, outside of any command
-	Fields [][]byte // of a hash; How is call.FieldsExpired
+	Active bool     // active expiry has deleted that part, outside of any command
+	Fields [][]byte // the expired fields of a hash; How is call.FieldsExpired
 
 	// Records of idempotent producers have expired in a stream; How is call.InPlace.
 	Stream  *stream.Stream
@@ -41,7 +41,7 @@ type DatabaseChangeKind uint8
 // The kinds of changes.
 const (
 	Flushing    DatabaseChangeKind = iota // a database that has keys is about to be emptied
-	Flushed                               // it has been replaced with an empty one
+	Flushed                               // that database has been replaced with an empty one
 	FlushEnded                            // a command has emptied all its databases, even if they had no keys
 	Swapped                               // the contents of two databases have been swapped
 	SlotsFrozen                           // the slots that are leaving may no longer be written
@@ -62,7 +62,8 @@ func (m *Machine) keyChanged(c KeyChange) {
 	}
 }
 
-// HiddenKeyChanged must be called for each hidden key of database 0 that is stored, changed or deleted.
+// HiddenKeyChanged must be called for each hidden key of database 0 that is stored, changed or deleted. A key is hidden from clients while
+// its slot is arriving, and after its slot has left.
 func (m *Machine) HiddenKeyChanged(key []byte) {
 	for _, w := range m.writeHooks.active {
 		if w.HiddenKeyChanged != nil {
@@ -71,8 +72,8 @@ func (m *Machine) HiddenKeyChanged(key []byte) {
 	}
 }
 
-// EndUnit ends a group of changes that replicas and consumers must apply together. The machine calls it after each item. A component calls
-// it after a command that it has run between items.
+// EndUnit ends a group of changes that Redis replicas and consumers of the change feed must apply together. The machine calls it after each
+// item. A component calls it after a command that it has run between items.
 func (m *Machine) EndUnit() { m.entry.Work += m.endUnit(false) }
 
 func (m *Machine) endUnit(active bool) (work int64) {

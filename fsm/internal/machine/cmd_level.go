@@ -10,15 +10,15 @@ import (
 
 const nameLevel = "redraft-level"
 
-// newerVersion is the panic with which a machine stops at an entry that only newer versions can apply. The entry is not damaged.
+// newerVersion is the value that a machine panics with at an entry that only newer versions can apply. The entry is not damaged.
 type newerVersion string
 
-// Error returns the reason and what to do.
+// Error returns the reason for the panic, and tells the operator what to do.
 func (e newerVersion) Error() string {
 	return string(e) + ": start this node with the version that the other nodes run"
 }
 
-// NeedsUpgrade returns true. The caller recognises the error by this method.
+// NeedsUpgrade returns true. The code that recovers from the panic recognises the error by this method.
 func (e newerVersion) NeedsUpgrade() bool { return true }
 
 func levelCommands() []*command.Spec {
@@ -29,7 +29,7 @@ func levelCommands() []*command.Spec {
 	}
 }
 
-// SetLevel returns the item that raises the feature level. Every member must know the level. The item answers OK.
+// SetLevel returns the item that raises the feature level. Every member must run a version that knows the level. The item answers OK.
 func SetLevel(level uint64) []byte { return Item(nameLevel, strconv.FormatUint(level, 10)) }
 
 // checkLevel refuses levels that this version does not know, before they are proposed.
@@ -40,7 +40,7 @@ func checkLevel(ctx *Context) (problem string) {
 	return ""
 }
 
-// knownLevel returns the level in the first argument. It stops the machine if this version does not know the level.
+// knownLevel returns the level in the first argument. It panics with a newerVersion if this version does not know the level.
 func (ctx *Context) knownLevel() uint64 {
 	if checkLevel(ctx) != "" {
 		panic(newerVersion(fmt.Sprintf("the cluster has gone on to feature level %.20s, and this version knows %d",

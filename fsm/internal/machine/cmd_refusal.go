@@ -17,15 +17,16 @@ func refusalCommands() []*command.Spec {
 	}
 }
 
-// Refusal returns an item that replies with an error: that the disks are full if disks is set, and OOM otherwise.
-func Refusal(disks bool) []byte {
-	if disks {
+// Refusal returns an item that replies with an error: headroom.ErrDisksFull if disksFull is set, and headroom.ErrOOM otherwise.
+func Refusal(disksFull bool) []byte {
+	if disksFull {
 		return Item(nameRefused, "disks")
 	}
 	return Item(nameRefused, "memory")
 }
 
-// RefusalWith is like Refusal, but takes the text of the error. An OOM error that says more than Redis' text needs call.LevelSizes.
+// RefusalWith is like Refusal, but takes the text of the error. Any text other than Refusal's two errors needs call.LevelSizes; below that
+// level, the item replies with headroom.ErrOOM instead.
 func RefusalWith(text string) []byte {
 	if text == headroom.ErrDisksFull || text == headroom.ErrOOM {
 		return Refusal(text == headroom.ErrDisksFull)

@@ -20,10 +20,10 @@ type ForeignStream struct {
 	DB int // the database that the stream has selected
 
 	inMulti bool
-	queued  [][]byte // the items since MULTI
+	queued  [][]byte // the items of the commands since MULTI
 }
 
-// InMulti reports whether the stream is between MULTI and EXEC. If it ends there, the commands since MULTI have no effect.
+// InMulti reports whether the stream is between MULTI and EXEC. If the stream ends there, the commands since MULTI have no effect.
 func (f *ForeignStream) InMulti() bool { return f.inMulti }
 
 // Translate converts the next command of a stream to the items that must now run together. It returns no items for a command
@@ -33,12 +33,12 @@ func Translate(m *machine.Machine, f *ForeignStream, args [][]byte) (items [][]b
 	return translateAt(m, m.Level(), f, args)
 }
 
-// translateAt is like Translate, but for items that will run at a feature level, or at a higher one.
+// translateAt is like Translate, but for items that will run at the given feature level or higher.
 func translateAt(m *machine.Machine, level uint64, f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
-	if level >= call.LevelModules { // at lower levels, the snapshot's search indexes are left out too
+	if level >= call.LevelModules { // at lower levels, an index change inside a PING is dropped, as the snapshot's search indexes are
 		args, err = foreign.Unwrap(args)
 		if err != nil {
 			return nil, err
@@ -91,13 +91,14 @@ func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 	return nil
 }
 
-// foreignItem returns the item for a command on the data. It is nil if the command changes nothing, or if there is an error.
+// foreignItem returns the item for a command that operates on the data. The item is nil if the command changes nothing, or if there is an
+// error.
 func foreignItem(m *machine.Machine, level uint64, db int, args [][]byte) ([]byte, error) {
 	if ranges := deletedSlotRanges(args); ranges != nil {
 		return deleteSlotsItem(level, ranges)
 	}
 	if plain := foreign.Plain(args); plain != nil {
-		args, db = plain, 0 // Redis finds its indexes from any database
+		args, db = plain, 0 // Redis finds a search index whichever database is selected
 	}
 	spec, found := m.Commands().Lookup(args)
 	original := m.Settings().Renames.Translate(args)
@@ -110,7 +111,7 @@ func foreignItem(m *machine.Machine, level uint64, db int, args [][]byte) ([]byt
 		return nil, fmt.Errorf("unknown command %.64q %.64q", args[0], args[1])
 	case found != command.Found || spec.Is(command.Internal):
 		return nil, fmt.Errorf("unknown command %.64q", args[0])
-	case spec.Level > level: // a node of an earlier version would stop at it
+	case spec.Level > level: // a node of an earlier version would stop at this item
 		return nil, fmt.Errorf("command %q needs feature level %d, and the cluster has %d; upgrade all nodes", spec.FullName(), spec.Level, level)
 	}
 	args = withoutNewOptions(spec, args)
@@ -123,7 +124,8 @@ func foreignItem(m *machine.Machine, level uint64, db int, args [][]byte) ([]byt
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args), nil
 }
 
-// withoutNewOptions removes options of newer servers that make no difference on a replica. It does not change args.
+// withoutNewOptions returns args without the options that newer servers have added and that make no difference on a replica. It does not
+// modify args.
 func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
 	switch spec.Name {
 	case "set": // a server sends a conditional SET only if its condition was met
@@ -132,7 +134,7 @@ func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
 				return slices.Concat(args[:i], args[i+2:])
 			}
 		}
-	case "xadd", "xtrim": // KEEPREF is the name for what these commands have always done
+	case "xadd", "xtrim": // KEEPREF only spells out the default behaviour
 		for i := 2; i < len(args); i++ {
 			if command.IsWord(args[i], "KEEPREF") {
 				return slices.Concat(args[:i], args[i+1:])
@@ -143,7 +145,7 @@ func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
 					i++
 				}
 			} else if !command.IsWord(args[i], "NOMKSTREAM") {
-				break // the id; fields follow
+				break // this is the entry's ID, and only fields and values follow it
 			}
 		}
 	}
@@ -154,8 +156,8 @@ func isOneOf(arg []byte, words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return command.IsWord(arg, word) })
 }
 
-// deletedSlotRanges returns the first and the last slot of each range whose keys a command of a stream deletes, and nil for most commands.
-// A node of a cluster sends TRIMSLOTS (Redis) or CLUSTER FLUSHSLOT (Valkey).
+// deletedSlotRanges recognises the commands with which a server in cluster mode deletes the keys of whole slots: TRIMSLOTS (Redis) and
+// CLUSTER FLUSHSLOT (Valkey). It returns the first and last slot of each range, or nil for any other command.
 func deletedSlotRanges(args [][]byte) [][]byte {
 	switch {
 	case len(args) >= 5 && len(args)%2 == 1 && command.IsWord(args[0], "TRIMSLOTS"):
@@ -166,7 +168,7 @@ func deletedSlotRanges(args [][]byte) [][]byte {
 	return nil
 }
 
-// deleteSlotsItem returns the item for the result of deletedSlotRanges. It is a FLUSHDB that names slots; see package databases.
+// deleteSlotsItem returns the item for the result of deletedSlotRanges. The item is a FLUSHDB that names slots; see package databases.
 func deleteSlotsItem(level uint64, ranges [][]byte) ([]byte, error) {
 	if level < call.LevelRedis8 {
 		return nil, fmt.Errorf("deleting slots needs feature level %d, and the cluster has %d; upgrade all nodes", call.LevelRedis8, level)

@@ -1,12 +1,12 @@
 package source
 
-// The errors of clients' commands during a migration. These are Redis' texts, and clients retry after them.
+// The errors that clients get during a migration. These are Redis' texts, so clients know to retry.
 const (
 	ErrReadOnly = "READONLY You can't write against a read only replica."
 	ErrLoading  = "LOADING Redis is loading the dataset in memory"
 )
 
-// More of Redis' texts.
+// Other errors that use Redis' texts.
 const (
 	errBecameReplica    = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."

@@ -15,7 +15,7 @@ import (
 //   - Nothing counts as expired, and even a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
 //   - ACL rules, maxmemory and max-command-work do not apply.
 //   - The leader's limit on memory applies only to search indexes (machine.Entry.FirstGrowth).
-//   - A script still has the limits lua-max-steps and lua-max-memory, because one that never ends would stop every node.
+//   - A script still has the limits lua-max-steps and lua-max-memory, because a script that never ends would stop every node.
 
 // RunForeign runs the next command of a stream at the newest feature level. The machine must not have applied entries of a cluster
 // yet. now is the time from which relative deadlines count, in ms since the epoch. The commands after MULTI run at EXEC.
@@ -29,7 +29,7 @@ func RunForeign(m *machine.Machine, f *ForeignStream, now int64, args [][]byte) 
 	return m.Prepare(now, func() error { return applyForeign(m, items, uint64(now)) })
 }
 
-// applyForeign runs items that Translate has returned, until one fails. Their work counts for the entry, but is not limited.
+// applyForeign runs items that Translate has returned, until one fails. Their work counts toward the entry's total, but is not limited.
 func applyForeign(m *machine.Machine, items [][]byte, seed uint64) error {
 	st, entry := m.State(), m.Entry()
 	ctx := Of(m).foreign
@@ -56,7 +56,7 @@ func applyForeign(m *machine.Machine, items [][]byte, seed uint64) error {
 	return nil
 }
 
-// ReadOptions returns the options with which the values in a snapshot of another server are read. It takes no lock.
+// ReadOptions returns the options for reading the values in another server's snapshot. It takes no lock.
 func ReadOptions(m *machine.Machine) keyspace.ReadOptions {
 	level := m.Level()
 	return keyspace.ReadOptions{Limits: m.Settings().Data.Limits, Foreign: true, StreamExtras: level >= call.LevelRedis8,

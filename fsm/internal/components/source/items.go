@@ -8,32 +8,34 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// This file makes the items of a migration. cmd_source.go applies them.
+// This file builds the items of a migration, and cmd_source.go applies them. A step is an item that the leader proposes to advance the
+// migration. It takes effect only if the migration is at the SourcePosition from which the step was built.
 
-// FollowSource returns the item that makes the server at host:port the source. It answers with an error if the cluster holds keys, unless
-// that server is the source already. In that case a stopped migration begins again with a full sync.
+// FollowSource returns the item that makes the server at host:port the source. The item answers with an error if the cluster holds keys,
+// unless that server is the source already. In that case a stopped migration begins again with a full sync.
 func FollowSource(addr string) []byte { return machine.Item(nameFollow, addr) }
 
-// LeaveSource returns the item that ends a migration, if there is one. It deletes the data if it is incomplete. It answers OK.
+// LeaveSource returns the item that ends a migration, if there is one. The item deletes the data if a snapshot is only partly loaded, and
+// answers OK.
 func LeaveSource() []byte { return machine.Item(nameUnfollow) }
 
 // CutOver returns the item that ends a migration if the source's stream with this id has been applied up to offset, and not further.
-// It answers OK then, even if it is repeated. Otherwise it answers with an error.
+// In that case the item answers OK, even if it is retried. Otherwise it answers with an error.
 func CutOver(id string, offset int64) []byte {
 	return machine.Item(nameCutOver, id, decimalText(offset))
 }
 
-// Load returns the step that deletes all keys and functions, because a snapshot of total bytes follows. The position becomes offset 0
-// of the generation next, which must be a number that was never used.
-func (p SourcePosition) Load(next uint64, total int64) []byte {
-	return machine.Item(p.words(nameSourceLoad, strconv.FormatUint(next, 10), decimalText(total))...)
+// Load returns the step that deletes all keys and functions, because a snapshot of size totalBytes follows. The position becomes offset 0
+// of newGeneration, which must not have been used before.
+func (p SourcePosition) Load(newGeneration uint64, totalBytes int64) []byte {
+	return machine.Item(p.words(nameSourceLoad, strconv.FormatUint(newGeneration, 10), decimalText(totalBytes))...)
 }
 
-// Apply returns the step that runs items of Translate. The items are the source's commands from p.Offset to the offset end. db is
-// the database that is selected at end. If an item fails, the migration stops.
-func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
+// Apply returns the step that runs items returned by Translate. The items are the source's commands from p.Offset to endOffset. db is the
+// database that is selected at endOffset. If an item fails, the migration stops.
+func (p SourcePosition) Apply(endOffset int64, db int, items [][]byte) []byte {
 	args := make([][]byte, 0, firstSourceItem+len(items))
-	for _, word := range p.words(nameSourceApply, decimalText(end), strconv.Itoa(db)) {
+	for _, word := range p.words(nameSourceApply, decimalText(endOffset), strconv.Itoa(db)) {
 		args = append(args, []byte(word))
 	}
 	args = append(args, items...)
@@ -41,7 +43,7 @@ func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
 }
 
 // Stream returns the step that marks the data as complete, and continues with the stream target.ID at target.Offset. It also copies
-// DB, Skipped and Generation from target. The generation must be a number that was never used.
+// DB, Skipped and Generation from target. target.Generation must not have been used before.
 func (p SourcePosition) Stream(target Source) []byte {
 	next := strconv.FormatUint(target.Generation, 10)
 	return machine.Item(p.words(nameSourceStream, next, decimalText(target.Offset), strconv.Itoa(target.DB), decimalText(target.Skipped),

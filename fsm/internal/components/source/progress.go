@@ -13,7 +13,7 @@ import (
 // A SourceStage says how far a migration has come.
 type SourceStage uint8
 
-// The stages. Their numbers are in snapshots.
+// The stages. Their numbers are stored in snapshots.
 const (
 	SourceNone      SourceStage = iota // the cluster follows no server
 	SourceWaiting                      // no snapshot of the source has begun to arrive
@@ -26,12 +26,12 @@ func (s SourceStage) String() string {
 	return [...]string{"none", "waiting", "loading", "streaming"}[s]
 }
 
-// A SourcePosition is the progress of a migration. Each step names the position that it expects, and does nothing at any other position. So
-// a step does no harm if it comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
+// A SourcePosition is the progress of a migration. Each step (see items.go) names the position that it expects, and does nothing at any
+// other position. So a step does no harm if it comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
 type SourcePosition struct {
 	// Generation changes with each new connection to the source, and whenever the meaning of Offset changes.
 	Generation uint64
-	// Offset is the number of bytes that were applied: of the snapshot while one is loaded, otherwise of the source's stream.
+	// Offset is the number of bytes applied so far. It refers to the snapshot while that is loading, and otherwise to the source's stream.
 	Offset int64
 }
 
@@ -55,8 +55,8 @@ func (s *Source) Incomplete() bool { return s.Stage == SourceWaiting || s.Stage 
 
 var errStillLoading = errors.New("a migration is loading a snapshot, so the cluster has only a part of the data; try again after that")
 
-// CheckNotLoading returns an error while the source's snapshot is being loaded. A backup or an export taken then would lack keys, and
-// nothing would show it.
+// CheckNotLoading returns an error while the source's snapshot is being loaded. A backup or an export taken then would lack keys, without
+// any sign that it is incomplete.
 func (s *Source) CheckNotLoading() error {
 	if s.Stage == SourceLoading {
 		return errStillLoading

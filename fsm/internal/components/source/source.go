@@ -1,10 +1,10 @@
 // Package source lets the cluster follow a Redis server, its source, in a live migration.
 //
-// The leader talks to the source (package server/migrator), and proposes what it gets. The progress is replicated state, so that the next
-// leader can continue. While there is a source, only the source's commands change the data:
+// The leader talks to the source (package server/migrator), and proposes the data and commands that it receives. The progress is replicated
+// state, so that the next leader can continue. While there is a source, only the source's commands change the data:
 //
 //   - Clients' writes are refused, even those that are already in the log.
-//   - Nothing is evicted, and nothing is deleted because it has expired. Clients do not see what has expired.
+//   - Nothing is evicted, and nothing is deleted because it has expired. Expired data is still hidden from clients.
 //   - Reads are refused while the data is incomplete.
 //
 // The commands of an append-only file run in the same way as a source's commands; see foreign.go.
@@ -27,7 +27,7 @@ const (
 	ParamOneShard        = "migration-one-shard"
 )
 
-// FieldSource is the auxiliary field of a snapshot that stores the Source. It is left out for the zero value.
+// FieldSource is the auxiliary field of a snapshot that stores the Source. It is omitted if the Source is zero.
 const FieldSource = "redraft-source"
 
 // Component declares the component.

@@ -18,8 +18,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// The arguments of the item are a Token, the client's protocol, and the item of a command, a script or a transaction. It always counts as a
-// write that needs memory. When the leader refuses it, the client's node asks Recall whether it is a retry.
+// nameOnce is the name of the item of RAFT ONCE. Its arguments are a Token, the client's protocol version, and the wrapped item: a command,
+// a script or a transaction. It always counts as a write that needs memory. If the leader refuses the item, the client's node calls Recall
+// to find out whether the write is a retry that already has a reply.
 const nameOnce = "redraft-once"
 
 // Errors of RAFT ONCE.
@@ -39,8 +40,8 @@ func commands() []*command.Spec {
 	}
 }
 
-// RepliesDiffer reports whether the reply to a command, such as OBJECT FREQ, differs between nodes. A transaction with a token must not
-// contain it.
+// RepliesDiffer reports whether the reply to a command differs between nodes, as it does for OBJECT FREQ. A transaction with a token must
+// not contain such a command.
 func RepliesDiffer(spec *command.Spec) bool {
 	return spec.FullName() == "object|freq" || spec.FullName() == "object|idletime"
 }
@@ -63,9 +64,9 @@ func Unwrap(item []byte) []byte {
 
 // prefetchKey implements machine.Hooks.PrefetchKey. It returns the first key of the item that a token wraps. It runs for every item, so
 // it starts with a cheap check: whether the first argument has the length of a Token.
-func prefetchKey(item, first []byte) []byte {
-	if len(first) != len(Token{}) {
-		return first
+func prefetchKey(item, firstArg []byte) []byte {
+	if len(firstArg) != len(Token{}) {
+		return firstArg
 	}
 	return logitem.FirstKey(Unwrap(item))
 }
@@ -88,7 +89,7 @@ func checkOnce(m *machine.Machine, args [][]byte) error {
 	return nil
 }
 
-// addToken adds the slot of the token, which changes even if the commands only read that slot.
+// addToken adds the token's slot to f as a write, because the token is stored in that slot even if the commands only read.
 func addToken(f *machine.Footprint, args [][]byte) {
 	t, ok := once.ParseToken(args[1])
 	if ok && t.Slot() != once.NoSlot {
@@ -100,7 +101,7 @@ func addToken(f *machine.Footprint, args [][]byte) {
 
 func onceCommand(ctx *machine.Context) {
 	token, ok := once.ParseToken(ctx.Args[1])
-	if !ok || ctx.State.Level < call.LevelOnce { // the level reaches a data group after group 0
+	if !ok || ctx.State.Level < call.LevelOnce { // a data group reaches the level later than group 0 does
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
@@ -115,8 +116,8 @@ func onceCommand(ctx *machine.Context) {
 	Of(ctx.Machine).runFirst(ctx, token)
 }
 
-// refusalOfNewToken returns the error for a new token if there is no room for more, or an empty string. A command that has run must keep its
-// reply. So the check comes first, and one reply may exceed the limits.
+// refusalOfNewToken returns the error for a new token if there is no room for it, and otherwise an empty string. Once a command has run,
+// its reply must be stored. So the check happens before the command runs, and a single reply may exceed the limits.
 func refusalOfNewToken(ctx *machine.Context) string {
 	if ctx.State.Level < call.LevelProduction {
 		return ""
@@ -133,7 +134,7 @@ func refusalOfNewToken(ctx *machine.Context) string {
 	return ""
 }
 
-// A firstRun is the sink and the context of the item that runs with a new token.
+// A firstRun holds the reply sink and the context for running an item whose token is new.
 type firstRun struct {
 	once.Recorder
 	ctx *machine.Context // nil before the first token
@@ -165,7 +166,8 @@ func (t *Tokens) runFirst(ctx *machine.Context, token *once.Token) {
 	run.Out = nil
 }
 
-// wasRefused reports whether the item has changed nothing, for a reason after which clients send it again. Its token then stays unused.
+// wasRefused reports whether the item was refused without changing anything, in a way that clients respond to by retrying. Its token then
+// stays unused, so that the retry can run.
 func (run *firstRun) wasRefused(scriptWrote bool) bool {
 	text := run.ErrorText()
 	if text == nil {
@@ -175,15 +177,16 @@ func (run *firstRun) wasRefused(scriptWrote bool) bool {
 	return !scriptWrote && slices.ContainsFunc(refusals, func(r string) bool { return bytes.HasPrefix(text, []byte(r)) })
 }
 
-// Recall answers for a token that was used: with the first reply, or with an error if the commands or the user differ. For an unused token
-// it writes nothing, and returns false. The caller makes sure that the machine is current, and owns the token's slot.
+// Recall looks up a token. If the token has been used, Recall writes the stored reply to out. It writes an error instead if the commands or
+// the user differ, or if the reply was too long to keep. For an unused token it writes nothing, and returns false. The caller must make
+// sure that the machine is up to date and that its group owns the token's slot.
 func Recall(m *machine.Machine, t *Token, out reply.Sink) (answered bool) {
 	m.RLock()
 	defer m.RUnlock()
 	return recall(m.State(), (*once.Token)(t), out, &call.Meter{})
 }
 
-// recall is Recall under the lock. It counts its work in meter.
+// recall is like Recall, but the caller holds the lock. It counts its work in meter.
 func recall(st *state.State, t *once.Token, out reply.Sink, meter *call.Meter) (answered bool) {
 	encoded, use := storeOf(st).Find(t, expiredUpTo(st))
 	meter.SpendUnchecked(int64(len(encoded) / call.BytesPerUnit))

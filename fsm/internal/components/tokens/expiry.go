@@ -12,7 +12,7 @@ func expiredUpTo(st *state.State) int64 { return st.Clock - keepMillis(st) }
 
 func keepMillis(st *state.State) int64 { return st.Settings.Int(paramKeep) * 1000 }
 
-// due returns when an entry must remove tokens.
+// due returns the time at which an entry is needed to remove expired tokens, or 0 if there are no tokens.
 func (t *Tokens) due() int64 {
 	store := t.store()
 	if store.Len() == 0 {

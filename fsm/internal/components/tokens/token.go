@@ -18,7 +18,7 @@ func NewToken(name []byte, user string, identity uint64) Token {
 	return Token(once.NewToken(name, user, identity))
 }
 
-// ParseToken returns the Token whose bytes are b. ok is false if they are invalid.
+// ParseToken returns the Token that b encodes. ok is false if b is invalid.
 func ParseToken(b []byte) (_ Token, ok bool) {
 	if t, ok := once.ParseToken(b); ok {
 		return Token(*t), true
@@ -26,7 +26,8 @@ func ParseToken(b []byte) (_ Token, ok bool) {
 	return Token{}, false
 }
 
-// Add adds a command in the database db. EVAL counts as EVALSHA of the same script, because client libraries switch between the two.
+// Add adds a command that runs in database db to the token. EVAL counts as EVALSHA of the same script, because client libraries switch
+// between the two.
 func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
 	token := (*once.Token)(t)
 	name := spec.FullName()
@@ -47,15 +48,17 @@ func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
 	})
 }
 
-// Slot returns the slot of the first key in database 0. Without such a key it returns command.Slots, and the token belongs to group 0.
+// Slot returns the slot of the first key in database 0, or of the first shard channel. If there is neither, it returns command.Slots, and
+// the token belongs to group 0.
 func (t *Token) Slot() int { return (*once.Token)(t).Slot() }
 
-// Draft returns the item that applies inner at most once, and answers with its first reply. resp3 says which protocol the client uses.
+// Draft returns the item that applies inner at most once, and answers every retry with the first reply. resp3 says which protocol the
+// client uses.
 func (t *Token) Draft(resp3 bool, inner logitem.Draft) logitem.Draft {
 	return logitem.Draft{Args: [][]byte{[]byte(nameOnce), t[:], {protocolByte(resp3)}}, Inner: []logitem.Draft{inner}}
 }
 
-// AppendItem appends the item of Draft to dst. following becomes logitem.Header.Following.
+// AppendItem is like Draft, but appends the encoded item to dst. The parameter following sets logitem.Header.Following.
 func (t *Token) AppendItem(dst []byte, following int, resp3 bool, inner []byte) []byte {
 	return logitem.Header{Following: following}.Append(dst, [][]byte{[]byte(nameOnce), t[:], {protocolByte(resp3)}, inner})
 }

@@ -64,9 +64,9 @@ func freeze(st *state.State) state.Frozen {
 	}}
 }
 
-// Load adds tokens that a snapshot or an Outbox has encoded. Unless allowed is nil, they must belong to the slots in it.
-func Load(st *state.State, records []byte, allowed *slots.Set) error {
-	return storeOf(st).Load(records, allowed)
+// Load adds tokens that a snapshot or an Outbox has encoded. If allowedSlots is not nil, every token must belong to one of those slots.
+func Load(st *state.State, records []byte, allowedSlots *slots.Set) error {
+	return storeOf(st).Load(records, allowedSlots)
 }
 
 func addMemory(st *state.State, use *keyspace.MemoryUse) {
@@ -80,7 +80,7 @@ func addMemory(st *state.State, use *keyspace.MemoryUse) {
 type Tokens struct {
 	machine  *machine.Machine
 	run      firstRun       // reused for each new token
-	outboxes []*once.Outbox // of the moves that this node is sending
+	outboxes []*once.Outbox // one for each move of slots that this node is sending
 	bytes    atomic.Int64   // see Bytes
 }
 
@@ -105,7 +105,8 @@ func (t *Tokens) store() *once.Store { return storeOf(t.machine.State()) }
 // Bytes returns how many bytes the tokens and their replies took after the last entry. It takes no lock.
 func (t *Tokens) Bytes() int64 { return t.bytes.Load() }
 
-// OpenOutbox returns an outbox with the tokens of a set of slots. It also gets new tokens, until CloseOutbox. The caller holds the write lock.
+// OpenOutbox returns an outbox with the tokens of a set of slots. New tokens of those slots are added to it until CloseOutbox is called.
+// The caller holds the write lock.
 func (t *Tokens) OpenOutbox(set slots.Set) *once.Outbox {
 	o := t.store().Outbox(set, expiredUpTo(t.machine.State()))
 	t.outboxes = append(t.outboxes, o)

@@ -45,8 +45,8 @@ func SetNode(id, addr string) []byte { return machine.Item(nameNode, id, addr) }
 // ForgetNode returns the item that removes a node from the node table.
 func ForgetNode(id string) []byte { return machine.Item(nameForget, id) }
 
-// ChangeMap returns the item that changes the cluster map. It is for group 0, which must have call.LevelGroups. The item answers with the
-// new epoch, or with "ERR " followed by the error from clustermap.Map.Apply.
+// ChangeMap returns the item that changes the cluster map. It is for group 0, which must have reached call.LevelGroups. The item answers
+// with the new epoch, or with "ERR " followed by the error from clustermap.Map.Apply.
 func ChangeMap(c clustermap.Change) []byte { return machine.Item(nameMap, string(c.Encode())) }
 
 func nodeCommand(ctx *machine.Context) {
@@ -64,7 +64,7 @@ func forgetCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// without returns a copy of a node table that lacks one node.
+// without returns a copy of nodes from which the node with the given ID has been removed.
 func without(nodes []state.NodeAddr, id string) []state.NodeAddr {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n state.NodeAddr) bool { return n.ID == id })
 }

@@ -1,5 +1,5 @@
-// Package tracking tells a node which keys change, for its clients that cache what they have read (CLIENT TRACKING). It has no
-// replicated state.
+// Package tracking tells a node which keys change, so that it can notify the clients that cache what they have read (CLIENT TRACKING). The
+// package has no replicated state.
 package tracking
 
 import (
@@ -19,18 +19,18 @@ func Component() machine.Component {
 }
 
 // A Tracker learns which keys change, for clients of this node that cache what they have read. Its methods are called one at a
-// time, in the order of the log and under the machine's lock. Their arguments are valid during the call.
+// time, in the order of the log and under the machine's lock. Their arguments are valid only during the call.
 //
 // Read reports only commands that run in entries. Other reads are reported by machine.Call.Then, which is also called under the lock.
-// So a key cannot change after it was read and before the Tracker knows of the read.
+// So the Tracker always learns of a read before the key can change.
 type Tracker interface {
-	// Changed is called when a key of any database has changed or was deleted. author is the client that has changed it. It is
-	// nil if the item does not contain the client (logitem.Header), and for expired keys.
+	// Changed is called when a key of any database has changed or was deleted. author is the client that made the change. It is nil if the
+	// item does not name its client (logitem.Header.Author), or if the key has expired.
 	Changed(author *logitem.Origin, key []byte)
 	// Flushed is called when any key may have changed. author is as in Changed.
 	Flushed(author *logitem.Origin)
-	// Read is called when a command of an entry has read data for its author, after it was answered. With redis-version 8.6 it is
-	// called for the commands of a script, and not for the script.
+	// Read is called when a command of an entry has read data for author and has been answered. With redis-version 8.6, Read is called for
+	// the commands that a script runs, rather than for the script itself.
 	Read(author *logitem.Origin, spec *command.Spec, args [][]byte)
 	// Applied is called at the end of each entry.
 	Applied()

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// ItemName is the name of the item of a transaction. Its arguments are the watched keys as Vouch has returned them, and an item for
+// ItemName is the name of the item of a transaction. Its arguments are the watched keys, as returned by Vouch, and an item for
 // each command.
 const ItemName = "redraft-transaction"
 
@@ -21,9 +21,9 @@ func commands() []*command.Spec {
 	}
 }
 
-// Transaction returns the item of an EXEC. watched are the watched keys as Vouch returned them. If none of them has changed, the
-// item applies items and answers with an array of their answers. Otherwise it answers with NullArray. author is the client, and
-// may be nil; see logitem.Header.
+// Transaction returns the item of an EXEC. watched holds the watched keys, as returned by Vouch. If none of them has changed, the
+// transaction applies the given items and answers with an array of their replies. Otherwise it answers with NullArray. author is the
+// client, and may be nil; see logitem.Header.
 func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
 	d := DraftTransaction(author, watched, nil)
 	d.Args = append(d.Args, items...)

@@ -39,7 +39,8 @@ func Component() machine.Component {
 
 func recentOf(st *state.State) *watch.Changes { return state.Of[watch.Changes](st) }
 
-// ForgetChanges empties the list of the latest changes. It is for the first state of a cluster, in which nobody has watched a key.
+// ForgetChanges empties the list of the latest changes. It is for the initial state of a new cluster, where no client can be watching a key
+// yet.
 func ForgetChanges(st *state.State) { *recentOf(st) = watch.Changes{} }
 
 func freeze(st *state.State) state.Frozen {
@@ -50,7 +51,7 @@ func freeze(st *state.State) state.Frozen {
 // Transactions is the component's instance.
 type Transactions struct {
 	machine  *machine.Machine
-	watchers watch.Watchers // of this node
+	watchers watch.Watchers // the clients of this node that watch keys
 }
 
 // Of returns m's Transactions component.
@@ -104,7 +105,8 @@ func (t *Transactions) databasesChanged(c machine.DatabaseChange) {
 		t.markForeignWatchers()
 	case machine.SlotsGained:
 		if st.Ownership.LastAttempt > 0 {
-			// The slots may have been here before, and have changed elsewhere since. A transaction that has watched them here must fail.
+			// This group may have owned the slots before, and their keys may have changed in another group since. A transaction that
+			// watched such keys here must fail, so record a change of the whole database.
 			recent.DatabaseSwapped(st.Index, 0)
 		}
 	}

@@ -61,7 +61,7 @@ func (t *Transactions) Vouch(w *watch.Watcher) (watched []byte, unchanged bool) 
 }
 
 // Consistent runs a transaction that only reads, without an entry. If a key that w watches has changed, it returns false and runs no
-// command. See machine.Machine.ReadTogether for the rest.
+// command. Otherwise it behaves like machine.Machine.ReadTogether.
 func (t *Transactions) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls []machine.Call) bool {
 	return t.machine.ReadTogether(elapsed, seed, calls, func() bool { return w.Unchanged(keysOf(t.machine.State()).lookup) })
 }
@@ -77,25 +77,25 @@ func (k keys) lookup(db int, name []byte) (exists, expired bool) {
 	if db >= len(st.Databases) {
 		return false, false
 	}
-	if st.Unloaded != nil { // the safe answer: every deletion then counts as a change
+	if st.Unloaded != nil { // the keys were dropped. "Exists" is the safe answer, because every deletion then counts as a change
 		return true, false
 	}
 	ref, exists := st.Databases[db].Find(name)
 	return exists, exists && st.HasExpired(ref)
 }
 
-// in returns a watch.Lookup that always looks in one database.
+// in returns a watch.Lookup that always looks in db, whichever database it is asked about.
 func (k keys) in(db int) watch.Lookup {
 	return func(_ int, name []byte) (exists, expired bool) { return k.lookup(db, name) }
 }
 
-// The functions below take watched keys as Vouch has returned them.
+// The functions below take watched keys in the encoding that Vouch returns.
 
 func readWatched(st *state.State, encoded []byte) (watch.Keys, bool) {
 	return watch.ReadKeys(encoded, len(st.Databases), st.Seed)
 }
 
-// CheckWatched returns an error if watched keys are damaged.
+// CheckWatched returns an error if the encoded watched keys are malformed.
 func CheckWatched(m *machine.Machine, encoded []byte) error {
 	if _, ok := watch.ReadKeys(encoded, m.Settings().Databases, 0); !ok {
 		return fmt.Errorf("the watched keys of a transaction: %w", logitem.ErrFormat)
@@ -119,7 +119,7 @@ func AddWatched(f *machine.Footprint, encoded []byte) {
 // workWatched is the work, in units, of finding out whether a watched key has changed.
 const workWatched = 40
 
-// Unchanged reports whether none of the watched keys has changed. It counts its work.
+// Unchanged reports whether none of the watched keys has changed. It charges the work to ctx.
 func Unchanged(ctx *machine.Context, encoded []byte) bool {
 	if ctx.CountsAllWork() {
 		ctx.Spend(int64(watch.CountKeys(encoded)) * workWatched)

@@ -27,22 +27,23 @@ const (
 
 // Errors of items that come in parts. Redis does not have them.
 const (
-	// UploadIncomplete answers a part or a last item if earlier parts are missing.
+	// UploadIncomplete is the error for a part or for the last item if earlier parts are missing.
 	UploadIncomplete = "TRYAGAIN the parts of this long command took too long to reach the log; the command was not applied"
 	errPartsInvalid  = "ERR the parts of this long command do not fit together; the command was not applied"
 	errUploadLength  = "TOOLARGE the command is longer than max-upload-bytes; it was not applied"
-	// UploadsFull answers a first part that should be repeated later.
+	// UploadsFull is the error for a first part that does not fit at the moment, and should be retried later.
 	UploadsFull = "TRYAGAIN other long commands use all of max-upload-bytes at the moment; the command was not applied"
 )
 
-// The leader sees only parts, so from call.LevelSizes on they name the class of the whole item.
+// The class of an item tells the leader whether to admit the item while memory or disk space is short. The leader sees only the parts, so
+// from call.LevelSizes on, each part names the class of the whole item.
 const (
 	classGrows  = "grows"  // a write that needs memory; also the default, for parts that name no class
 	classWrites = "writes" // any other write, or a script
 	classOther  = "other"  // for example PUBLISH
 )
 
-// optionalArg returns the argument at an index, or nil.
+// optionalArg returns args[i], or nil if there is no such argument.
 func optionalArg(args [][]byte, i int) []byte {
 	if i < len(args) {
 		return args[i]
@@ -50,7 +51,7 @@ func optionalArg(args [][]byte, i int) []byte {
 	return nil
 }
 
-// classAt returns machine.ItemHooks.StandsFor for an item whose class is the argument at an index.
+// classAt returns machine.ItemHooks.StandsFor for an item that names its class in argument i.
 func classAt(i int) func(args [][]byte) command.Flags {
 	return func(args [][]byte) command.Flags {
 		switch string(optionalArg(args, i)) {
@@ -129,7 +130,8 @@ func runPartsCommand(ctx *machine.Context) {
 	}
 }
 
-// incompleteUpload returns the error of a last item whose parts are missing. The ID sets it apart from the errors of an uploaded script.
+// incompleteUpload returns the error for a last item whose parts are missing. The ID distinguishes it from any error that an uploaded
+// script could return.
 func incompleteUpload(id string) string { return UploadIncomplete + " (upload " + id + ")" }
 
 // runUpload runs the item that an upload contains.
@@ -141,14 +143,14 @@ func runUpload(ctx *machine.Context, whole upload.Whole) {
 		ctx.Out.Error(errPartsInvalid)
 		return
 	}
-	db, long := longArgument(m, spec, h.DB, args, minInPlaceLen(size))
+	db, longArg := longArgument(m, spec, h.DB, args, minInPlaceLen(size))
 
 	growth := &m.Entry().Growth
 	if spec.Is(command.Internal) && !machine.ItemHooksOf(spec).CarriesShortage {
 		*growth = headroom.Growth{} // a move or a migration must not leave out a command
 	}
 	growth.Measure(ctx.State)
-	copies := copiesOfUpload(ctx.State, long != nil && spec.Group == "string")
+	copies := copiesOfUpload(ctx.State, longArg != nil && spec.Group == "string")
 	if copies > 0 && m.CommandHasFlag(spec, args, command.DenyOOM) {
 		fits := growth.Add((1 + copies) * int64(size))
 		if !fits {
@@ -157,18 +159,18 @@ func runUpload(ctx *machine.Context, whole upload.Whole) {
 		}
 	}
 	growth.Upload = int64(size)
-	if long != nil && !whole.Shared {
-		db.Offer(long)
+	if longArg != nil && !whole.Shared {
+		db.Offer(longArg)
 		defer db.Offer(nil)
 	}
 
-	// The item needs a context of its own, because it may contain others, which use the machine's inner context.
+	// The item needs a context of its own, because it may contain nested items, which use the machine's inner context.
 	limit := ctx.State.LongItemWork(size)
-	own := m.NewContext()
-	own.Budget = limit
-	own.Args = args
-	own.Apply(whole.Data, uint64(ctx.Random), ctx.Out)
-	ctx.SpendUnchecked(limit - own.Budget)
+	itemCtx := m.NewContext()
+	itemCtx.Budget = limit
+	itemCtx.Args = args
+	itemCtx.Apply(whole.Data, uint64(ctx.Random), ctx.Out)
+	ctx.SpendUnchecked(limit - itemCtx.Budget)
 }
 
 // copiesOfUpload returns how many copies of an upload a write may make. becomesValue says that the upload itself is stored, as a string.
@@ -183,11 +185,11 @@ func copiesOfUpload(st *state.State, becomesValue bool) (copies int64) {
 }
 
 // minInPlaceLen returns the minimum length of a value that is stored in place, instead of being copied out of an upload of size bytes. Such a
-// value keeps the whole upload in memory, so it must be nearly all of it.
+// value keeps the whole upload in memory, so the value must make up nearly all of the upload.
 func minInPlaceLen(size int) int { return size / 16 * 15 }
 
-// longArgument returns a data command's first argument of at least minLen bytes, and that command's database. It looks into
-// transactions, but not into scripts, which could use an argument again after they have stored and changed it.
+// longArgument returns a data command's first argument of at least minLen bytes, and that command's database. It looks into transactions,
+// but not into scripts: a script could use the argument again after it has been stored and changed in place.
 func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte, minLen int) (*keyspace.Database, []byte) {
 	if items := machine.ItemHooksOf(spec).Items; items != nil {
 		args = items(args)
@@ -209,8 +211,8 @@ func longArgument(m *machine.Machine, spec *command.Spec, db int, args [][]byte,
 }
 
 // mayRunUpload is like machine.Machine.CheckItem, but for the item that an upload contains. No node has checked that item before it got
-// into the log. All nodes get the same result, even if they run different versions. It does not call command.Spec.Check, because handlers
-// repeat those checks.
+// into the log. All nodes get the same result, even if they run different versions. mayRunUpload does not call command.Spec.Check, because
+// handlers repeat those checks.
 func mayRunUpload(m *machine.Machine, spec *command.Spec, args [][]byte) bool {
 	h := machine.ItemHooksOf(spec)
 	if !m.State().Introduced(spec) || h.NeverInParts {

@@ -17,37 +17,37 @@ import (
 // This file makes the items of an upload. cmd_parts.go applies them.
 
 const (
-	// partBytes is the largest size of an item that carries a part. So a large write delays others by one part at most.
+	// partBytes is the largest size of an item that carries a part. So a large write delays other writes by at most one part.
 	partBytes = 1 << 20
 	// partOverhead is an upper bound for the bytes of such an item that are not data.
 	partOverhead = upload.MaxID + 128
-	// harmlessBytes is the size above which a script or a message counts as needing memory, because each node collects its parts.
+	// harmlessBytes is the size above which a script or a Pub/Sub message counts as needing memory, because each node collects its parts.
 	harmlessBytes = 64 << 20
 )
 
-// An Upload makes the items to propose instead of a long one: first Parts, in order, and then Last.
+// An Upload builds the items that are proposed in place of a long item: first Parts, in order, and then Last.
 //
-// A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the original item, and gets its
-// reply. It must not be proposed again unless it is certain that it was not applied. If a part is missing, it applies nothing; see
-// IsIncomplete. If it never comes, the parts are dropped after a minute, or by DropParts.
+// A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the original item, and answers
+// with that item's reply. It must not be proposed again unless it is certain that it was not applied. If a part is missing, the last item
+// applies nothing; see IsIncomplete. If the last item never comes, the parts are dropped after a minute, or by DropParts.
 type Upload struct {
 	id       string
 	size     int
 	data     iter.Seq[[]byte]
 	class    string // empty below call.LevelSizes
 	checksum uint32 // of the parts so far
-	named    bool   // the error for missing parts is certain to name the ID
+	named    bool   // the cluster has call.LevelProduction, so the error for missing parts names the ID
 }
 
-// NewUpload returns the Upload for an item, whose arguments must not change until the last part is made. The cluster must have
-// call.LevelMigration. id has at most 256 bytes, and must never be used for another item.
+// NewUpload returns the Upload for an item, whose arguments must not change until the last part is made. The cluster must have reached
+// call.LevelMigration. id is at most 256 bytes long, and must never be used for another item.
 func NewUpload(m *machine.Machine, id string, whole logitem.Draft) *Upload {
 	size := whole.Len()
 	return &Upload{id: id, size: size, data: whole.Parts(partBytes - partOverhead), class: uploadClass(m, &whole, size),
 		named: m.HasLevel(call.LevelProduction)}
 }
 
-// uploadClass returns the word that tells a leader whether to admit the parts of an item while it is short of something.
+// uploadClass returns the class of an item, which tells the leader whether to admit the parts while it is short of memory or disk space.
 func uploadClass(m *machine.Machine, whole *logitem.Draft, size int) string {
 	has := func(flag command.Flags) bool {
 		return anyCommand(m, whole, func(spec *command.Spec, args [][]byte) bool { return m.CommandHasFlag(spec, args, flag) })
@@ -77,7 +77,7 @@ func anyCommand(m *machine.Machine, d *logitem.Draft, f func(spec *command.Spec,
 	return false
 }
 
-// Parts yields the items that carry the parts. Each one is a copy.
+// Parts yields the items that carry the parts. Each item has its own copy of the data.
 func (u *Upload) Parts(yield func(item []byte) bool) {
 	at := 0
 	u.checksum = 0
@@ -106,8 +106,9 @@ func HasPart(m *machine.Machine, part []byte) bool {
 	return ok && offset+int64(len(args[4])) <= setOf(m.State()).Received(string(args[1]))
 }
 
-// Last returns the last item, after all parts were made. watched are keys as transactions.Transactions.Vouch returns them, or nil. If one
-// of them has changed, the item drops the upload and answers like a transaction. That needs call.LevelSizes.
+// Last returns the last item. Call it after Parts has yielded all parts. watched is nil, or holds the keys returned by
+// transactions.Transactions.Vouch. If one of these keys has changed, the item drops the upload and answers with a null array, like an
+// aborted transaction. Watched keys need call.LevelSizes.
 func (u *Upload) Last(watched []byte) []byte {
 	if u.class == "" {
 		return machine.Item(nameRunParts, u.id, formatChecksum(u.checksum))
@@ -115,18 +116,18 @@ func (u *Upload) Last(watched []byte) []byte {
 	return machine.Item(nameRunParts, u.id, formatChecksum(u.checksum), u.class, string(watched))
 }
 
-// IsIncomplete reports whether an error of the last item says that parts were missing, so that nothing was applied. Below
+// IsIncomplete reports whether errText, the error reply to the last item, says that parts were missing, so that nothing was applied. Below
 // call.LevelProduction that error is UploadIncomplete, which an uploaded script could also return. From that level on, the upload's ID
 // follows the text.
-func (u *Upload) IsIncomplete(text string) bool {
-	return text == incompleteUpload(u.id) || !u.named && text == UploadIncomplete
+func (u *Upload) IsIncomplete(errText string) bool {
+	return errText == incompleteUpload(u.id) || !u.named && errText == UploadIncomplete
 }
 
 func formatChecksum(sum uint32) string { return strconv.FormatUint(uint64(sum), 10) }
 
-// Split returns the items of an Upload for an encoded item that may be longer than limit bytes, which is at least 1024. If the item fits,
-// there are no parts, and last is the item itself. The items count as writes that need memory.
-func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
+// Split returns the items of an Upload for an encoded item that may be longer than limit bytes. limit must be at least 1024. If the item
+// fits, there are no parts, and lastItem is the item itself. The items count as writes that need memory.
+func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], lastItem []byte) {
 	if len(whole) <= limit {
 		return func(func([]byte) bool) {}, whole
 	}
@@ -137,8 +138,8 @@ func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []b
 	return u.Parts, u.Last(nil)
 }
 
-// ProposeInParts calls propose for each item of Split, in order. From call.LevelSizes on, the items need memory only if the original item
-// does. After an error it proposes DropParts if there are parts, and returns that first error.
+// ProposeInParts calls propose for each item of Split, in order. From call.LevelSizes on, the items count as needing memory only if the
+// original item does. If propose fails for an item that was split, ProposeInParts proposes DropParts, and returns the original error.
 func ProposeInParts(m *machine.Machine, id string, whole []byte, limit int, propose func(item []byte) error) (err error) {
 	if len(whole) <= limit {
 		return propose(whole)

@@ -1,8 +1,8 @@
 // Package uploads carries oversized items through the log. An item is one command in a log entry.
 //
 // The proposing node cuts an item that is too large for one entry into parts ([Upload]). Each part is an item of its own, and the state
-// collects them as an upload, which no command can see. A final command reassembles the parts, runs the original item, and deletes the
-// upload. An upload that is never completed expires.
+// collects them as an upload, which no command can see. A final item deletes the upload, and runs the original item that the parts add up
+// to. An upload that is never completed expires.
 //
 // The parts are stored and encoded by a separate package, fsm/upload.
 package uploads
@@ -98,11 +98,11 @@ func (u *Uploads) SetSpareMemory(bytes int64) { u.spare.Store(bytes) }
 
 // wantsBallast reports whether to reserve memory for a copy of an upload, given its first part. That pays off if memory is plentiful,
 // and the data will probably be copied out of the upload.
-func (u *Uploads) wantsBallast(first upload.Part) bool {
-	hasRoom := first.Size < u.spare.Load()/8
+func (u *Uploads) wantsBallast(firstPart upload.Part) bool {
+	hasRoom := firstPart.Size < u.spare.Load()/8
 	if !hasRoom {
 		return false
 	}
-	argLen := logitem.CutArgument(first.Data) // the full length of the argument in which the part ends
-	return argLen < uint64(minInPlaceLen(int(first.Size)))
+	argLen := logitem.CutArgument(firstPart.Data) // the full length of the argument in which the part ends
+	return argLen < uint64(minInPlaceLen(int(firstPart.Size)))
 }

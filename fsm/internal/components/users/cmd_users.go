@@ -19,7 +19,7 @@ const (
 	nameUsers      = "redraft-users"
 )
 
-// errUnknownRule is what versions below call.LevelRedis8 answer to a rule about databases.
+// errUnknownRule is the error for a rule about databases below call.LevelRedis8, which introduces such rules.
 const errUnknownRule = "ERR Syntax error"
 
 // errUserName is the error for an invalid user name.
@@ -37,8 +37,8 @@ func userCommands() []*command.Spec {
 	}
 }
 
-// SetUser returns the item of an ACL SETUSER. It answers OK, or an error if the rules that the user has at that time do not allow
-// the change.
+// SetUser returns the item of an ACL SETUSER. The item answers OK, or an error if the change cannot be made to the rules that the user has
+// when the item is applied.
 func SetUser(name string, words []string) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameSetUser), []byte(name), acl.AppendWords(nil, words)})
 }
@@ -48,8 +48,9 @@ func DeleteUsers(names ...string) []byte {
 	return machine.Item(append([]string{nameDeleteUser}, names...)...)
 }
 
-// ReplaceUsers returns the item of an ACL LOAD, which replaces all users. Except for the default user they count as new, even if
-// there were users with the same names, unless the dialect says otherwise. The item answers OK.
+// ReplaceUsers returns the item of an ACL LOAD, which replaces all users. All of them except the default user count as new users, even if
+// their names existed before. With dialect.ACL.LoadKeepsClients, a user whose name existed keeps its generation instead. The item answers
+// OK.
 func ReplaceUsers(users *acl.Users) []byte {
 	args := [][]byte{[]byte(nameUsers)}
 	for _, u := range users.All() {
@@ -109,10 +110,11 @@ func setUserCommand(ctx *machine.Context) {
 	ctx.Out.Status("OK")
 }
 
-// identified returns u with its identity: the identity of the user that it replaces, or else its first generation.
+// identified returns u with its identity set (acl.User.Identity). u inherits the identity of the user that it replaces. If it replaces no
+// user, its generation becomes its identity.
 //
-// Users that were created below call.LevelProduction keep the identity 0. So a retry has the same token as its first attempt, even if the
-// level has risen in between.
+// Users that were created below call.LevelProduction keep the identity 0. So a retry of RAFT ONCE has the same token as its first attempt,
+// even if the level has risen in between.
 func identified(st *state.State, u *acl.User) *acl.User {
 	if st.Level < call.LevelProduction {
 		return u
@@ -138,13 +140,13 @@ func deleteUserCommand(ctx *machine.Context) {
 	ctx.Out.Int(int64(n))
 }
 
-// readUsers returns the users in the arguments of redraft-users. A user that also exists in existing keeps its generation. The
+// readUsers returns the users in the arguments of redraft-users. A user that is also in oldUsers keeps its generation. The
 // others get newGeneration.
-func readUsers(ctx *machine.Context, existing *acl.Users, newGeneration uint64) (*acl.Users, error) {
+func readUsers(ctx *machine.Context, oldUsers *acl.Users, newGeneration uint64) (*acl.Users, error) {
 	users := acl.New()
 	for i := 1; i+1 < len(ctx.Args); i += 2 {
 		name, generation := string(ctx.Args[i]), newGeneration
-		if earlier := existing.Named(name); earlier != nil {
+		if earlier := oldUsers.Named(name); earlier != nil {
 			generation = earlier.Generation()
 		}
 		spendWords(ctx, ctx.Args[i+1])
@@ -165,11 +167,11 @@ func checkUsers(ctx *machine.Context) (problem string) {
 }
 
 func replaceUsersCommand(ctx *machine.Context) {
-	existing := acl.New()
+	oldUsers := acl.New()
 	if ctx.Dialect().ACL.LoadKeepsClients {
-		existing = ctx.State.Users
+		oldUsers = ctx.State.Users
 	}
-	users, err := readUsers(ctx, existing, ctx.Random.Uint64())
+	users, err := readUsers(ctx, oldUsers, ctx.Random.Uint64())
 	if err != nil {
 		ctx.Out.Error("ERR " + err.Error())
 		return

@@ -41,8 +41,8 @@ func blockingCommands() []*command.Spec {
 	}
 }
 
-// Blocking returns the item of a command that may wait. It answers OK; the command's answer goes to the Waiter that is
-// registered for the origin.
+// Blocking returns the item of a command that may wait. The origin o identifies the command's client. The item answers OK, and the
+// command's own reply goes to the Waiter that is registered for o.
 func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), logitem.Append(nil, db, args)})
 }
@@ -60,18 +60,18 @@ func Unblock(o logitem.Origin, how string) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameUnblock), o.Append(nil), []byte(how)})
 }
 
-// DropWaiting returns the item that ends the wait of all commands of a node's clients. If except is not 0,
-// commands of this incarnation of the node keep waiting. A node gets a new incarnation whenever it starts.
-func DropWaiting(node string, except uint64) []byte {
-	return machine.Item(nameDrop, node, strconv.FormatUint(except, 10))
+// DropWaiting returns the item that ends the wait of all commands of a node's clients. If keptIncarnation is not 0, the commands from that
+// incarnation of the node keep waiting. A node gets a new incarnation whenever it starts.
+func DropWaiting(node string, keptIncarnation uint64) []byte {
+	return machine.Item(nameDrop, node, strconv.FormatUint(keptIncarnation, 10))
 }
 
-// NodeAway returns the item that marks a node as unresponsive. The commands of its clients are not served until NodeReturned,
-// and end after ten seconds.
+// NodeAway returns the item that marks a node as unresponsive. The commands of its clients are not served until NodeReturned. If the node
+// stays away for ten seconds, they end.
 func NodeAway(node string) []byte { return machine.Item(nameAway, node) }
 
-// NodeReturned returns the item with which a node announces that it is running, in this incarnation. The clients of its other incarnations
-// are gone, so their commands end.
+// NodeReturned returns the item with which a node announces that the given incarnation of it is running. The clients of its other
+// incarnations are gone, so their commands end.
 func NodeReturned(node string, incarnation uint64) []byte {
 	return machine.Item(nameReturn, node, strconv.FormatUint(incarnation, 10))
 }
@@ -97,10 +97,9 @@ func checkBlocking(m *machine.Machine, args [][]byte) error {
 	return checkMayWait(m, m.Settings().Databases, args[2])
 }
 
-// checkMayWait returns an error unless an item contains a command that may wait. The item's database number must be less than
-// databases.
-func checkMayWait(m *machine.Machine, databases int, item []byte) error {
-	spec, _, _, err := m.Catalog().ReadItem(databases, item, nil)
+// checkMayWait returns an error unless an item contains a command that may wait. The item's database number must be less than numDatabases.
+func checkMayWait(m *machine.Machine, numDatabases int, item []byte) error {
+	spec, _, _, err := m.Catalog().ReadItem(numDatabases, item, nil)
 	if err == nil && !spec.Is(command.Blocking|command.Write) {
 		err = machine.ErrNested
 	}
@@ -141,8 +140,8 @@ func unblockCommand(ctx *machine.Context) {
 }
 
 func dropCommand(ctx *machine.Context) {
-	except, _ := strconv.ParseUint(string(ctx.Args[2]), 10, 64)
-	Of(ctx.Machine).DropNode(string(ctx.Args[1]), except)
+	keptIncarnation, _ := strconv.ParseUint(string(ctx.Args[2]), 10, 64)
+	Of(ctx.Machine).DropNode(string(ctx.Args[1]), keptIncarnation)
 	ctx.Out.Status("OK")
 }
 

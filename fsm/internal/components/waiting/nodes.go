@@ -8,9 +8,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A blocked command is served only while its client's node is known to be running. Otherwise it could take an element that nobody gets.
+// A blocked command is served only while its client's node is known to be running. Otherwise it could take an element that no client would
+// receive.
 
-// markAway marks a node as away, or all nodes if node is empty. If this node is among them, it has to announce that it is running.
+// markAway marks a node as away, or all nodes if node is empty. If this node is among them, it has to announce with NodeReturned that it is
+// running.
 func (w *Waiting) markAway(node string) {
 	w.blocked().MarkAway(node)
 	w.waiters.checkAway(w.blocked())
@@ -26,10 +28,12 @@ func (w *Waiting) returned(node string, incarnation uint64) {
 	}
 }
 
-// DropNode ends the commands of a node's clients without a reply. If except is not 0, commands from that incarnation keep waiting. The caller
-// holds the write lock.
-func (w *Waiting) DropNode(node string, except uint64) {
-	w.dropSelected(func(o *logitem.Origin) bool { return o.Node == node && (except == 0 || o.Incarnation != except) })
+// DropNode ends the commands of a node's clients without a reply. If keptIncarnation is not 0, commands from that incarnation keep waiting.
+// The caller holds the write lock.
+func (w *Waiting) DropNode(node string, keptIncarnation uint64) {
+	w.dropSelected(func(o *logitem.Origin) bool {
+		return o.Node == node && (keptIncarnation == 0 || o.Incarnation != keptIncarnation)
+	})
 }
 
 // NeedsReturn reports whether NodeReturned is needed for this incarnation of a node: commands of its clients are not served, or commands of an
@@ -52,10 +56,10 @@ func Served(m *machine.Machine) []string {
 }
 
 // Waits reports whether there are commands that DropWaiting would end.
-func Waits(m *machine.Machine, node string, except uint64) bool {
+func Waits(m *machine.Machine, node string, keptIncarnation uint64) bool {
 	m.RLock()
 	defer m.RUnlock()
-	return m.State().Blocked.HasNode(node, except)
+	return m.State().Blocked.HasNode(node, keptIncarnation)
 }
 
 // Deadlines returns how many commands of a node's clients wait with a timeout.
@@ -72,8 +76,8 @@ func Deadlines(m *machine.Machine, node string) int {
 	return n
 }
 
-// AwaitedKeys returns the number of distinct keys that a node's clients are blocked on. needed counts the keys whose deletion
-// ends a wait. The caller holds the lock.
+// AwaitedKeys returns the number of distinct keys that a node's clients are blocked on. The second result counts only those keys whose
+// deletion would end a wait. The caller holds the lock.
 func AwaitedKeys(st *state.State, node string) (awaited, needed int) {
 	isNeeded := map[blocked.Key]bool{}
 	st.Blocked.Each(func(c *blocked.Command) bool {

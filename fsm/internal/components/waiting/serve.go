@@ -9,7 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// signal marks a key as ready if commands wait for it and it may have something for them. serveReady serves these commands.
+// signal marks a key as ready if commands wait for it, and it may have data for them or one of them must learn of its deletion. serveReady
+// then serves these commands.
 func (w *Waiting) signal(key blocked.Key) {
 	st := w.machine.State()
 	if !st.Blocked.Awaited(key) {
@@ -32,7 +33,7 @@ func (w *Waiting) serveReady() {
 	st, entry := w.machine.State(), w.machine.Entry()
 	keys := &st.Blocked.Ready
 	if keys.Len() > 0 {
-		w.ready.Budget = st.ItemWork() // for all of them together
+		w.ready.Budget = st.ItemWork() // shared by all the commands that are served here
 		entry.Work += w.ready.Budget
 		for keys.Len() > 0 {
 			for _, key := range keys.Take() {
@@ -76,7 +77,8 @@ func (w *Waiting) deleteIfExpired(key blocked.Key) {
 	}
 }
 
-// serve runs a blocked command again, but lets it look at only one of its keys. If that key has no data for it, the command keeps waiting.
+// serve runs a blocked command again because key is ready. The command looks only at that key, unless the dialect reruns blocked commands
+// on all their keys. If the command finds no data, it keeps waiting.
 func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
 	st, entry := w.machine.State(), w.machine.Entry()
 	entry.Author = &c.Origin
@@ -94,10 +96,10 @@ func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
 	}
 }
 
-// end ends the wait of a command with the reply that answer writes.
-func (w *Waiting) end(c *blocked.Command, answer func(out reply.Sink)) {
+// end ends the wait of a command, and calls writeReply to answer it.
+func (w *Waiting) end(c *blocked.Command, writeReply func(out reply.Sink)) {
 	w.blocked().Remove(c)
-	answer(w.waiters.sink(c.Origin))
+	writeReply(w.waiters.sink(c.Origin))
 	w.waiters.answered(c.Origin)
 }
 
@@ -108,7 +110,7 @@ func (w *Waiting) EndAll(problem string) {
 	}
 }
 
-// refuseFrozen ends the blocked commands that name a key which they must not change.
+// refuseFrozen refuses the blocked commands that name a key they can no longer write, because its slot is frozen for a move.
 func (w *Waiting) refuseFrozen() {
 	var refused []*blocked.Command
 	w.blocked().Each(func(c *blocked.Command) bool {
@@ -132,9 +134,9 @@ func (w *Waiting) drop(c *blocked.Command) {
 	w.waiters.lost(c.Origin)
 }
 
-// dropSelected drops the commands for whose origin selects returns true.
-func (w *Waiting) dropSelected(selects func(*logitem.Origin) bool) {
-	for _, c := range w.blocked().Select(selects) {
+// dropSelected drops each command whose origin satisfies match.
+func (w *Waiting) dropSelected(match func(*logitem.Origin) bool) {
+	for _, c := range w.blocked().Select(match) {
 		w.drop(c)
 	}
 }

@@ -9,12 +9,11 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK. XREAD changes no data, so it needs no
-// entry of the log, and other nodes do not know of the client. The machine may write to Call.Out between the calls of Follow and
-// Unfollow.
+// A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK. XREAD changes no data, so it needs no log entry,
+// and other nodes do not know of the client. The machine may write to Call.Out between the calls of Follow and Unfollow.
 //
-// If the slot of a stream is given to another group meanwhile, the answer is a refusal (machine.SlotRefuser), and Call.Refused is set. Then
-// Call.Args has the IDs that "$" stood for, so that no entry is missed when the command is repeated.
+// If the slot of a stream is given to another group meanwhile, the answer is a refusal (machine.SlotRefuser), and Call.Refused is set.
+// Call.Args then has the IDs that "$" stood for, so that no stream entry is missed when the command is retried.
 type Tail struct {
 	Call machine.Call
 	Wake func() // called once, under the machine's lock, after the answer has been written
@@ -27,7 +26,7 @@ type tails struct {
 	all      []*Tail
 	byKey    map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in call.Reader.Keys
 	ready    blocked.Keys                  // keys that have changed
-	allReady bool                          // ready contains all keys that clients wait for
+	allReady bool                          // every key that clients wait for is already marked as ready
 	budget   int64                         // the work, in units, that the current entry may still spend on answering clients
 }
 
@@ -146,7 +145,7 @@ func (w *Waiting) serveTails() {
 	}
 }
 
-// serveTail answers a client with the new entries of the i-th of its streams, if there are any. It reports whether the client was
+// serveTail answers a client with the new entries of its i-th stream, if there are any. It reports whether the client was
 // answered. All clients that are answered after the same entry share a budget, so that one write does not delay this node for long.
 func (w *Waiting) serveTail(t *Tail, i int) (answered bool) {
 	ended := w.machine.Serve(&t.Call, &w.tails.budget, func(ctx *call.Context) { answered = t.reader.Serve(ctx, i) })

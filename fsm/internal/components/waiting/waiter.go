@@ -14,7 +14,7 @@ import (
 type Waiter struct {
 	Origin logitem.Origin
 	Out    reply.Sink
-	Wake   func() // called once, under the machine's lock, after the answer has been written, or Lost was set
+	Wake   func() // called once, under the machine's lock, after the answer has been written or Lost has been set
 	// Lost is set if there will be no answer, because an entry has ended the wait, or because this node cannot know the answer. It
 	// may be read after Leave.
 	Lost bool
@@ -68,7 +68,7 @@ type waiters struct {
 	unawaited func(logitem.Origin)
 }
 
-// checkAway calls away if a client of this node waits and is not served.
+// checkAway calls the OnAway function if this node has waiting clients and is marked as away.
 func (l *waiters) checkAway(commands *blocked.Commands) {
 	if len(l.all) > 0 && l.away != nil && commands.IsAway(l.all[0].Origin.Node, l.all[0].Origin.Incarnation) {
 		l.away()
@@ -98,7 +98,7 @@ func (l *waiters) sink(o logitem.Origin) reply.Sink {
 	return reply.Discard
 }
 
-// began notes that a command has begun to wait at the time now.
+// began records that a command has begun to wait. now is the current time in ms.
 func (l *waiters) began(c *blocked.Command, now int64) {
 	w := l.byOrigin[c.Origin]
 	if w == nil {
@@ -140,9 +140,9 @@ func (l *waiters) giveUp(w *Waiter) {
 }
 
 // failMissed gives up on a waiter if this node has missed the answer: it has received a snapshot instead of the entry
-// in which the command was answered. applied is the index of the last entry that the state contains.
-func (l *waiters) failMissed(w *Waiter, applied uint64) {
-	if w.index != 0 && w.index <= applied && !w.blocked && !w.answered && !w.Lost {
+// in which the command was answered. appliedIndex is the index of the last entry that the state contains.
+func (l *waiters) failMissed(w *Waiter, appliedIndex uint64) {
+	if w.index != 0 && w.index <= appliedIndex && !w.blocked && !w.answered && !w.Lost {
 		l.giveUp(w)
 	}
 }

@@ -3,7 +3,7 @@
 // A blocking command that writes must be served on all nodes at the same entry, so it waits in the replicated state (call.State.Blocked):
 //
 //  1. The client's node registers a [Waiter], and proposes the command inside an item that names its origin ([Blocking]).
-//  2. All nodes run the command. If no key has anything for it, they add it to the blocked commands.
+//  2. All nodes run the command. If none of its keys has data for it, they add it to the blocked commands.
 //  3. When one of its keys changes, all nodes run it again after the current item. A timeout, or one of the items in cmd_blocking.go,
 //     also ends the wait.
 //  4. The client's node passes the reply to the Waiter. The other nodes discard it.

@@ -3,8 +3,8 @@
 //	COUNTER.START key    begins to count; the counter expires after counter-ttl seconds
 //	COUNTER.GET key      returns the count
 //
-// The counters are replicated state, but they are not keys. So the component stores them in snapshots and expires them itself (store.go). A
-// counter stays in its group when the key's slot moves away, until it expires.
+// The counters are replicated state, but they are not keys. So the component stores them in snapshots and expires them itself (store.go).
+// If the key's slot moves to another group, the counter stays behind until it expires.
 package counters
 
 import (

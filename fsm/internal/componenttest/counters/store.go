@@ -23,7 +23,8 @@ type counter struct {
 	expiresAt int64 // ms since the epoch
 }
 
-// size returns the bytes that count toward the limits on memory. It is a formula, because it must be the same on all nodes.
+// size returns the bytes that count toward the limits on memory. The size is computed rather than measured, because it must be the same on
+// all nodes.
 func (c *counter) size() int64 {
 	const overhead = 40
 	return overhead + int64(len(c.key))
@@ -52,7 +53,7 @@ func (s *store) add(c counter) {
 	s.bytes += c.size()
 }
 
-// nextExpiry returns when the first counter expires, or 0 if there is none.
+// nextExpiry returns the earliest expiry time of any counter, or 0 if there are no counters.
 func (s *store) nextExpiry() (at int64) {
 	for _, c := range s.counters {
 		at = machine.Earlier(at, c.expiresAt)
