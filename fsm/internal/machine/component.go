@@ -11,15 +11,15 @@ import (
 
 // A Component is a feature of the state machine. Every field but Name is optional.
 type Component struct {
-	Name string // the name of its folder
+	Name string // the name of its directory
 
-	// Commands declares its commands. A handler is a call.Handler or, if it needs the machine, the result of [Handler].
+	// Commands declares the component's commands. A handler is a call.Handler or, if it needs the machine, the result of [Handler].
 	Commands func() []*command.Spec
-	// Type declares a data type that Redis has as a module, with the commands of that type.
+	// Type declares a data type that Redis provides as a module, together with the commands of that type.
 	Type *datatype.Type
-	// Parameters declares its replicated parameters. It reads them by name from state.State.Settings.
+	// Parameters declares the component's replicated parameters. The component reads their values by name from state.State.Settings.
 	Parameters func() []*parameter.Spec
-	// Section declares its replicated state, and how snapshots store it.
+	// Section declares the component's replicated state, and how snapshots store it.
 	Section state.Section
 	// Attach creates the component's instance for a machine. The instance holds what belongs to this node and survives the restore of a
 	// snapshot, such as waiting clients. [Find] returns it. Attach must not use other instances, which may not exist yet.

@@ -13,12 +13,12 @@ import (
 type Context struct {
 	call.Context
 	Machine *Machine
-	State   *state.State // the machine's, or a view of it; call.Context.State is part of it
+	State   *state.State // the machine's state, or a view of it; call.Context.State is part of it
 
 	User    string // the ACL user for whom a script or a search runs
 	Partial bool   // see logitem.Header.Partial
 	Reads   bool   // see Call.Reads. It is set from the command's flags, and a command that runs others must update it
-	Retries bool   // a command that exceeds the budget gets no error, because the caller runs it again with a larger one
+	Retries bool   // a command that exceeds the budget sets Again instead of replying with an error; the caller retries it
 	Again   bool   // the last command exceeded the budget, and must be run again
 
 	// For commands that run scripts.
@@ -85,7 +85,7 @@ func (ctx *Context) begin(st *state.State, c *Call, seed uint64) {
 	ctx.Partial = c.Partial
 }
 
-// BeginNested prepares the context for a command that the script in caller calls. It draws a random number from caller.
+// BeginNested prepares the context for a command that the script in caller calls. It draws the command's seed from caller.Random.
 func (ctx *Context) BeginNested(caller *Context, spec *command.Spec, db int, args [][]byte, out reply.Sink) {
 	c := Call{Spec: spec, DB: db, Args: args, Out: out, Imports: caller.Access.Imports, User: caller.User}
 	ctx.begin(caller.State, &c, caller.Random.Uint64())

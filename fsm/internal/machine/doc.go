@@ -9,14 +9,14 @@
 // [Machine.Apply] holds the write lock, and takes these steps. The names in parentheses are hooks.
 //
 //  1. It sets the term, the index and the clock (NewTerm, BeginEntry).
-//  2. It removes what has expired (Due, Expire), and the keys of slots that have left (Sweep, CatchUp).
+//  2. It removes what has expired (Due, Expire), and the keys of slots that have left the group (Sweep, CatchUp).
 //  3. It runs each item. For every command in it, the machine prepares a [Context] and runs the handler, which announces the keys that it
 //     changes. [WriteHooks] describes the hooks of this step.
 //  4. It ends the entry (EndEntry), and updates the copies of the state that can be read without the lock (Publish, Published).
 //
 // # Files
 //
-//	component.go, hooks.go      the seam: what a component declares, and what the machine calls
+//	component.go, hooks.go      the interface to components: what a component declares, and what the machine calls
 //	catalog.go                  combines components
 //	machine.go                  Machine and its locks
 //	apply.go, entry.go          the steps above

@@ -10,27 +10,27 @@ import (
 // An Entry is what the machine knows about the entry that is being applied, and about its current item.
 type Entry struct {
 	Seed uint64 // the source of all random numbers
-	Work int64  // so far, in units
+	Work int64  // the work done so far, in units
 
-	Item   int             // the position of the current item
+	Item   int             // the position of the current item in the entry
 	Out    reply.Sink      // gets the item's reply; nil between entries
 	Author *logitem.Origin // the client whose command is running; nil if no node needs to know
 
 	Growth      headroom.Growth   // how large the item may make the data
-	FirstGrowth headroom.Growth   // Growth as the item began. Its limit still holds if a command lifts Growth.Limit
+	FirstGrowth headroom.Growth   // Growth at the start of the item. It limits search indexes even if a command clears Growth.Limit
 	Shortage    headroom.Shortage // what the leader was short of when it proposed the item
 	ScriptWrote bool              // a script has called a command that writes; reset it before you rely on it
 
 	writer    *Context // for the items; reused because of its buffers
 	inner     *Context // for items that are arguments of other items
-	replies   int64    // bytes; see call.Context.KeepReply
+	replies   int64    // bytes of the replies that count toward the memory limit; see call.Context.KeepReply
 	refusals  refusals
 	pipeline  pipeline
 	footprint Footprint // reused, so that checking an item does not allocate
 }
 
 // ExemptFromPipeline marks work of the current item that adds nothing to the replies or to the data. Such work counts toward the
-// entry's limit, but not toward the pipeline's.
+// entry's work limit, but not toward pipelineWork.
 func (e *Entry) ExemptFromPipeline(units int64) { e.pipeline.work -= units }
 
 // ItemSeed returns the seed for the i-th of several items, given their common seed.

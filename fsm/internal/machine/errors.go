@@ -4,7 +4,7 @@ import "github.com/redraftdb/redraft/fsm/internal/headroom"
 
 // Errors that clients get from the core. Redis has none of them, except for the beginning of errReadMemory.
 const (
-	// ErrSlotRefused is the refusal for a sink that is not a SlotRefuser.
+	// ErrSlotRefused is the reply to a refused command if its sink is not a SlotRefuser.
 	ErrSlotRefused = "TRYAGAIN The slot is moving to another group"
 
 	errNonLocal      = "ERR Command attempted to access a non local key in a cluster node"

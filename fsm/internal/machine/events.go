@@ -2,7 +2,7 @@ package machine
 
 import "github.com/redraftdb/redraft/fsm/internal/call"
 
-// Observer is called for each keyspace event when it happens, under the machine's lock. The key is valid during the call. Several
+// Observer is called for each keyspace event when it happens, under the machine's lock. The key is valid only during the call. Several
 // goroutines may call it at the same time, because reads report the keys that they do not find (call.EventMiss).
 type Observer func(class call.EventClass, event string, db int, key []byte)
 
@@ -12,7 +12,7 @@ type events struct {
 	added    []func(key []byte) // for each database, a function that reports new keys
 }
 
-// SetObserver sets the function that gets the next keyspace event; nil for none. The caller holds the write lock.
+// SetObserver sets the function that receives keyspace events, or removes it if o is nil. The caller holds the write lock.
 func (m *Machine) SetObserver(o Observer) { m.events.observer = o }
 
 // event reports a keyspace event to the observer, if there is one.

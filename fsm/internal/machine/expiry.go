@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// ExpirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
+// ExpirePerEntry is the maximum number of expired keys and fields that one entry deletes. The rest are left to later entries.
 const ExpirePerEntry = 1000
 
 // Earlier returns the earlier of two times, where 0 means never.
@@ -43,7 +43,8 @@ func (m *Machine) nextDue() (at int64) {
 // expireIfDue removes what has expired by the time of the entry that is being applied.
 //
 // The members of a group may disagree on whether something is due. For example, a member that has loaded a snapshot still sees deadlines in
-// paused slots that the others have already set aside. So expire must not change anything before it is due.
+// paused slots that the others have already set aside. So one member may call expire when another does not, and expire must change only
+// what is really due.
 func (m *Machine) expireIfDue() {
 	if due := m.nextDue(); due != 0 && due <= m.state.Clock {
 		m.counters.expireNanos += uint64(m.timing.timeExpire(m.expire))
@@ -71,7 +72,7 @@ func (m *Machine) expire() {
 	m.expireFields(left)
 }
 
-// expireFields deletes at most limit expired hash fields. The next entry continues.
+// expireFields deletes at most limit expired hash fields. The rest are left to later entries.
 func (m *Machine) expireFields(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireFields(m.state.Clock, limit, func(key []byte, fields [][]byte, deleted bool) {
@@ -86,8 +87,8 @@ func (m *Machine) expireFields(limit int) {
 	}
 }
 
-// expireProducers removes about limit records of idempotent producers that have expired. The next entry continues. Every Redis server,
-// even a replica, expires these records by its own clock. So this continues during a migration, and nothing is sent to replicas.
+// expireProducers removes roughly limit expired records of idempotent producers, and leaves the rest to later entries. Every Redis server,
+// even a replica, expires these records by its own clock. So they expire even during a migration, and nothing is sent to replicas.
 func (m *Machine) expireProducers(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireProducers(m.state.Clock, limit, func(key []byte, s *stream.Stream, records int) {
@@ -96,7 +97,7 @@ func (m *Machine) expireProducers(limit int) {
 	}
 }
 
-// DeleteExpired deletes a key that has expired, between two items. ref is the result of looking it up.
+// DeleteExpired deletes a key that has expired. It is called between two items. ref is the result of looking up the key.
 func (m *Machine) DeleteExpired(db int, key []byte, ref keyspace.Ref) {
 	m.keyChanged(KeyChange{DB: db, Key: key, How: call.Expired})
 	m.state.Databases[db].Delete(ref)
@@ -104,7 +105,8 @@ func (m *Machine) DeleteExpired(db int, key []byte, ref keyspace.Ref) {
 	m.EndUnit()
 }
 
-// DeletionsPerEntry lowers a limit on the keys that an entry deletes by itself, if a component makes deleting expensive.
+// DeletionsPerEntry returns how many keys an entry may delete outside of its commands: limit, or a tenth of it if a component makes
+// deleting expensive.
 func (m *Machine) DeletionsPerEntry(limit int) int {
 	for i := range m.hooks {
 		if slows := m.hooks[i].SlowsDeletion; slows != nil && slows() {

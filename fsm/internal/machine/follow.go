@@ -3,10 +3,11 @@ package machine
 import "github.com/redraftdb/redraft/fsm/internal/call"
 
 // Follow runs a command as Read does. It returns nil if the command was answered. If there is nothing to read and the command may wait, as
-// XREAD BLOCK may, Follow returns what the command waits for. It first calls the function wait with that value, under the write lock,
-// so that no change is missed.
+// XREAD BLOCK may, Follow returns what the command waits for. Before it returns, it passes that value to the wait callback while it still
+// holds the write lock, so that no change is missed.
 //
-// Calls run one at a time. So however many clients there are, an entry waits for at most one small call and one large one.
+// Small calls run one at a time, and so do large ones. However many clients there are, an entry therefore waits for at most one small call
+// and one large call.
 func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Reader)) call.Reader {
 	f := followRequest{machine: m, call: c, elapsed: elapsed, seed: seed, wait: wait}
 	tooLarge := f.runSmall()
@@ -17,7 +18,7 @@ func (m *Machine) Follow(c *Call, elapsed int64, seed uint64, wait func(call.Rea
 	if f.reader == nil {
 		return nil
 	}
-	// The command has to wait, which needs the lock.
+	// The command has to wait. It can only begin to do so under the lock, so run it again there.
 	place := m.reads.large.Wait()
 	defer place.Release()
 	if !place.Held() {
@@ -38,14 +39,14 @@ type followRequest struct {
 	reader  call.Reader // what the command waits for after its last run; nil if it does not wait
 }
 
-// runSmall runs the command with the budget of a short read, and reports whether that was too little.
+// runSmall runs the command with the budget of a short read, and reports whether that budget was too small.
 func (f *followRequest) runSmall() (tooLarge bool) {
 	f.machine.reads.following.Lock()
 	defer f.machine.reads.following.Unlock()
 	return f.runLocked(false)
 }
 
-// runOnView runs the command as a large read. The command cannot begin to wait there.
+// runOnView runs the command as a large read. On a view the command can report that it wants to wait (f.reader), but cannot begin to wait.
 func (f *followRequest) runOnView() {
 	r := f.machine.newReader(true)
 	defer r.close()
@@ -56,7 +57,7 @@ func (f *followRequest) runOnView() {
 	*f.call = calls[0]
 }
 
-// runLocked runs the command under the write lock. If large is set, the caller holds a place among the large reads. Otherwise runLocked
+// runLocked runs the command under the write lock. If large is set, the caller holds a turns.Place for a large read. Otherwise runLocked
 // reports whether the command was left unanswered because it is a large one.
 func (f *followRequest) runLocked(large bool) (tooLarge bool) {
 	m, c := f.machine, f.call
@@ -91,9 +92,9 @@ func (f *followRequest) runLocked(large bool) (tooLarge bool) {
 	return tooLarge
 }
 
-// Serve runs do for a call that Follow has left waiting, and takes its work from budget. It returns false if do was stopped; then the call
-// has been answered with an error. The caller holds the write lock.
-func (m *Machine) Serve(c *Call, budget *int64, do call.Handler) (ended bool) {
+// Serve runs handler for a call that Follow has left waiting, and subtracts its work from *budget. It returns false if the handler was
+// stopped; then the call has been answered with an error. The caller holds the write lock.
+func (m *Machine) Serve(c *Call, budget *int64, handler call.Handler) (completed bool) {
 	ctx := m.reads.contexts.Get().(*Context)
 	defer m.reads.contexts.Put(ctx)
 	ctx.begin(m.state, c, 0)
@@ -105,5 +106,5 @@ func (m *Machine) Serve(c *Call, budget *int64, do call.Handler) (ended bool) {
 		*budget = ctx.Budget
 		ctx.End()
 	}()
-	return ctx.handle(do, 0)
+	return ctx.handle(handler, 0)
 }

@@ -11,8 +11,9 @@ import (
 
 // While the group does not own all slots (call.State.Guarded), a command is checked twice:
 //
-//  1. Before it runs, by the keys that it declares. If one of them is not served, the whole item or call is refused (SlotRefuser).
-//  2. At each lookup in package call. That finds the keys that are not declared, such as keys that SORT BY reads, and keys in another
+//  1. Before it runs, by the keys that it declares. If the group does not serve one of them, the whole item or call is refused
+//     (SlotRefuser).
+//  2. At each lookup in package call. This check catches undeclared keys, such as keys that SORT BY reads, and keys in another
 //     database. The command answers with an error, because sending it to another group would not help.
 //
 // A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose
@@ -20,7 +21,7 @@ import (
 // In a script the command answers with an error, in every group. Neither applies to an item that is meant for one group
 // (logitem.Header.Partial).
 
-// UsesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
+// UsesAllKeys reports whether a command uses all keys of database 0 when it runs in database number db.
 func UsesAllKeys(spec *command.Spec, db int) bool {
 	h := call.SlotHooksOf(spec)
 	return h.AllKeys != nil && h.AllKeys(db)
@@ -34,25 +35,26 @@ type Footprint struct {
 	Scripted bool // a script calls them
 	Partial  bool // commands on all keys may cover only the keys of this group
 
-	Refused bool // something is not served
+	Refused bool // the commands use a slot or a database that is not served, or must not overtake a refused item
 	Flushes bool // a command deletes all keys of database 0
 
-	earlier *refusals  // of the entry; nil outside of an entry
+	earlier *refusals  // what the current entry has refused so far; nil outside of an entry
 	slots   *slots.Set // if not nil, collects the slots that the commands use
 }
 
-// refusals records what the current entry has refused. A client retries a refused item later, so the items that it has sent afterwards must
-// not run first. The machine does not know which items those are. Therefore it also refuses
+// refusals records what the current entry has refused. A client retries a refused item later, so the items that the client sent after it
+// must not run before that retry. The machine does not know which items those are. Therefore it also refuses
 //
 //   - the later items that use one of the same slots. Otherwise a read of a frozen slot would miss the client's own write.
-//   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
-//     applied after the slot has thawed.
+//   - all later items of clients, once the entry has reached its work limit. Otherwise they would be proposed again, and might be
+//     applied after the slot is writable again.
 //
-// Internal items, such as the steps of a move, still run then. They are not ordered relative to the commands of clients, and their
-// proposers do not expect a refusal. So only their number and size bound the rest of such an entry.
+// Internal items, such as the steps of a move, still run in both cases. They are not ordered relative to the commands of clients, and their
+// proposers do not expect a refusal. The remaining work of such an entry is therefore limited only by the number and size of its internal
+// items.
 type refusals struct {
 	any   bool      // an item was refused
-	all   bool      // all later items of clients are refused: after a refused flush, or at the limit of work
+	all   bool      // all later items of clients are refused: after a refused flush, or at the work limit
 	slots slots.Set // the slots of the refused items
 }
 
@@ -108,7 +110,8 @@ func (f *Footprint) addAllKeys(write bool) {
 	}
 }
 
-// addItem adds a command, or, for an internal command, the nested commands that must all be served (ItemHooks.Guarded).
+// addItem adds the command of an item. For an internal command, it adds what ItemHooks.Footprint reports and the nested commands that must
+// all be served (ItemHooks.Guarded).
 func (f *Footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byte) {
 	if !spec.Is(command.Internal) {
 		f.AddCommand(spec, db, args)
@@ -144,7 +147,7 @@ func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byt
 	e.refusals.any = true
 	e.refusals.all = e.refusals.all || f.Flushes
 	if m.group == 0 && m.state.Level >= call.LevelProduction {
-		// A node that has missed RAFT SPREAD relies on the order of its whole proposal: PUBLISH must not overtake a refused SET.
+		// A node that does not know of RAFT SPREAD yet relies on the order of its whole proposal: PUBLISH must not overtake a refused SET.
 		e.pipeline.stopped = true
 	}
 	return true

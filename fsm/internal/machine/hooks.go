@@ -15,7 +15,7 @@ import (
 // write lock, and the components are called in the order of the catalog.
 //
 // What a hook does to the replicated state must be the same on all nodes. In particular, it must not depend on whether the node has
-// restored a snapshot, or has clients that wait.
+// restored a snapshot, or has blocked clients.
 type Hooks struct {
 	// NewTerm is called before the first entry of a term, while the state still has the index and the clock of the previous entry.
 	NewTerm func()
@@ -25,24 +25,26 @@ type Hooks struct {
 	EndEntry func()
 	// SkipEntry is called instead of BeginEntry and EndEntry for an entry that an operator has told the node to skip.
 	SkipEntry func(name string)
-	// Publish is called at the end of an entry or a restore, before readers without the lock can see the new index. Published is called after
-	// they can.
+	// Publish is called at the end of an entry or a restore, before the machine updates the copies of the state that can be read without
+	// the lock. Published is called after that update.
 	Publish, Published func()
 
-	// Due returns when an entry is needed because something expires, in ms since the epoch, or 0 if nothing does.
+	// Due returns the time at which an entry is next needed because some of the component's data expires, in ms since the epoch. It returns
+	// 0 if nothing expires.
 	Due func() int64
-	// Expire is called at the beginning of an entry if anything in the machine is due. The members of a group do not call it at the same
+	// Expire is called at the beginning of an entry if anything in the machine is due. The members of a group may call it at different
 	// entries, so it must change nothing before the time that Due has reported.
 	Expire func()
-	// CatchUp is called after the machine has deleted keys outside of a command. It returns its work.
+	// CatchUp is called after the machine has deleted keys outside of a command. It returns the work that it has done, in units.
 	CatchUp func() (work int64)
 	// SlowsDeletion reports whether deleting a key costs the component so much that an entry should delete fewer of them.
 	SlowsDeletion func() bool
 
 	// Writes has the hooks that run for every write.
 	Writes *WriteHooks
-	// PrefetchKey returns the key that an item will look up, given its first argument. It is for items that wrap a client's command.
-	PrefetchKey func(item, first []byte) []byte
+	// PrefetchKey returns the key that an item will look up, given the item's first argument. It is for items that wrap a client's command,
+	// and returns firstArg for any other item.
+	PrefetchKey func(item, firstArg []byte) []byte
 	// KeysRead is called after a command of an entry has read keys for a client that caches them; see Entry.Author.
 	KeysRead func(spec *command.Spec, args [][]byte)
 
@@ -57,15 +59,16 @@ type Hooks struct {
 	// MapChanged is called before the cluster map changes.
 	MapChanged func(old, next *clustermap.Map)
 
-	// Share captures what all groups need from group 0, under the read lock. The machine calls appendTo after it has released the lock.
-	// Below the feature level that introduces the component, appendTo must append nothing.
+	// Share captures the component's part of the shared state, which data groups copy from group 0. It runs under the read lock. The
+	// machine calls appendTo after it has released the lock. Below the feature level that introduces the component, appendTo must append
+	// nothing.
 	Share func() (appendTo func(dst []byte) []byte)
-	// ReadShared reads what Share has appended at a feature level, and changes nothing. If the whole shared state is valid, the machine
-	// calls adopt.
+	// ReadShared decodes what Share has appended at the given feature level, and changes nothing. If the whole shared state is valid, the
+	// machine calls adopt.
 	ReadShared func(ctx *Context, r *wire.Reader, level uint64) (adopt func(), err error)
 
-	// Fork fills the component's section in a state for long reads (state.State.Fork) with what these calls may read. It runs under
-	// the read lock, in one goroutine at a time.
+	// Fork fills in the component's section of fork, which is a copy of the state for long reads (state.State.Fork). It need only include
+	// what the given calls may read. It runs under the read lock, in one goroutine at a time.
 	Fork func(fork *state.State, calls []Call)
 	// Saving is called before a snapshot is written. It runs without the lock, and may wait for the disk.
 	Saving func()
@@ -73,7 +76,7 @@ type Hooks struct {
 	CheckState func(next *state.State) error
 	// Unloaded is called after the keys have been dropped to make room for a snapshot.
 	Unloaded func()
-	// Replacing is called before another state replaces the machine's, in reverse order of the catalog. Replaced is called afterwards.
+	// Replacing is called before the machine's state is replaced, in the reverse order of the catalog. Replaced is called afterwards.
 	Replacing func(next *state.State)
 	Replaced  func()
 
@@ -86,14 +89,14 @@ type Hooks struct {
 // WriteHooks are the hooks that run for every write. For one command, the order is:
 //
 //  1. BeginCommand
-//  2. Afford, and then the handler, which causes calls of KeyChanged
+//  2. Afford, and then the handler, whose changes trigger KeyChanged
 //  3. EndHandler
 //  4. the command's call.Replicator, and then EndCommand
 //  5. Finish
 //
 // A transaction or a script is a command that runs others in step 2, so these calls nest. EndUnit and BetweenItems follow each item.
 type WriteHooks struct {
-	// Idle reports whether none of the other hooks in this struct has anything to do. The machine then leaves them out, so that writes do
+	// Idle reports whether none of the other hooks in this struct has anything to do. The machine then skips them, so that writes do
 	// not pay for features that are not in use. That is only an optimization: calling them must make no difference. The machine asks after
 	// BeginEntry, and after each command of a component that has an instance. If Idle is nil, the hooks are always called.
 	Idle func() bool
@@ -106,18 +109,20 @@ type WriteHooks struct {
 	// ChangeRepeated says that the last change counts n more times; see call.Context.TouchedNCompat.
 	ChangeRepeated func(n int)
 
-	// BeginCommand, EndHandler and EndCommand are for components that pass writes on. A component that sets EndHandler or EndCommand must
-	// also set BeginCommand. ended is false if the handler was stopped. replicated says whether the call.Replicator has run.
+	// BeginCommand, EndHandler and EndCommand are for components that forward writes, for example to replicas. A component that sets
+	// EndHandler or EndCommand must also set BeginCommand. completed is false if the handler was stopped. replicated says whether the
+	// call.Replicator has run.
 	BeginCommand func(ctx *Context)
-	EndHandler   func(ctx *Context, ended bool)
+	EndHandler   func(ctx *Context, completed bool)
 	EndCommand   func(ctx *Context, replicated bool)
-	// FirstChanged implements call.Host.FirstChanged. The machine asks the last component that has this hook and is not idle. That is why the
-	// feed follows the replicas in the list: the replication stream records nothing after an overflow.
+	// FirstChanged implements call.Host.FirstChanged. The machine asks the last component that has this hook and is not idle. That is why
+	// component feed comes after component replicas in the catalog: the replication stream records nothing after an overflow, so it may not
+	// know the key.
 	FirstChanged func() []byte
 	// SendKey implements call.Host.SendKey.
 	SendKey func(db int, key []byte)
 
-	// Afford may stop the command, as call.Meter.Spend does, before its handler runs.
+	// Afford is called before the handler runs. It may stop the command in the same way as call.Meter.Spend.
 	Afford func(ctx *Context)
 	// Finish updates whatever is derived from the keys that the command has changed, before the next command can see it.
 	Finish func(ctx *Context)

@@ -16,7 +16,8 @@ import (
 // propose them, and clients cannot send them.
 type ItemHooks struct {
 	// Check returns an error if the arguments are invalid. It is called before the item is proposed, in place of command.Spec.Check.
-	// For an item that comes in parts, Apply calls it. So it must not lock the machine, and must return the same on all nodes.
+	// For an item that is uploaded in parts, it is called during Apply. So it must not lock the machine, and must return the same result on
+	// all nodes.
 	Check func(m *Machine, args [][]byte) error
 	// Items returns the items among the arguments.
 	Items func(args [][]byte) [][]byte
@@ -25,25 +26,27 @@ type ItemHooks struct {
 	// Footprint adds the slots and databases that the item uses beyond what its Guarded items use.
 	Footprint func(f *Footprint, args [][]byte)
 
-	// CountsAs are the flags that HasFlag reports for the item. StandsFor returns them instead if they depend on the arguments.
+	// CountsAs holds the flags that HasFlag reports for the item. If those flags depend on the arguments, set StandsFor instead.
 	CountsAs  command.Flags
 	StandsFor func(args [][]byte) command.Flags
 	// Script is set if the command runs a script. Whether the script writes is known only when it runs.
 	Script bool
 	// CarriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see headroom.Shortage.
 	CarriesShortage bool
-	// BringsKeys is set if the item stores keys of another group or server. The leader's limit then applies only to search indexes.
+	// BringsKeys is set if the item stores keys that come from another group or server. The leader's memory limit then applies only to
+	// search indexes.
 	BringsKeys bool
 	// NeverInParts is set if the item is refused when it is the content of an upload.
 	NeverInParts bool
 	// Unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.
 	Unlimited bool
 
-	// Repeated answers a client's command as if it had succeeded, if it has already taken effect; see Machine.AnswerRepeated.
+	// Repeated reports whether an identical command has already taken effect. If so, it writes the reply for success; see
+	// Machine.AnswerRepeated.
 	Repeated func(ctx *Context) bool
 }
 
-// ItemHooksOf returns the hooks of a command. They are zero for most.
+// ItemHooksOf returns the hooks of a command. For most commands, it returns the zero value.
 func ItemHooksOf(spec *command.Spec) ItemHooks {
 	h, _ := spec.Hooks.(ItemHooks)
 	return h
@@ -82,8 +85,8 @@ func (c *Catalog) ReadItem(databases int, item []byte, buf [][]byte) (spec *comm
 	return spec, args, h, nil
 }
 
-// CheckItem returns an error unless Apply can run an item and Check accepts it. The leader calls it before it proposes an item
-// that another node has forwarded, because an item that cannot be run would stop every node.
+// CheckItem returns an error unless Apply can run the item and its arguments pass ItemHooks.Check or Machine.Check. The leader calls it
+// before it proposes an item that another node has forwarded, because an item that cannot be run would stop every node.
 func (m *Machine) CheckItem(item []byte) error {
 	spec, args, h, err := m.ReadItem(item, nil)
 	if err != nil {
@@ -107,7 +110,7 @@ func (m *Machine) CheckItem(item []byte) error {
 // Check checks the arguments of a command before it is proposed, with the function in command.Spec.Check. It returns the error to answer
 // with, or an empty string. Handlers must repeat these checks, because Check is not called for the commands of scripts and transactions.
 //
-// Check takes no lock. The state that the function sees has only the feature level and the parameters.
+// Check takes no lock. The state that command.Spec.Check sees has only the feature level and the parameters.
 func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	check, ok := spec.Check.(call.Checker)
 	if !ok {
@@ -163,8 +166,8 @@ func (m *Machine) ConcernsAllGroups(item []byte) bool {
 	return spec.Is(command.AllGroups)
 }
 
-// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If it has failed only because
-// the same command came before it, AnswerRepeated writes that command's reply to out and returns true. It waits for the read lock.
+// AnswerRepeated handles a command that has failed in group 0, once this machine has applied it. If the command failed only because an
+// identical command had already run, AnswerRepeated writes the successful reply to out and returns true. It waits for the read lock.
 func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Sink) bool {
 	repeated := ItemHooksOf(spec).Repeated
 	if repeated == nil {

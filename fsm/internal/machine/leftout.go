@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// AppendPayload appends the payload of the value at ref, and reports what the RDB version cannot represent.
+// AppendPayload appends the DUMP payload of the value at ref. It calls ReportLeftOut with whatever the RDB version cannot represent.
 func (m *Machine) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {
 	if version < snapshot.VersionFieldDeadlines {
 		m.ReportLeftOut(version, snapshot.LeftOut{FieldDeadlines: int64(db.FieldDeadlines(ref))})

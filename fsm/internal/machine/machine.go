@@ -23,8 +23,8 @@ type Machine struct {
 	callable     *command.Table // see Callable
 	capacity     int64          // of each database's arena, in bytes
 	instances    []Instance
-	hooks        []Hooks                           // of the instances
-	prefetchKeys []func(item, first []byte) []byte // their PrefetchKey hooks
+	hooks        []Hooks                              // of the instances
+	prefetchKeys []func(item, firstArg []byte) []byte // their PrefetchKey hooks
 
 	mu         sync.RWMutex
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
@@ -36,7 +36,7 @@ type Machine struct {
 	saving     saving
 	reads      reads
 
-	// What belongs to this node, and is not replicated.
+	// These belong to this node, and are not replicated.
 	published published
 	listeners listeners
 	events    events
@@ -131,14 +131,16 @@ func (m *Machine) RLock() { m.mu.RLock() }
 // RUnlock releases the read lock.
 func (m *Machine) RUnlock() { m.mu.RUnlock() }
 
-// Freezing calls take, which takes views of databases under the read lock. Only one such function runs at a time.
-func (m *Machine) Freezing(take func()) {
+// Freezing calls takeViews, a function that takes views of databases. The caller holds the read lock, which other readers may hold too, so
+// Freezing makes sure that only one such function runs at a time.
+func (m *Machine) Freezing(takeViews func()) {
 	m.freezing.Lock()
 	defer m.freezing.Unlock()
-	take()
+	takeViews()
 }
 
-// lockForEntry takes the write lock. Read-only scripts notice that it is waiting, and move to a view; see Context.Overdue.
+// lockForEntry takes the write lock. Read-only scripts notice that the caller is waiting for the lock, and move to a view; see
+// Context.Overdue.
 func (m *Machine) lockForEntry() {
 	m.entryWaits.Add(1)
 	m.mu.Lock()

@@ -12,7 +12,7 @@ import (
 // before that point, as it does when memory runs low. The rest of the capacity is for the writes that it has admitted already; see
 // headroom.Growth.
 
-// memory has the results of measure.
+// memory holds the results of Machine.measure.
 type memory struct {
 	use    keyspace.MemoryUse // guarded by the write lock
 	used   atomic.Int64       // bytes
@@ -36,7 +36,7 @@ func (m *Machine) CheckRoom(db *keyspace.Database) error {
 	return nil
 }
 
-// SetCapacity lowers the capacity of each database, in bytes, so that tests need not fill a real one.
+// SetCapacity lowers the capacity of each database, in bytes, so that tests need not fill an arena of the real size.
 func (m *Machine) SetCapacity(bytes int64) { m.capacity = bytes }
 
 // measure updates the values that Used, Room and Tidy read without the lock.
@@ -62,7 +62,7 @@ func (m *Machine) Room() int64 { return m.memory.room.Load() }
 func (m *Machine) Used() int64 { return m.memory.used.Load() }
 
 // Tidy frees at least the given number of cells of deleted values, if there are that many, and defragments memory. It reports
-// whether there is more to free. Apply does the same with each entry, so Tidy is for times without entries.
+// whether there is more to free. Apply does the same with each entry, so Tidy is needed only while no entries arrive.
 func (m *Machine) Tidy(cells int) (more bool) {
 	if !m.memory.untidy.Load() {
 		return false

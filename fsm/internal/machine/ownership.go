@@ -8,7 +8,8 @@ import (
 // SweepPerEntry is the maximum number of leftover keys that one call of Sweep deletes.
 const SweepPerEntry = 1000
 
-// ChangeOwnership applies a change to a copy of the ownership, and informs everything that depends on the slots.
+// ChangeOwnership calls change with a copy of the ownership state. If the copy then differs, ChangeOwnership installs it and informs
+// everything that depends on the slots.
 func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
 	old := m.state.Ownership
 	next := old.Clone()
@@ -17,7 +18,7 @@ func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
 		return
 	}
 	m.state.SetOwnership(next)
-	m.publishOwnership() // first, so that a client that is refused finds the reason
+	m.publishOwnership() // before the hooks run, so that a client that they refuse can find out why
 	if next.Stage == ownership.Frozen {
 		m.databasesChanged(DatabaseChange{Kind: SlotsFrozen})
 	}
@@ -26,7 +27,7 @@ func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
 	}
 }
 
-// SlotsGained must be called after the group has taken ownership of an attempt's slots.
+// SlotsGained must be called after the group has taken ownership of the slots of a move.
 func (m *Machine) SlotsGained(a ownership.Attempt) {
 	m.databasesChanged(DatabaseChange{Kind: SlotsGained, Attempt: a})
 }
@@ -52,7 +53,7 @@ func (m *Machine) Sweep() {
 	m.ChangeOwnership(func(o *ownership.State) { o.Swept(empty) })
 }
 
-// componentKeeps reports whether a component still has something for a slot.
+// componentKeeps reports whether a component still stores data for a slot.
 func (m *Machine) componentKeeps(slot int) bool {
 	for i := range m.hooks {
 		if keeps := m.hooks[i].Keeps; keeps != nil && keeps(slot) {

@@ -6,17 +6,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
-// two writes travels with them (logitem.Header.Travels).
+// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read
+// between two writes "travels" with them: it becomes an item in the log too (logitem.Header.Travels).
 //
-// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two work
+// The replies stay in memory until all items are applied, and maxmemory was checked only before the first item. So the items share two work
 // budgets. When either is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs
-// a refused read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
+// a refused read itself, and proposes the rest again. If only the read were refused, it would see writes that the client sent after it.
 
 const (
-	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
+	// travelWork limits the work of a pipeline's reads, which every node executes. It allows about 1,200 GETs of short strings, or 2 MiB of
+	// replies.
 	travelWork = 1 << 15
-	// pipelineWork limits all items together, and no further item starts once it is reached: about 7,000 SETs of short strings, or 16 MiB.
+	// pipelineWork limits the work of all items of a pipeline. Once it is reached, no further item starts. It allows about 7,000 SETs of
+	// short strings, or 16 MiB.
 	pipelineWork = 1 << 18
 )
 
@@ -25,7 +27,7 @@ type pipeline struct {
 	left     int   // items that follow the current one, as far as that is known
 	work     int64 // of its items so far
 	readWork int64 // of the reads among them
-	stopped  bool  // a read was refused, or any item in group 0; see refusesItem
+	stopped  bool  // a read has exceeded travelWork, or group 0 has refused an item (see refusesItem)
 }
 
 // next is called before each item of an entry. It reports whether the item must be refused.
@@ -43,9 +45,9 @@ func MayTravel(spec *command.Spec) bool {
 	return spec.IsRead() && len(spec.Keys) > 0 && spec.Script == 0 && spec.Check == nil && !spec.Is(command.MayReplicate)
 }
 
-// runTravelling is like Run, but for a read that travels in the log with its pipeline's writes. It limits the read to the rest of
+// runTravelling is like Run, but for a read that travels in the log with its pipeline's writes. It limits the read to what is left of
 // travelWork.
-func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
+func (ctx *Context) runTravelling(handler call.Handler, size int) (completed bool) {
 	m := ctx.Machine
 	p := &m.entry.pipeline
 	fullBudget := ctx.Budget
@@ -54,7 +56,7 @@ func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
 	ctx.Retries = true
 	ctx.Result.Hits = 0
 	ctx.Result.Misses = 0
-	ended = ctx.Run(do, size)
+	completed = ctx.Run(handler, size)
 
 	spent := allowed - ctx.Budget
 	p.readWork += spent
@@ -67,5 +69,5 @@ func (ctx *Context) runTravelling(do call.Handler, size int) (ended bool) {
 	} else if ctx.Out != reply.Discard {
 		m.counters.addLookups(&ctx.Result)
 	}
-	return ended
+	return completed
 }

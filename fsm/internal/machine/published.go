@@ -15,7 +15,7 @@ import (
 // an entry is being applied.
 type published struct {
 	index      atomic.Uint64
-	applying   atomic.Bool // the entry with that index is being applied
+	applying   atomic.Bool // the entry at published.index is being applied
 	clock      atomic.Int64
 	due        atomic.Int64
 	level      atomic.Uint64
@@ -86,7 +86,7 @@ func (m *Machine) Applying() (index uint64) {
 // Clock returns the machine's clock: the timestamp of the last entry, in ms since the epoch.
 func (m *Machine) Clock() int64 { return m.published.clock.Load() }
 
-// Due returns when an entry is needed because something expires, in ms since the epoch, or 0 if nothing does.
+// Due returns the time at which an entry is next needed because data expires, in ms since the epoch. It returns 0 if nothing expires.
 func (m *Machine) Due() int64 { return m.published.due.Load() }
 
 // Level returns the current feature level.
@@ -102,7 +102,7 @@ func (m *Machine) Skipped() []string { return *m.published.skipped.Load() }
 func (m *Machine) Settings() *settings.Values { return m.published.settings.Load() }
 
 // OnRestored sets the function that is called, under the machine's lock, when a snapshot has replaced the state. This node has then
-// missed the publications and changes between the two states.
+// missed the Pub/Sub messages and the changes between the two states.
 func (m *Machine) OnRestored(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -119,7 +119,7 @@ func (m *Machine) OnOwnership(f func(*ownership.State)) {
 	m.listeners.ownership = f
 }
 
-// publishOwnership makes the ownership of the state visible to Ownership.
+// publishOwnership updates the value that Machine.Ownership returns, and calls the listener if the value has changed.
 func (m *Machine) publishOwnership() {
 	if o := m.state.Ownership; m.published.ownership.Load() != o {
 		m.published.ownership.Store(o)

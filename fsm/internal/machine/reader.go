@@ -5,22 +5,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
-// reading.go has the rules.
+// A reader runs read-only commands against one state. It starts under the read lock, and moves to a view of that state if the commands take
+// too long. reading.go has the rules.
 type reader struct {
 	ctx      *Context    // ctx.State is either the machine's state or the view's
 	view     *readView   // nil while the read lock is held
 	pending  []Call      // the running command, and those that must see the same state
 	together bool        // all commands must see the same state
-	place    turns.Place // among the large reads
-	failure  string      // the error of all pending commands, if the reader got no place or has lost it
+	place    turns.Place // the reader's place among the large reads that may run; see package turns
+	failure  string      // the error reply for all pending commands, if the reader got no place or has lost it
 	unloaded bool        // Unload has stopped the running command
-	reserved int64       // bytes of Machine.reads.memory, until close
+	reserved int64       // bytes reserved in Machine.reads.memory; close releases them
 	replies  int64       // bytes; see call.Context.KeepReply
 }
 
-// newReader takes the read lock. If large is set, it first waits for a turn among the large reads. The caller defers close, so that a
-// panic leaves nothing locked and the node can still be closed.
+// newReader takes the read lock. If large is set, it first waits for a turn among the large reads. The caller must defer reader.close, so
+// that a panic leaves nothing locked and the node can still be closed.
 func (m *Machine) newReader(large bool) *reader {
 	ctx := m.reads.contexts.Get().(*Context)
 	ctx.reader = reader{ctx: ctx}
@@ -89,12 +89,12 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 		} else if r.place.Held() {
 			r.becomeLarge()
 		}
-		ended := r.run(c, elapsed, stamp, ItemSeed(seed, i))
-		if !ended && r.together && !r.unloaded {
+		completed := r.run(c, elapsed, stamp, ItemSeed(seed, i))
+		if !completed && r.together && !r.unloaded {
 			r.becomeLarge()
-			ended = r.run(c, elapsed, stamp, ItemSeed(seed, i))
+			completed = r.run(c, elapsed, stamp, ItemSeed(seed, i))
 		}
-		if !ended {
+		if !completed {
 			refused = r.unloaded
 			c.Refused = refused
 			break
@@ -112,7 +112,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 // mayContinue reports whether read may begin another command.
 func (r *reader) mayContinue() bool { return r.together || r.ctx.Budget > 0 && r.view == nil }
 
-// run runs one command. It returns false if the command must start again as a large one, or after Unload.
+// run runs one command. It returns false if the command has exceeded its budget and must start again, or if Unload has stopped it.
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
 	if r.failure != "" {
 		c.Out.Error(r.failure)
@@ -196,10 +196,11 @@ func (r *reader) Unwanted(spent, next int64) bool {
 	return r.endsForUnload()
 }
 
-// Renews implements call.Supervisor. A read that nobody can stop keeps its limit.
+// Renews implements call.Supervisor. A read without Call.Gone cannot be stopped by its client, so its budget is not renewed.
 func (r *reader) Renews() bool { return r.pending[0].Gone != nil }
 
-// endsForUnload reports whether Unload waits for the view. If so, the running command is refused, and the caller must stop it.
+// endsForUnload reports whether Unload is waiting for this reader to release its view. If so, the running command is refused, and the
+// caller must stop it.
 func (r *reader) endsForUnload() bool {
 	r.unloaded = r.view != nil && r.ctx.Machine.Unloaded()
 	return r.unloaded

@@ -15,7 +15,7 @@ import (
 //     queue behind it.
 //  2. A command that needs more than shortReadWork by itself is stopped before it answers, and run again as a large command: on a view
 //     (readView), without the lock. Large commands take turns, which bounds the CPU time and the memory that they take.
-//  3. A transaction takes its view when it reaches shortReadWork, and a script when an entry has waited for it for scriptPatience.
+//  3. A transaction moves to a view when it reaches shortReadWork. A script does so once it has kept an entry waiting for scriptPatience.
 //     They still hold the lock then, so the view has the state that they have seen so far.
 //  4. A slow read yields its turn, and runs alongside the next read. A command does so after turnWork units, and a script at once.
 //     Package turns says what happens when there are too many.
@@ -50,16 +50,17 @@ type Call struct {
 
 	// Then, if not nil, is called after the command has been answered and before the lock is released. So no entry is applied
 	// between the command and Then. It must not call the machine. For a command that runs on a view, Then is called when the view is taken,
-	// which is before the answer. It is called again if the command starts again.
+	// which is before the command is answered. It is called again if the command starts again.
 	Then func(c *Call)
-	// ScriptRead, if not nil, is called with redis-version 8.6 after each read of the command's script. Such reads do not set Reads. The
-	// lock is held as for Then, unless onView is set: then the keys may have changed already.
+	// ScriptRead, if not nil, is called after each read that the command's script makes, but only if redis-version is 8.6. Such reads do
+	// not set Reads. The lock is held as for Then, unless onView is set: then the keys may have changed already.
 	ScriptRead func(spec *command.Spec, args [][]byte, onView bool)
 	// Enough, if not nil, is called after the command has been answered. If it returns true, Read returns without running the
 	// remaining commands.
 	Enough func() bool
 	// Gone, if not nil, is called from time to time while the command runs on a view. If it returns true, the command ends with an error.
-	// overdue is set once the command has done more work than max-command-work. Without Gone, the command's work is limited.
+	// overdue is set once the command has done more work than both max-command-work and lua-max-steps allow. Without Gone, the command's
+	// work is limited.
 	Gone func(overdue bool) bool
 
 	// Read sets the fields below.
@@ -71,8 +72,8 @@ type Call struct {
 	// answered. The command must be proposed (scripting.ForScript).
 	Abandoned bool
 	// Refused is set if the machine does not own the slot of one of the keys. The command was not answered, and Read has returned
-	// without running the remaining ones. It is also set after Unload. If that stops a script or a transaction, the caller must
-	// discard what they have written to Out.
+	// without running the remaining ones. It is also set after Unload. If Unload stops a script or a transaction, the caller must discard
+	// the partial reply in Out.
 	Refused bool
 	// Took is how long the command ran, in ns. It is 0 for commands with the flag Fast, and if Machine.Time was not called.
 	Took int64
@@ -105,8 +106,8 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return b.done
 }
 
-// ReadTogether runs commands like Read, but all of them see the same state. It first calls proceed under the read lock. If proceed
-// returns false, ReadTogether returns false and runs nothing. If one of the commands is refused, it also runs nothing, and
+// ReadTogether runs commands like Read, but all of them see the same state. It first calls the proceed callback under the read lock. If
+// that returns false, ReadTogether returns false and runs nothing. If one of the commands is refused, it also runs nothing, and
 // calls[0].Refused is set.
 func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed func() bool) bool {
 	r := m.newReader(false)
@@ -128,23 +129,23 @@ func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed
 	return true
 }
 
-// SetReadTimeout sets how long a large read may wait in a queue that does not move, before it fails. The function after returns a
-// channel that fires once the given fraction of the timeout has passed. SetReadTimeout must be called before the first read.
-func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
-	m.reads.large.After = after
+// SetReadTimeout sets how long a large read may wait for its turn before it fails. newTimer must return a channel that fires once the given
+// fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+func (m *Machine) SetReadTimeout(newTimer func(fraction float64) <-chan time.Time) {
+	m.reads.large.After = newTimer
 }
 
 // ReadMemory is the free memory of a node, which its reads share. Its methods are called from any goroutine, and must not lock the machine.
 type ReadMemory interface {
-	// Reserve sets more bytes aside, and reports whether they were free. allocated says how much of the caller's total reservation is already
-	// in use.
+	// Reserve adds bytes to the caller's reservation, and reports whether that much memory was free. allocated says how much of the
+	// caller's total reservation is already in use.
 	Reserve(bytes, allocated int64) bool
 	// Unreserve gives back reserved bytes.
 	Unreserve(bytes int64)
 }
 
-// LimitReadMemory makes JSON reads and searches reserve memory before they allocate much, and get OOM if that fails. It must be called
-// before the first read.
+// LimitReadMemory makes JSON reads and searches reserve memory before large allocations, and reply with an OOM error if that fails. It must
+// be called before the first read.
 func (m *Machine) LimitReadMemory(memory ReadMemory) { m.reads.memory = memory }
 
 // A readBatch contains the commands of one call of Read, and its progress.
@@ -158,8 +159,8 @@ type readBatch struct {
 	refused  bool  // the next command is refused
 }
 
-// readSome runs commands of a batch until their work reaches shortReadWork, or one needs more than is left. If large is set, it runs
-// one large command.
+// readSome runs commands of a batch until their work reaches shortReadWork, or until a command needs more than the remaining budget. If
+// large is set, it runs one large command.
 func (m *Machine) readSome(b *readBatch, large bool) {
 	r := m.newReader(large)
 	defer r.close()

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// ViewWorkPerByte is the work, in units per byte of data, that a read on a view may do in addition to max-command-work. It is enough to
+// ViewWorkPerByte is the work, in units per byte of data, that a read on a view may do in addition to state.State.ReadWork. It is enough to
 // sort all the data in one step.
 const ViewWorkPerByte = 32
 
@@ -21,8 +21,8 @@ type readView struct {
 	observed  bool  // the machine had an Observer
 }
 
-// newReadView returns a view of everything that the calls may read. The caller holds the read lock. It returns nil if a database has used
-// up the epochs for reads, after two billion views; the remaining epochs are left to snapshots.
+// newReadView returns a view of everything that the calls may read. The caller holds the read lock. Each view uses up one epoch of its
+// database. newReadView returns nil once a database has reached about two billion, because the remaining epochs are reserved for snapshots.
 func (m *Machine) newReadView(calls []Call) *readView {
 	m.freezing.Lock()
 	defer m.freezing.Unlock()

@@ -11,9 +11,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// Apply runs an item as part of the current entry, within ctx.Budget. ended is false if the item is refused, or if its handler was stopped.
-// Apply panics if this version cannot run the item.
-func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool) {
+// Apply runs an item as part of the current entry, within ctx.Budget. completed is false if the item is refused, or if its handler was
+// stopped. Apply panics if this version cannot run the item.
+func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (completed bool) {
 	m := ctx.Machine
 	e := &m.entry
 	spec, args, h, err := m.ReadItem(item, ctx.Args[:0])
@@ -24,7 +24,7 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 	if h.Following > 0 && topLevel {
 		e.pipeline.left = h.Following
 	}
-	// A command that has waited is not checked again: freezing its slot would have ended the wait.
+	// A blocked command that is resumed is not checked again: freezing its slot would have completed the wait.
 	guarded := (m.state.Guarded || e.refusals.any) && ctx.Waiting.Ready == nil
 	if guarded {
 		refused := m.refusesItem(spec, h, args)
@@ -42,14 +42,14 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 	ctx.Writing = true
 	ctx.Waiting.Item = item
 	m.reportAdded()
-	do := handlerOf(m.state, spec)
+	handler := handlerOf(m.state, spec)
 	switch {
 	case h.Travels && topLevel:
-		ended = ctx.runTravelling(do, len(item))
+		completed = ctx.runTravelling(handler, len(item))
 	case spec.Is(command.Internal) && ItemHooksOf(spec).Unlimited:
-		ended = ctx.runUnlimited(do, len(item))
+		completed = ctx.runUnlimited(handler, len(item))
 	default:
-		ended = ctx.Run(do, len(item))
+		completed = ctx.Run(handler, len(item))
 	}
 	ctx.Finish()
 	m.CountChanges(ctx.Result.Changes)
@@ -57,7 +57,7 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (ended bool)
 		m.KeysRead(spec, args)
 	}
 	e.Author = outerAuthor
-	return ended
+	return completed
 }
 
 // ApplyInner runs an item that is an argument of the item that ctx is running. Its work is charged to ctx. A blocking command may
@@ -70,7 +70,8 @@ func (ctx *Context) ApplyInner(item []byte, seed uint64, out reply.Sink, origin 
 	ctx.Budget = inner.Budget
 }
 
-// handlerOf returns the handler of a command, or a handler that refuses the command if the cluster follows another server.
+// handlerOf returns the handler of a command, or a handler that refuses the command if it must not run while the cluster replicates from
+// another server.
 func handlerOf(st *state.State, spec *command.Spec) call.Handler {
 	if st.Refuses(spec) != "" {
 		return refuseWhileFollowing
@@ -80,12 +81,12 @@ func handlerOf(st *state.State, spec *command.Spec) call.Handler {
 
 func refuseWhileFollowing(c *call.Context) { c.Out.Error(ContextOf(c).State.Refuses(c.Spec)) }
 
-// Run runs the handler of the command that the context was prepared for, and lets the components pass on what it has written. size is the
+// Run runs the handler of the command that the context was prepared for, and lets the components forward its writes. size is the
 // size of the arguments in bytes. Run returns false if the handler was stopped. Then the command was answered with an error, or Again is set.
-func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
+func (ctx *Context) Run(handler call.Handler, size int) (completed bool) {
 	f := &ctx.Machine.writeHooks
 	if !ctx.Writing || !f.recording {
-		return ctx.handle(do, size)
+		return ctx.handle(handler, size)
 	}
 	active := f.active
 	ctx.Result.Effects = call.Effects{}
@@ -94,15 +95,15 @@ func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
 			w.BeginCommand(ctx)
 		}
 	}
-	ended = ctx.handle(do, size)
+	completed = ctx.handle(handler, size)
 	for _, w := range active {
 		if w.EndHandler != nil {
-			w.EndHandler(ctx, ended)
+			w.EndHandler(ctx, completed)
 		}
 	}
 	// If the command was stopped, or has changed a key without counting a change, the components send the keys' new values instead.
 	send, hasReplicator := ctx.Spec.Replicate.(call.Replicator)
-	replicated := hasReplicator && ended && ctx.Result.Changes > 0 && ctx.State.Sends()
+	replicated := hasReplicator && completed && ctx.Result.Changes > 0 && ctx.State.Sends()
 	if replicated {
 		send(&ctx.Context)
 	}
@@ -112,20 +113,20 @@ func (ctx *Context) Run(do call.Handler, size int) (ended bool) {
 		}
 	}
 	ctx.Result.Effects = call.Effects{}
-	return ended
+	return completed
 }
 
-// runUnlimited is like Run, but without a limit. The work still counts for the entry.
-func (ctx *Context) runUnlimited(do call.Handler, size int) (ended bool) {
+// runUnlimited is like Run, but without a work limit. The work still counts toward the entry's limit.
+func (ctx *Context) runUnlimited(handler call.Handler, size int) (completed bool) {
 	budget := ctx.Budget
 	ctx.Budget = call.UnboundedWork
-	ended = ctx.Run(do, size)
+	completed = ctx.Run(handler, size)
 	ctx.Budget = budget - (call.UnboundedWork - ctx.Budget)
-	return ended
+	return completed
 }
 
 // handle runs a handler within the limits on work and memory. It has the same arguments and result as Run.
-func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
+func (ctx *Context) handle(handler call.Handler, size int) (completed bool) {
 	defer ctx.recoverStopped()
 	if ctx.caller != nil && ctx.view() != nil { // each command of a script has its own budget
 		ctx.Supervise(&ctx.caller.reader)
@@ -141,7 +142,7 @@ func (ctx *Context) handle(do call.Handler, size int) (ended bool) {
 			}
 		}
 	}
-	do(&ctx.Context)
+	handler(&ctx.Context)
 	return true
 }
 
@@ -158,7 +159,7 @@ func (ctx *Context) Finish() {
 	}
 }
 
-// runCheck runs a checker. If that exceeds the limit of work, the command is refused.
+// runCheck runs a checker. If the checker exceeds the work limit, the command is refused.
 func (ctx *Context) runCheck(check call.Checker) (problem string) {
 	defer func() {
 		if ctx.Stopped != call.NotStopped {

@@ -10,8 +10,8 @@ import (
 // Overdue is called from time to time while a script runs. If the script only reads, Overdue moves it to a view so that waiting
 // entries can proceed. It reports whether the script must stop, which is the case if:
 //
-//   - Too much time has passed since the first entry arrived. The limit is the time for lua-max-steps instructions, or a second if longer.
-//     Otherwise an endless script would keep old data in memory, and keep the node busy.
+//   - Too much time has passed since the script first noticed a new entry. The limit is the time for lua-max-steps instructions, but at
+//     least one second. Otherwise an endless script would keep old data in memory, and keep the node busy.
 //   - It has lost its place among the large reads.
 //   - The machine has been unloaded.
 //
@@ -30,7 +30,7 @@ func (ctx *Context) Overdue(l *Lateness) bool {
 		return false
 	}
 	if l.since == 0 && m.entryWaits.Load() == 0 && m.Clock() == ctx.Now {
-		return false // no entry has come yet
+		return false // no entry has arrived since the script began
 	}
 	now := m.timing.now()
 	if l.since == 0 {
@@ -46,8 +46,8 @@ func (ctx *Context) Overdue(l *Lateness) bool {
 
 // Lateness is what Overdue remembers about one script. It begins as the zero value.
 type Lateness struct {
-	since int64 // the time at which the script first found that an entry waits for it; 0 for never
-	late  bool  // that was too long ago
+	since int64 // the time at which the script first noticed a new entry, in ns; 0 if it has not
+	late  bool  // the script has run for too long after that time
 }
 
 // OverdueReason returns the error for a script that Overdue has stopped, or an empty string if it has not.

@@ -17,8 +17,8 @@ import (
 // The shared state is what Apply needs in every group: the feature level, the seed of all hashes, the replicated parameters, the users,
 // and what components add with Hooks.Share.
 //
-//  1. Only group 0 changes it. Its version is the index of the entry that has changed it last.
-//  2. A data group gets it whole, as one item of its own log (SharedItem). So all members change at the same index.
+//  1. Only group 0 changes it. Its version is the index of the last entry that changed it.
+//  2. A data group gets it whole, as one item of its own log (SharedItem). So all members switch to it at the same index.
 //  3. A data group ignores a version that is not newer than its own. So any node may propose the item, at any time.
 //
 // docs/internals/formats/entry.md has the format.
@@ -34,8 +34,8 @@ func sharedCommands() []*command.Spec {
 	}
 }
 
-// SharedVersion returns the version of the shared state after the last entry. In group 0 it is the index of the entry that has changed
-// the shared state last, and at least 1. In a data group it is the version of its copy, and 0 before it has one. It takes no lock.
+// SharedVersion returns the version of the shared state after the last entry. In group 0 it is the index of the last entry that changed the
+// shared state, and at least 1. In a data group it is the version of its copy, and 0 before it has one. It takes no lock.
 func (m *Machine) SharedVersion() uint64 { return m.published.sharedVersion.Load() }
 
 // OnShared sets the function that is called, under the machine's lock, after SharedVersion has changed.
@@ -57,7 +57,7 @@ func (m *Machine) versionOfShared() uint64 {
 // ScriptFlushes returns how many SCRIPT FLUSH commands the machine knows of after the last entry. It takes no lock.
 func (m *Machine) ScriptFlushes() uint64 { return m.published.scriptFlushes.Load() }
 
-// publishShared makes the version of the state visible to SharedVersion.
+// publishShared updates the values that SharedVersion and ScriptFlushes return, and calls the listener if the version has changed.
 func (m *Machine) publishShared() {
 	m.published.scriptFlushes.Store(m.state.Shared.ScriptFlushes)
 	if v := m.versionOfShared(); v != m.published.sharedVersion.Load() {
@@ -77,7 +77,7 @@ type sharedState struct {
 }
 
 // SharedItem returns the item that copies the shared state into a data group. m must be the machine of group 0. version is its
-// SharedVersion. The item may be longer than an entry. It is harmless if it arrives late or twice. It answers with the version that the
+// SharedVersion. The item may be longer than an entry. It is harmless if it arrives late or twice. The item's reply is the version that the
 // data group has afterwards, or with an error. SharedItem waits for the read lock.
 func (m *Machine) SharedItem() (item []byte, version uint64) {
 	m.mu.RLock()
@@ -195,8 +195,8 @@ func (m *Machine) setShared(s *sharedState, level uint64) {
 	st.RaiseLevel(level)
 	s.settings.Version = st.Settings.Version + 1
 	m.setParameters(s.settings)
-	// The order of keys depends on the seed. So with one seed, a cursor of SCAN is valid in all groups. The seed of group 0 never changes,
-	// and a data group gets its first copy before it gets slots.
+	// The order of keys depends on the seed. If all groups have the same seed, a SCAN cursor is valid in all of them. The seed of group 0
+	// never changes, and a data group gets its first copy before it gets slots.
 	if s.seed != st.Seed && s.seed != 0 && st.Keys() == 0 {
 		st.Reseed(s.seed)
 	}

@@ -5,7 +5,7 @@ import "github.com/redraftdb/redraft/fsm/reply"
 // A SlotRefuser is a reply.Sink that can distinguish a refusal from any reply. The machine refuses a command if it does not own the slot of
 // one of the keys, or if the command writes and the slot is frozen. A refused command has had no effect, and may be sent to the owner.
 type SlotRefuser interface {
-	// RefuseSlot is called in place of the whole reply to an item, or to a blocking command that has waited.
+	// RefuseSlot is called in place of the whole reply to an item, or to a command that was blocked.
 	RefuseSlot()
 }
 

@@ -23,8 +23,8 @@ type saving struct {
 	keys atomic.Int64 // how many of its keys have been written
 }
 
-// Snapshot takes a view of the state as it is now. write writes it as an RDB file; it may run in any goroutine, in parallel with
-// Apply. release must be called once, whether write was called or not.
+// Snapshot takes a view of the current state, and returns two functions. The write function writes the view as an RDB file; it may run in
+// any goroutine, in parallel with Apply. The release function must be called exactly once, whether write was called or not.
 func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
@@ -46,15 +46,15 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	return write, func() { m.Release(v) }, nil
 }
 
-// FreezeVisible takes a view of the keys that clients can see. It first calls look under the write lock, and returns any error from it.
-// Such a view counts as a snapshot that is being written, until Release is called.
-func (m *Machine) FreezeVisible(look func(st *state.State) error) (*state.View, error) {
+// FreezeVisible takes a view of the keys that clients can see. It first calls the inspect callback under the write lock, and returns any
+// error from it. Such a view counts as a snapshot that is being written, until Release is called.
+func (m *Machine) FreezeVisible(inspect func(st *state.State) error) (*state.View, error) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
 	if err := m.checkFreeze(); err != nil {
 		return nil, err
 	}
-	if err := look(m.state); err != nil {
+	if err := inspect(m.state); err != nil {
 		return nil, err
 	}
 	v := m.state.FreezeVisible()
@@ -126,22 +126,22 @@ func (m *Machine) Restore(r io.Reader) error {
 	return nil
 }
 
-// Replace makes next the state, and informs everything that depends on the old one. next must come from a machine with the same catalog.
-// Replace takes the lock itself.
-func (m *Machine) Replace(next *state.State) {
+// Replace installs newState as the machine's state, and informs everything that depends on the old state. newState must come from a machine
+// with the same catalog. Replace takes the lock itself.
+func (m *Machine) Replace(newState *state.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	next.Settings.Version = m.state.Settings.Version + 1
+	newState.Settings.Version = m.state.Settings.Version + 1
 	for i := range slices.Backward(m.hooks) {
 		if replacing := m.hooks[i].Replacing; replacing != nil {
-			replacing(next)
+			replacing(newState)
 		}
 	}
-	m.state = next
+	m.state = newState
 	if m.Unloaded() {
 		m.published.unloads.Add(1)
 	}
-	m.counters.loaded = next.Keys()
+	m.counters.loaded = newState.Keys()
 	m.publishNodes()
 	m.publishMap()
 	m.publishAccess()
@@ -156,7 +156,7 @@ func (m *Machine) Replace(next *state.State) {
 }
 
 // Reload writes the state to a snapshot in memory, and replaces the state with what it reads from there. That must not change any data,
-// so nobody is informed. Reload first calls check, and returns any error from it. It holds the lock throughout.
+// so nobody is informed. Reload first calls the check callback, and returns any error from it. It holds the lock throughout.
 func (m *Machine) Reload(check func(st *state.State) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -187,7 +187,7 @@ func (m *Machine) Reload(check func(st *state.State) error) error {
 // applied, and:
 //
 //   - All commands are refused (Call.Refused). Snapshots, exports and Reload fail, and moves of slots have ended.
-//   - Stats and Used describe the dropped keys.
+//   - Stats and Used still describe the dropped keys.
 //   - Blocked clients go on waiting. Restore decides whether watched keys have changed.
 //   - The rest of the state stays, such as users, parameters, scripts and the cluster map.
 //   - Functions that inspect keys and return no error find no keys. Call them in WithData.
@@ -195,7 +195,7 @@ func (m *Machine) Reload(check func(st *state.State) error) error {
 // Unload stops the reads that run on views, and waits for them. They are refused too. A snapshot or an export that is being written stays
 // valid, and keeps its memory until it is released.
 func (m *Machine) Unload() {
-	defer m.awaitViews() // after mu is unlocked, which the reads need in order to end
+	defer m.awaitViews() // after mu is unlocked, because the reads need mu in order to finish
 	m.lockForEntry()
 	defer m.mu.Unlock()
 	if m.state.Unloaded != nil {
@@ -215,13 +215,13 @@ func (m *Machine) awaitViews() {
 // Unloaded reports whether Unload was called, and Restore has not succeeded since. It does not lock the machine.
 func (m *Machine) Unloaded() bool { return m.published.unloads.Load()%2 == 1 }
 
-// WithData calls look, unless the machine is unloaded. It reports whether the machine had its keys during the whole call. If not, the
-// caller must discard what look has found.
-func (m *Machine) WithData(look func()) bool {
+// WithData calls the inspect callback, unless the machine is unloaded. It reports whether the machine had its keys during the whole call.
+// If not, the caller must discard whatever the callback has found.
+func (m *Machine) WithData(inspect func()) bool {
 	before := m.published.unloads.Load()
 	if before%2 == 1 {
 		return false
 	}
-	look()
+	inspect()
 	return m.published.unloads.Load() == before
 }

@@ -17,7 +17,7 @@ type Stats struct {
 	Evicted       uint64                // keys evicted, since the cluster was created
 	LazyFreed     uint64                // deleted large values, and keys of flushed databases, whose memory was freed after the deletion
 	LazyPending   uint64                // deleted large values whose memory is not free yet
-	Changes       uint64                // since the last snapshot
+	Changes       uint64                // changes to the data since the last snapshot
 	Loaded        uint64                // keys of the snapshot that was restored last
 	ExpireCapped  uint64                // entries that left expired keys to the next one, since the process began
 	ExpireNanos   uint64                // ns spent on deleting expired keys, since the process began; 0 if Machine.Time was not called
@@ -31,9 +31,9 @@ type Stats struct {
 	Scripts       int // in the script cache
 	ScriptBytes   int // of their sources
 
-	EvictedScripts      uint64 // scripts of EVAL that have made room for others, since the process began
+	EvictedScripts      uint64 // EVAL scripts evicted from the script cache, since the process began
 	ExpiredFields       uint64 // fields of hashes deleted because they had expired, since the process began
-	ExpiredFieldsActive uint64 // how many of ExpiredFields active expiry has deleted
+	ExpiredFieldsActive uint64 // the part of ExpiredFields that was deleted by active expiry
 
 	Indexes IndexStats
 }

@@ -10,7 +10,7 @@ import (
 type stopwatch struct {
 	now    func() int64 // ns since an arbitrary start; nil if nothing is measured
 	lapped int64        // the time at which the last measured item ended
-	stale  bool         // something that is not measured has run since then
+	stale  bool         // unmeasured work has run since then, so lapped is not the start of the next item
 	event  func(name string, ns int64)
 }
 
@@ -18,18 +18,19 @@ type stopwatch struct {
 // the time in ns. For a transaction it is called after each command, and at the end with the remaining time.
 type Timed interface{ Took(ns int64) }
 
-// Time sets the clock by which commands are measured. now returns ns since an arbitrary start. event is called under the machine's
-// lock with the time of other work: "expire-cycle" is the deletion of expired keys by an entry.
-func (m *Machine) Time(now func() int64, event func(name string, ns int64)) {
+// Time sets the clock by which commands are measured. The clock function returns ns since an arbitrary start. onEvent is called under the
+// machine's lock with the duration of work other than commands. The only such event is "expire-cycle", in which an entry deletes expired
+// keys.
+func (m *Machine) Time(clock func() int64, onEvent func(name string, ns int64)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.timing = stopwatch{now: now, event: event, stale: true}
+	m.timing = stopwatch{now: clock, event: onEvent, stale: true}
 }
 
 // Lap tells the client how long one of several commands in an item has run; see Timed.
 func (ctx *Context) Lap() { ctx.Machine.timing.lap(ClientOf(ctx.Out)) }
 
-// start must be called before an item that answers to out.
+// start must be called before an item whose reply goes to out.
 func (w *stopwatch) start(out reply.Sink) {
 	if w.now == nil {
 		return
@@ -42,7 +43,7 @@ func (w *stopwatch) start(out reply.Sink) {
 	}
 }
 
-// lap must be called after the item. It passes the time since the previous item ended to out.
+// lap must be called after the item. If out implements Timed, lap tells it how much time has passed since the previous item ended.
 func (w *stopwatch) lap(out reply.Sink) {
 	if w.now == nil {
 		return
@@ -67,6 +68,6 @@ func (w *stopwatch) timeExpire(expire func()) int64 {
 	return took
 }
 
-// measures reports whether reads of a command are measured. Commands with the flag Fast are not, because reading the clock twice costs
-// more than the command.
+// measures reports whether a command is timed when it runs as a read. Commands with the flag Fast are not, because reading the clock twice
+// costs more than the command.
 func (w *stopwatch) measures(spec *command.Spec) bool { return w.now != nil && !spec.Is(command.Fast) }

@@ -42,7 +42,7 @@ func (m *Machine) SetClusterMap(next *clustermap.Map) {
 	m.publishMap()
 }
 
-// publishMap makes the map of the state visible to ClusterMap.
+// publishMap updates the value that Machine.ClusterMap returns, and calls the listener.
 func (m *Machine) publishMap() {
 	m.published.clusterMap.Store(m.state.ClusterMap)
 	if m.listeners.clusterMap != nil {

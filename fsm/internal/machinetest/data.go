@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// Repeated returns format n times, with a counter in the place of #.
+// Repeated returns n copies of format, each preceded by a space. In the i-th copy, # is replaced with i.
 func Repeated(format string, n int) string {
 	var b strings.Builder
 	for i := range n {
@@ -19,7 +19,7 @@ func Repeated(format string, n int) string {
 	return b.String()
 }
 
-// FillHashes stores hashes with a number and a text.
+// FillHashes stores n hashes named doc:0, doc:1 and so on. Each has a numeric field "n" and a text field "text".
 func (l *Log) FillHashes(n int) {
 	var items [][]byte
 	for i := range n {
@@ -28,7 +28,7 @@ func (l *Log) FillHashes(n int) {
 	l.Apply(nil, items...)
 }
 
-// FillSlot adds the keys that taggedCommand uses.
+// FillSlot adds two keys of each basic type to the slot of a hash tag. They have names such as {tag}list:0 and {tag}list:1.
 func (l *Log) FillSlot(tag string) {
 	for i := range 2 {
 		for _, line := range []string{"SET @string:# secret", "HSET @hash:# secret 1", "RPUSH @list:# secret", "SADD @set:# secret",
@@ -38,7 +38,7 @@ func (l *Log) FillSlot(tag string) {
 	}
 }
 
-// LongStream creates a stream of n entries, some of them deleted, with two groups that have read a part of it.
+// LongStream creates a stream of n entries, some of them deleted, with two consumer groups that have read part of it.
 func LongStream(l *Log, rnd *rand.Rand, key string, n int) {
 	l.Ask("XGROUP", "CREATE", key, "a", "0", "MKSTREAM")
 	l.Ask("XGROUP", "CREATE", key, "b", "0")
@@ -56,7 +56,7 @@ func LongStream(l *Log, rnd *rand.Rand, key string, n int) {
 	}
 }
 
-// DocumentOf returns a document with n objects, in which the paths that ModuleArgument returns have matches.
+// DocumentOf returns a JSON document with a list of n objects. It is shaped to match the JSON paths that ModuleArgument returns.
 func DocumentOf(n int) string {
 	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
 }

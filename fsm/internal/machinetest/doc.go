@@ -14,8 +14,8 @@
 //	log.go, items.go, replies.go    run commands and items, and read their replies
 //	snapshots.go                    restart a machine, and compare two machines
 //	shared.go, moves.go             data groups, and moves of slots between them
-//	transcript.go                   runs transcripts, and has the flag -rewrite
-//	data.go, random.go, workload.go make values, and random commands on them
+//	transcript.go                   runs transcripts, and defines the -rewrite flag
+//	data.go, random.go, workload.go generate values, and random commands that use them
 //	redis.go                        starts a redis-server to compare with
 //
 // Most of the other files stand in for a part of the node: a waiting client, a replica, a consumer of the change feed, and so on.

@@ -12,6 +12,6 @@ const (
 
 // Limits of one entry that the tests of several packages expect.
 const (
-	ExpirePerEntry       = 1000 // expired keys that it deletes
-	PublicationsPerEntry = 500  // messages that it publishes
+	ExpirePerEntry       = 1000 // expired keys deleted per entry
+	PublicationsPerEntry = 500  // messages published per entry
 )

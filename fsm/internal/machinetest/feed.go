@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
-// A FeedLog is a Log that keeps its change feed. It is the changefeed.Sink.
+// A FeedLog is a Log that records its change feed. It implements changefeed.Sink.
 type FeedLog struct {
 	*Log
 	Frames []byte // since the last call of Take
@@ -31,7 +31,7 @@ func (l *FeedLog) Publish(h changefeed.Head) { l.Head = h }
 // Sync implements changefeed.Sink.
 func (l *FeedLog) Sync() { l.Syncs++ }
 
-// Take returns the records since the last call.
+// Take returns the records that were appended since the last call.
 func (l *FeedLog) Take() []changefeed.Record {
 	defer func() { l.Frames = nil }()
 	return RecordsIn(l.T, l.Frames)
@@ -61,8 +61,8 @@ func CommandsOf(r *changefeed.Record) (all [][][]byte) {
 	return all
 }
 
-// Text calls Take, and formats the changes. "," separates the commands of a change, "&" separates the changes of a unit, and ";"
-// separates units.
+// Text calls Take, and formats the changes. "," separates the commands of a change, "&" separates the changes of a unit, and ";" separates
+// units. A unit consists of all changes of one command, transaction or script.
 func (l *FeedLog) Text() (text string) {
 	for i, r := range l.Take() {
 		if r.Back > 0 {

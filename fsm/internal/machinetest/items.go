@@ -22,7 +22,7 @@ func PartialItem(words ...string) []byte {
 	return logitem.Header{Partial: true}.Append(nil, Args(words))
 }
 
-// InParts splits an item into parts of at most 1024 bytes.
+// InParts splits an item into parts of at most 1024 bytes. It returns the final item of the upload separately.
 func InParts(id string, whole []byte) (parts [][]byte, last []byte) {
 	seq, last := fsm.Split(id, whole, 1024)
 	return slices.Collect(seq), last
@@ -31,7 +31,8 @@ func InParts(id string, whole []byte) (parts [][]byte, last []byte) {
 // LongText is a value that InParts splits into several parts.
 var LongText = strings.Repeat("0123456789", 300)
 
-// WithToken returns the item of a RESP3 client for a command, or for a transaction of several. ~ is a space within an argument.
+// WithToken returns the item that a RESP3 client's RAFT ONCE with the token name produces. Each of the lines is a command, and several
+// lines form a transaction. In a line, ~ stands for a space within an argument.
 func (l *Log) WithToken(name string, watched []byte, lines ...string) []byte {
 	l.T.Helper()
 	token := fsm.NewToken([]byte(name), "default")
@@ -58,8 +59,8 @@ func (l *Log) WithToken(name string, watched []byte, lines ...string) []byte {
 	return d.Encode()
 }
 
-// Vouch watches keys in their present state, and returns them in the form that a transaction needs. They are no
-// longer watched on this machine after it.
+// Vouch watches keys in their present state, and returns them in the form that a transaction needs. It unwatches the keys before it
+// returns.
 func (l *Log) Vouch(keys ...string) []byte {
 	l.T.Helper()
 	var w watch.Watcher

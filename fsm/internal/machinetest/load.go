@@ -12,7 +12,7 @@ import (
 // LoadTime is the default time of LoadFile, in ms since the epoch. It is before the clock of a new Log.
 const LoadTime = 1_600_000_000_000
 
-// LoadFile returns a log whose machine begins with an RDB file and some commands.
+// LoadFile returns a Log whose initial state is built by loading an RDB file and then running the commands.
 func LoadFile(t *testing.T, o fsm.LoadOptions, file []byte, commands ...string) (*Log, fsm.LoadSummary, error) {
 	t.Helper()
 	l := NewLog(t)

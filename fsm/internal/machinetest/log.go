@@ -63,8 +63,8 @@ func (l *Log) Commands() *command.Table { return l.Core().Commands() }
 // Work returns the work of the last entry, in units.
 func (l *Log) Work() int64 { return l.Core().Entry().Work }
 
-// OwnSpec returns the declaration of a command for a test to change. Machines share their declarations, so OwnSpec first replaces the
-// machine of group 0 with one that has the same state and its own catalog.
+// OwnSpec returns the declaration of a command for a test to change. Machines share their declarations, so OwnSpec first replaces l.M,
+// which must belong to group 0, with a machine that has the same state and its own catalog.
 func (l *Log) OwnSpec(name string) *command.Spec {
 	image := l.Image()
 	l.M = (*fsm.Machine)(machine.New(components.NewCatalog(components.All())))
@@ -151,7 +151,7 @@ func (l *Log) LimitWork(units int) {
 		fsm.Setting{Name: "lua-max-steps", Value: strconv.Itoa(units)}))
 }
 
-// Expect applies each item in an entry of its own. Each answer must contain want.
+// Expect applies each item in an entry of its own. Each reply must contain the string want.
 func (l *Log) Expect(want string, items ...[]byte) {
 	l.T.Helper()
 	for i, item := range items {
@@ -175,7 +175,7 @@ func Args(words []string) [][]byte {
 // ItemOf returns the item of a command.
 func (l *Log) ItemOf(words ...string) []byte { return logitem.Append(nil, l.DB, Args(words)) }
 
-// ReadAt runs a read, elapsed milliseconds after the last entry, and returns its reply.
+// ReadAt runs a read as if the given number of milliseconds had elapsed since the last entry, and returns its reply.
 func (l *Log) ReadAt(elapsed int64, words ...string) string {
 	spec, args := l.Parse(words)
 	var out reply.Recorder
@@ -183,7 +183,7 @@ func (l *Log) ReadAt(elapsed int64, words ...string) string {
 	return out.String()
 }
 
-// SpecOf returns the declaration of the command with a name.
+// SpecOf returns the declaration of the named command.
 func SpecOf(l *Log, name string) (spec *command.Spec) {
 	spec, _ = l.Commands().Lookup([][]byte{[]byte(name)})
 	return spec
@@ -250,7 +250,8 @@ func (l *Log) Parse(words []string) (spec *command.Spec, args [][]byte) {
 	return spec, args
 }
 
-// DoLogged runs any command in an entry, as a transaction does.
+// DoLogged runs a command on database 0 in an entry, even if it only reads, as a transaction does. Scripts are the exception: they go
+// through Do.
 func (l *Log) DoLogged(out reply.Sink, words []string) {
 	if spec, args := l.Parse(words); spec.Script == 0 {
 		l.Apply([]reply.Sink{out}, logitem.Append(nil, 0, args))
@@ -259,5 +260,5 @@ func (l *Log) DoLogged(out reply.Sink, words []string) {
 	}
 }
 
-// DataBytes returns the size that Apply compares with a limit of growth.
+// DataBytes returns the size that Apply compares with the leader's memory limit (headroom.Growth).
 func (l *Log) DataBytes() int64 { return l.State().DataBytes() }

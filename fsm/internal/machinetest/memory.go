@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// FreeBytes is a ReadMemory for one goroutine.
+// FreeBytes implements fsm.ReadMemory. It is not safe for concurrent use.
 type FreeBytes struct{ Free, Reserved int64 }
 
 // Reserve implements fsm.ReadMemory.
@@ -21,8 +21,8 @@ func (f *FreeBytes) Reserve(bytes, allocated int64) bool {
 // Unreserve implements fsm.ReadMemory.
 func (f *FreeBytes) Unreserve(bytes int64) { f.Reserved -= bytes }
 
-// Admit applies an item as the leader proposes it when the data may grow to limit bytes, and returns the reply. A node that has loaded a
-// snapshot must get the same result.
+// Admit applies an item, wrapped as the leader would wrap it to keep the data within limit bytes, and returns the reply. It fails the test
+// unless a machine that is restored from a snapshot gets the same result.
 func (l *Log) Admit(item []byte, limit int64) string {
 	l.T.Helper()
 	if l.M.NeedsLimit(item) {

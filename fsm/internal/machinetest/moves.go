@@ -21,7 +21,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A Move drives an attempt by hand.
+// A Move lets a test drive one attempt to move slots, step by step.
 type Move struct {
 	fsm.Attempt
 	Source, Target *Log
@@ -36,7 +36,7 @@ func SlotsOf(keys ...string) (set slots.Set) {
 	return set
 }
 
-// MoveAnswer applies an item of a move.
+// MoveAnswer applies an item of a move, and returns the group's answer.
 func (l *Log) MoveAnswer(item []byte) ownership.Answer {
 	var out reply.Recorder
 	l.Apply([]reply.Sink{&out}, item)
@@ -44,7 +44,7 @@ func (l *Log) MoveAnswer(item []byte) ownership.Answer {
 	return a
 }
 
-// MoveStep applies an item of a move, which must be valid and get the answer want.
+// MoveStep applies an item of a move. It fails the test unless the item is valid and its answer equals want.
 func (l *Log) MoveStep(want ownership.Answer, item []byte) {
 	l.T.Helper()
 	if err := l.M.CheckItem(item); err != nil {
@@ -55,7 +55,7 @@ func (l *Log) MoveStep(want ownership.Answer, item []byte) {
 	}
 }
 
-// BeginMove applies Leave and Arrive.
+// BeginMove starts to move a set of slots: it applies Leave to the source and Arrive to the target.
 func BeginMove(from, to *Log, set slots.Set) *Move {
 	from.T.Helper()
 	o := from.M.Ownership()
@@ -107,7 +107,7 @@ func (v *Move) Give() *Move {
 // Take returns the item with which the target takes the slots.
 func (v *Move) Take() []byte { return fsm.Take(v.Attempt, v.Source.M.Ownership().Receipt) }
 
-// Finish applies Take and Drop.
+// Finish applies Take to the target, and then Drop to the source until it is no longer pending.
 func (v *Move) Finish() {
 	v.Source.T.Helper()
 	v.Target.MoveStep(ownership.Taken, v.Take())
@@ -121,10 +121,10 @@ func MoveSlots(from, to *Log, set slots.Set) {
 	BeginMove(from, to, set).Send().Freeze().Give().Finish()
 }
 
-// SmallPage is the size of pages in these tests. The keys of FillLarge need several.
+// SmallPage is the size of pages in these tests. Each key that FillLarge creates needs several pages.
 const SmallPage = 2000
 
-// LargeKeys returns the keys of FillLarge: two for each group of commands.
+// LargeKeys returns the keys that FillLarge creates: two for each group of commands.
 func LargeKeys() (keys []string) {
 	for _, group := range []string{"string", "hyperloglog", "list", "set", "hash", "sorted-set", "stream"} {
 		keys = append(keys, "{x}"+group+":0", "{x}"+group+":1")
@@ -179,7 +179,8 @@ func (l *Log) FillLarge() {
 	}
 }
 
-// Stored returns all that a snapshot has of a key, even of a hidden one: encoding, nodes, deadlines of fields, groups, consumers and so on.
+// Stored returns everything that a snapshot would store for a key, even a hidden key: encoding, nodes, deadlines of fields, groups,
+// consumers and so on.
 func (l *Log) Stored(key string) []byte {
 	db, b := l.State().Databases[0], keyspace.NewBatch()
 	if ref, found := db.Find([]byte(key)); found {
@@ -189,8 +190,8 @@ func (l *Log) Stored(key string) []byte {
 	return file
 }
 
-// CatchUp sends everything that is pending, and compares the keys on both sides. It returns the bytes that it has sent. cause is for
-// the message of a failure.
+// CatchUp sends everything that is pending, and compares the keys on both sides. It returns the number of bytes sent. The cause argument is
+// only printed in failure messages.
 func (v *Move) CatchUp(cause any, keys ...string) (sent int) {
 	v.Source.T.Helper()
 	for item := v.Next(SmallPage); item != nil; item = v.Next(SmallPage) {
@@ -252,7 +253,8 @@ func CommandsWithKeys(m *fsm.Machine) []*command.Spec {
 	return slices.DeleteFunc(slices.Clone(Core(m).Commands().Public()), func(s *command.Spec) bool { return !s.HasKeys() || s.Script != 0 })
 }
 
-// Disturb does something random to the source: mostly a command, alone, in a script, in a transaction or as a client that may wait.
+// Disturb makes a random change during the move. Usually it runs a command on the source: by itself, in a script, in a transaction, or as a
+// blocking command. Sometimes it changes a parameter, refills the keys, or evicts a key on either side.
 func (v *Move) Disturb(rnd *rand.Rand, specs []*command.Spec) {
 	l, spec := v.Source, specs[rnd.IntN(len(specs))]
 	l.Stamp += int64(rnd.IntN(40))

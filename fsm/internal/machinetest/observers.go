@@ -9,12 +9,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// ObserveAll returns the argument of Observe with which an observer gets all events.
+// ObserveAll returns an argument for Machine.Observe that always chooses o, so that o gets all events.
 func ObserveAll(o fsm.Observer) func(string, bool) fsm.Observer {
 	return func(string, bool) fsm.Observer { return o }
 }
 
-// RecordMessages records the messages that a machine publishes, and its keyspace events. PUBLISH returns receivers.
+// RecordMessages records the messages that a machine publishes, and its keyspace events. The receivers argument is the number that PUBLISH
+// will reply with.
 func (l *Log) RecordMessages(receivers int) *[]string {
 	var lines []string
 	l.M.Deliver(func(p fsm.Publication) int {

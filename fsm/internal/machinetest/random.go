@@ -127,8 +127,8 @@ func WriteCommands(table *command.Table) []*command.Spec {
 	return out
 }
 
-// RandomCommand returns a random command with arguments that match its usage line. It uses few keys, so that
-// commands often find one.
+// RandomCommand returns a random command with arguments that match its usage line. It uses few keys, so that commands often find an
+// existing key.
 func RandomCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 	if rnd.IntN(2000) == 0 {
 		return [][][]byte{{[]byte("swapdb"), []byte("0"), []byte("1")}, {[]byte("flushdb")}}[rnd.IntN(2)]
@@ -197,7 +197,7 @@ func RandomArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 }
 
 // Garbage returns a word that is rarely a valid number or option. As a time, it is invalid, in the past, or far in
-// the future, so that no key expires during the test. Two servers would not notice that at the same time.
+// the future, so that no key expires during the test. The two servers that a test compares would not expire a key at the same moment.
 func Garbage(rnd *rand.Rand) string {
 	all := []string{
 		"", " ", "\x00", "\xff\xfe", "a b\r\n", "-1", "-0", "0", "00", "-5", "-10", "+1", " 1", "1 ", "0x10", "1.0", "1e3",
@@ -215,8 +215,8 @@ func Garbage(rnd *rand.Rand) string {
 	return all[rnd.IntN(len(all))]
 }
 
-// DifferentialArgument returns a random argument, or nil if Spec.Random should choose one. Relative times differ
-// so much that the milliseconds between the two servers do not change their order.
+// DifferentialArgument returns a random argument for a test that compares two servers, or nil if Spec.Random should choose one. The TTLs of
+// keys are so far apart that a delay of a few milliseconds between the servers does not change the order of the deadlines.
 func DifferentialArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
 	if b := zsetArgument(rnd, spec, a); b != nil {
 		return b
@@ -290,7 +290,7 @@ func soonTime(rnd *rand.Rand, name string) []byte {
 	return strconv.AppendInt(nil, n/unit, 10)
 }
 
-// RandomKeyOf returns a random key. Usually it is one of those for the types of the command's group.
+// RandomKeyOf returns a random key. Usually it is one of the keys that are set aside for the data type of the given command group.
 func RandomKeyOf(rnd *rand.Rand, group string) []byte {
 	if (IsZSetGroup(group) || group == "generic" && rnd.IntN(5) == 0) && rnd.IntN(30) != 0 {
 		return randomZSetKey(rnd)
@@ -362,7 +362,7 @@ func RandomText(rnd *rand.Rand) []byte {
 	return RandomBytes(rnd, rnd.IntN(12))
 }
 
-// RandomBytes returns n random bytes.
+// RandomBytes returns n random bytes. Every other byte is a letter from a to d.
 func RandomBytes(rnd *rand.Rand, n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -374,7 +374,7 @@ func RandomBytes(rnd *rand.Rand, n int) []byte {
 	return b
 }
 
-// The numbers of databases, and of keys for each type, that random commands use.
+// The number of databases that random commands use, and the total number of keys named key:N.
 const (
 	DifferentialDatabases = 3
 	differentialKeys      = 40
@@ -399,8 +399,8 @@ func RandomEncodings(rnd *rand.Rand) []byte {
 		oneOf("set-max-listpack-value", "2", "64", "999", "999"))
 }
 
-// CollectionCommand returns a random write to the lists and sets of taggedCommand. They stay near the limits of RandomEncodings, and often
-// have enough bytes to move as effects.
+// CollectionCommand returns a random write to the lists and sets that FillSlot creates. These values stay near the limits that
+// RandomEncodings sets, and are often large enough for a slot move to send their changes as effects.
 func CollectionCommand(rnd *rand.Rand, tag string) []string {
 	forms := []string{
 		"RPUSH l e e e", "LPUSH l e", "LPOP l n", "RPOP l", "LSET l n e", "LINSERT l AFTER e e", "LREM l n e", "LTRIM l n -1",
@@ -435,7 +435,7 @@ func GrowStreams(specs []*command.Spec, times int) []*command.Spec {
 }
 
 // StreamArgument returns a random argument of a stream command, or nil if any will do. Keys, groups, consumers and
-// IDs are from small sets, so that commands often find one. Times are 0 or so long that the duration of the test
+// IDs come from small sets, so that commands often refer to existing ones. Times are 0 or so long that the duration of the test
 // does not matter.
 func StreamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
 	pick := func(of ...string) []byte { return []byte(of[rnd.IntN(len(of))]) }
@@ -608,7 +608,7 @@ func ModuleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument)
 	return []byte(choices[pick(len(choices))])
 }
 
-// RandomUserItem returns an item that changes users or parameters of users. Some contain errors.
+// RandomUserItem returns an item that changes users or the parameters that affect them. Some of the items contain errors.
 func RandomUserItem(rnd *rand.Rand) []byte {
 	words := []string{"on", "off", "nopass", "resetpass", "#" + strings.Repeat("a", 64), "!" + strings.Repeat("a", 64), "~k*", "%R~*",
 		"%RW~*", "allkeys", "resetkeys", "&c", "allchannels", "resetchannels", "+@all", "-@all", "+get", "-get", "+config|get", "+select|0",

@@ -19,8 +19,8 @@ import (
 // redisVersion is the version of redis-server that tests compare with.
 const redisVersion = "7.0.15"
 
-// RedisTool returns the path of a program of Redis, and checks the version of redis-server. If the program is
-// missing or has another version, the test is skipped, or fails if REDRAFT_CI is 1.
+// RedisTool returns the path of a Redis program. For redis-server, it also checks the version. If the program is missing or has the wrong
+// version, the test is skipped, or fails if REDRAFT_CI is 1.
 func RedisTool(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -43,7 +43,7 @@ func RedisTool(t testing.TB, name string) string {
 	return ""
 }
 
-// StartRedis starts a redis-server that uses dir until the test ends. It returns the path of its socket.
+// StartRedis starts a redis-server that keeps its files in dir and runs until the test ends. It returns the path of its socket.
 func StartRedis(t testing.TB, dir string) string {
 	t.Helper()
 	return StartServer(t, RedisTool(t, "redis-server"), dir)
@@ -97,7 +97,7 @@ type RedisClient struct {
 	Db   int
 }
 
-// DialRedis connects to a redis-server until the test ends.
+// DialRedis connects to a redis-server. The connection is closed when the test ends.
 func DialRedis(t testing.TB, socket string) *RedisClient {
 	t.Helper()
 	c, err := net.Dial("unix", socket)
@@ -116,8 +116,8 @@ func (r *RedisClient) Queue(words ...string) {
 	}
 }
 
-// Send sends the queued requests. If they may not fit into the socket's buffer, it does that in a goroutine, because redis-server
-// stops reading if its replies are not read.
+// Send sends the queued requests. If they might not fit into the socket's buffer, it writes them from another goroutine, because
+// redis-server stops reading if its replies are not read.
 func (r *RedisClient) Send() {
 	b := r.out
 	r.out = nil

@@ -23,7 +23,7 @@ type ReplicationLog struct {
 	*Log
 	Position fsm.ReplicationPosition // the end of Data
 	Data     []byte                  // what Sent has not returned yet
-	Jumps    int                     // how often the position was not the one at which the previous bytes had ended
+	Jumps    int                     // how often new data did not begin where the previous data had ended
 }
 
 // NewReplicationLog returns a ReplicationLog at the newest feature level, with some settings.
@@ -47,7 +47,8 @@ func (l *ReplicationLog) Listen() {
 	})
 }
 
-// Sent returns the commands since the last call, separated by semicolons. The payload of RESTORE is shown as its version.
+// Sent returns the commands that were replicated since the last call, separated by semicolons. The payload of RESTORE is shown as its
+// version.
 func (l *ReplicationLog) Sent() string {
 	var commands []string
 	for in := bufio.NewReader(bytes.NewReader(l.Data)); ; {
@@ -99,7 +100,7 @@ func (l *Log) ExpectOutput(sent func() string, script string) {
 	}
 }
 
-// ReplicatedCommands returns the commands of writes, and the subcommands of XGROUP.
+// ReplicatedCommands returns WriteCommands, the subcommands of XGROUP that write, and PFCOUNT.
 func ReplicatedCommands(table *command.Table) []*command.Spec {
 	xgroup, _ := table.Lookup([][]byte{[]byte("xgroup")})
 	pfcount, _ := table.Lookup([][]byte{[]byte("pfcount"), nil})
@@ -107,8 +108,8 @@ func ReplicatedCommands(table *command.Table) []*command.Spec {
 		pfcount)
 }
 
-// ReplicatedCommand is like RandomCommand, but with so few keys and fields that most commands change something, and with deadlines that are
-// near.
+// ReplicatedCommand is like RandomCommand, but with so few keys and fields that most commands change something, and with deadlines in the
+// near future.
 func ReplicatedCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 	if rnd.IntN(4) == 0 {
 		return RandomCommand(rnd, specs)

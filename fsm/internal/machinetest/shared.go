@@ -16,7 +16,7 @@ func NewCopyLog(t *testing.T) *Log {
 	return l
 }
 
-// CopySharedFrom applies the shared state of group 0.
+// CopySharedFrom copies the shared state from root, which is the Log of group 0, and checks the result.
 func (l *Log) CopySharedFrom(root *Log) {
 	l.T.Helper()
 	item, version := root.M.SharedItem()

@@ -57,7 +57,7 @@ func (l *Log) Restart() {
 	l.M = fresh
 }
 
-// Reload lets the machine restore its own snapshot.
+// Reload restores the machine from its own snapshot, and checks that it then writes the same snapshot again.
 func (l *Log) Reload() {
 	l.T.Helper()
 	image := l.Image()
@@ -99,8 +99,8 @@ func RequireEqualSizes(t *testing.T, a, b *Log) {
 	}
 }
 
-// CheckTwoMachines is a Runner. It checks that a node that has just loaded a snapshot, and discards the reply, counts the same work and
-// gets the same state.
+// CheckTwoMachines is a Runner. It also runs the command on a second machine, which has just loaded a snapshot and discards the reply. Both
+// machines must count the same work and reach the same state. l then continues with the second machine.
 func CheckTwoMachines(l *Log, out *reply.Recorder, words []string) {
 	other := l.Twin()
 	other.DoLogged(reply.Discard, words)

@@ -11,8 +11,8 @@ import (
 // SourceID is the replication ID of the source in NewStreaming.
 const SourceID = "0123456789012345678901234567890123456789"
 
-// A SourceLog is a Log that follows a source. A second machine applies the same entries, and is restored from its snapshot after each
-// of them. Both must stay the same.
+// A SourceLog is a Log that follows a source, which is the Redis server that a migration replicates from. A second machine applies the same
+// entries, and is restored from its snapshot after each of them. Both must stay the same.
 type SourceLog struct {
 	*Log
 	Restored *Log
@@ -55,7 +55,8 @@ func (l *SourceLog) Answer(item []byte, want string) {
 	}
 }
 
-// Step returns the step that applies commands of the source. Each of them counts as one byte.
+// Step returns the item that applies commands from the source, one command per line. Each command advances the replication offset by one
+// byte.
 func (l *SourceLog) Step(lines ...string) []byte {
 	l.T.Helper()
 	var items [][]byte

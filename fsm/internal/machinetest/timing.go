@@ -16,14 +16,14 @@ func ThreadTime() int64 {
 	return ts.Nano()
 }
 
-// MinCPUTime runs do several times and returns its lowest CPU time in ns.
-func MinCPUTime(times int, do func()) int64 {
+// MinCPUTime calls f the given number of times, and returns the lowest CPU time of any call, in ns.
+func MinCPUTime(times int, f func()) int64 {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	best := int64(math.MaxInt64)
 	for range times {
 		from := ThreadTime()
-		do()
+		f()
 		best = min(best, ThreadTime()-from)
 	}
 	return best

@@ -11,11 +11,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/transcript"
 )
 
-// Rewrite is the flag -rewrite.
+// Rewrite holds the value of the -rewrite flag.
 var Rewrite = flag.Bool("rewrite", false, "write the replies of the machine into the transcripts")
 
-// RunTranscript runs each command of a transcript with do.
-func RunTranscript(t *testing.T, file string, do Runner) {
+// RunTranscript passes each command of a transcript to runner, and compares the replies with the transcript.
+func RunTranscript(t *testing.T, file string, runner Runner) {
 	f, err := os.Open(file)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func RunTranscript(t *testing.T, file string, do Runner) {
 			continue
 		}
 		out := reply.Recorder{Protocol3: strings.HasSuffix(file, "_resp3.txt")}
-		do(l, &out, s.Args)
+		runner(l, &out, s.Args)
 		if !out.Complete() {
 			t.Errorf("%s:%d: %q: the reply is incomplete:\n%s", file, s.Line, s.Args, out.String())
 		}
@@ -54,5 +54,5 @@ func RunTranscript(t *testing.T, file string, do Runner) {
 	l.Check()
 }
 
-// A Runner runs a command of a transcript on l, with its reply to out, and checks a property around it.
+// A Runner runs one command of a transcript on l and writes the reply to out. It may check some property before and after the command.
 type Runner func(l *Log, out *reply.Recorder, words []string)

@@ -29,7 +29,7 @@ func (c *WaitingClient) Start(words ...string) []byte {
 	return fsm.Blocking(c.Origin, c.Log.DB, Args(words))
 }
 
-// Ask applies a blocking command. The client may be blocked after it.
+// Ask applies a blocking command. The client may be blocked afterwards.
 func (c *WaitingClient) Ask(words ...string) {
 	c.Log.T.Helper()
 	item := c.Start(words...)
@@ -40,10 +40,10 @@ func (c *WaitingClient) Ask(words ...string) {
 	c.Log.M.Sent(c.Current, c.Log.Index)
 }
 
-// LostReply says that a client no longer waits, and there is no reply.
+// LostReply is the argument of WaitingClient.Want for a client that has stopped waiting without a reply.
 const LostReply = "lost"
 
-// Want fails the test unless the client has received a reply. The reply "" means that the client is still blocked.
+// Want fails the test unless the client has received exactly the given answer. An empty answer means that the client must still be blocked.
 func (c *WaitingClient) Want(answer string) {
 	c.Log.T.Helper()
 	if c.Current.Lost != (answer == LostReply) {

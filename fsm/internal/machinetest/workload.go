@@ -21,7 +21,7 @@ import (
 // each value. The copy is used to restore the value in database 0 after a command has changed it.
 type Workload struct {
 	*Log
-	Keys map[string][]string // by the group of their commands
+	Keys map[string][]string // the keys for each command group
 	size int                 // number of elements of each large value
 
 	payload []byte // a payload of RESTORE
@@ -63,7 +63,7 @@ func NewWorkload(t testing.TB, size int) *Workload {
 	return w
 }
 
-// Dump returns the payload of DUMP.
+// Dump returns the DUMP payload of a key.
 func (w *Workload) Dump(key string) []byte {
 	var out reply.Recorder
 	w.Do(&out, "DUMP", key)
@@ -74,7 +74,7 @@ func (w *Workload) Dump(key string) []byte {
 	return []byte(payload)
 }
 
-// strings creates strings. They have 640 bytes for each element of the other values.
+// strings creates the string values. The two large ones have 640 bytes for each element that the other large values have.
 func (w *Workload) strings() {
 	w.Do(reply.Discard, "SET", "string", strings.Repeat("x", 640*w.size))
 	w.Do(reply.Discard, "SET", "zeros", strings.Repeat("\x00", 640*w.size))
@@ -89,13 +89,13 @@ func (w *Workload) strings() {
 	w.Keys["hyperloglog"] = []string{"hyperloglog"}
 }
 
-// each creates a value with size elements. add returns a command without its key that adds the element i. Up to
-// 1000 elements are added at once.
-func (w *Workload) each(group, key string, add func(i int) []string) {
+// each creates a value with w.size elements. addCommand returns the command that adds element i, with the key left out. Up to 1000 of these
+// commands are merged into one.
+func (w *Workload) each(group, key string, addCommand func(i int) []string) {
 	w.Keys[group] = append(w.Keys[group], key)
 	var words []string
 	for i := range w.size {
-		line := add(i)
+		line := addCommand(i)
 		if len(words) == 0 {
 			words = []string{line[0], key}
 		}
@@ -238,7 +238,7 @@ func MeasuredCommands(table *command.Table) (list []*command.Spec) {
 	return list
 }
 
-// modules creates a large document, a filter, and an index in database 0.
+// modules creates a large JSON document and a Bloom filter in the current database, and a search index in database 0.
 func (w *Workload) modules() {
 	w.Do(reply.Discard, "JSON.SET", "json", "$", DocumentOf(w.size/4))
 	w.Keys["json"] = []string{"json"}
@@ -251,7 +251,7 @@ func (w *Workload) modules() {
 	w.DB = db
 }
 
-// moduleCall returns a call of a command whose arguments must fit together, or nil for another command.
+// moduleCall returns a call of a command whose arguments must fit together, or nil for any other command.
 func (w *Workload) moduleCall(pick func(n int) int, spec *command.Spec) [][]byte {
 	queries := []string{"i *", "i many SORTBY n LIMIT 0 1000", "i word1*|%wurd12%", "i -word5", "i @tag:{*12*}"}
 	lines := map[string][]string{

@@ -9,10 +9,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// minEffectKey is the minimum size in bytes of a key that gets effects. Sending a smaller key again is just as cheap.
+// minEffectKey is the minimum size in bytes of a key whose changes are sent as effects. Sending a smaller key again is just as cheap.
 const minEffectKey = 1 << 10
 
-// An effect is what one command has done to one key, with all that the result depends on.
+// An effect is what one command has done to one key, together with everything that the result depends on.
 type effect struct {
 	items    [][]byte // the commands
 	size     int64    // of the items, in bytes
@@ -70,10 +70,10 @@ type Recorder struct {
 // NewRecorder returns a Recorder for a queue. table has the commands of the machine.
 func NewRecorder(q *Queue, table *command.Table) *Recorder { return &Recorder{queue: q, table: table} }
 
-// Begin is called before a change whose effects may be known.
+// Begin is called before a change that may be expressible as effects. Outside of Begin and End, a changed key is always sent again.
 func (r *Recorder) Begin() { r.open = !r.queue.wholeOnly }
 
-// Changed notes that a key which the scan has passed has changed, or is about to be deleted.
+// Changed notes that a key has changed, or is about to be deleted. It is only for keys that the scan has already passed.
 func (r *Recorder) Changed(key []byte) {
 	if !r.open {
 		r.queue.Resend(key)
@@ -86,13 +86,13 @@ func (r *Recorder) Changed(key []byte) {
 type Cause struct {
 	State      *call.State
 	Parameters *call.Parameters
-	Clock      int64         // at which the effects run
+	Clock      int64         // the time at which the effects run, in ms since the epoch
 	Work       int64         // in units
-	Command    [][]byte      // the command, if it may be its own effect
-	Stated     call.Commands // call.Effects.Commands, which take precedence
+	Command    [][]byte      // the command itself, if replaying it may serve as the effect
+	Stated     call.Commands // call.Effects.Commands, which take precedence over Command
 }
 
-// End adds an effect for each key that has changed since Begin, or lets the key be sent again.
+// End adds an effect for each key that has changed since Begin, or else queues the key to be sent again.
 func (r *Recorder) End(c *Cause) {
 	r.open = false
 	if len(r.keys) == 0 {
@@ -113,7 +113,7 @@ func (r *Recorder) End(c *Cause) {
 	r.keys = nil
 }
 
-// effectsOf returns the effects of a cause by their keys.
+// effectsOf returns the effects of a cause, grouped by key.
 func (r *Recorder) effectsOf(c *Cause) map[string][]arguments {
 	found := map[string][]arguments{}
 	add := func(args arguments) {

@@ -20,7 +20,7 @@ func cutModule(v module.Value) *cutter {
 	}}
 }
 
-// loadModule gives a piece to the codec of its type. There are no codecs below call.LevelModules, so the record is refused there.
+// loadModule passes a piece to the codec of its type. Below call.LevelModules there are no codecs, so the record is rejected.
 func (t *Target) loadModule(r *record) bool {
 	codec, known := t.Codecs.Find(snapshot.ModuleID{Name: string(r.Bytes())})
 	if !known {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A kind says what a record of a page does to its key. The numbers are in the log.
+// A kind says what a record of a page does to its key. The numbers are stored in the log, so they must not change.
 type kind byte
 
 const (
@@ -28,14 +28,15 @@ const (
 	kindModule                       // adds a piece that a module.Value has cut
 )
 
-// A Page is the content of one item while it is filled: whole keys, and records with pieces and effects.
+// A Page is the content of one item while it is being filled: whole keys, and records with pieces and effects.
 //
-// Its room is measured as a cost: bytes, plus the units of work at the target. So a page limits both the size of an entry and its time.
+// Its room is measured as a cost: bytes, plus the units of work at the target. So a page limits both the size of an entry and the time that
+// it takes to apply.
 type Page struct {
 	batch   *keyspace.Batch // nil while there are no whole keys
 	records []byte
 	size    int64 // the room of the empty page
-	used    int64 // without the bytes of the records
+	used    int64 // the cost so far, excluding len(records)
 	// rest, if not nil, adds the last records. They may be of any size, so Close calls it, when the machine is no longer locked.
 	rest func()
 }
@@ -43,14 +44,14 @@ type Page struct {
 // NewPage returns an empty page with room for a cost of size.
 func NewPage(size int) *Page { return &Page{size: int64(size)} }
 
-// Reserve takes room for other bytes of the item, but at most half of it.
+// Reserve sets room aside for other contents of the item, but no more than half of the page.
 func (p *Page) Reserve(bytes int) { p.used += min(int64(bytes), p.size/2) }
 
 // Empty reports whether nothing was added.
 func (p *Page) Empty() bool { return p.batch == nil && len(p.records) == 0 && p.rest == nil }
 
-// Close returns the results of keyspace.Batch.Close, which are empty without whole keys, and the records. The database and the Queue may
-// change meanwhile, but the next Fill must wait for it.
+// Close finishes the page and returns its records. file and access are the results of keyspace.Batch.Close, and are empty if the page has
+// no whole keys. The database and the Queue may change while Close runs, but Queue.Fill must not be called again until it has returned.
 func (p *Page) Close() (file, access, records []byte, err error) {
 	if p.rest != nil {
 		p.rest()
@@ -88,7 +89,7 @@ func wholeCost(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
 	return db.Size(ref)
 }
 
-// record adds a record. body adds its content with the methods below.
+// record adds a record. The body callback adds the record's content with the methods below.
 func (p *Page) record(k kind, key string, body func()) {
 	p.records = binary.LittleEndian.AppendUint64(wire.AppendBytes(append(p.records, byte(k)), key), 0)
 	start := len(p.records) // the 8 bytes before start are a placeholder for the body's length
@@ -112,8 +113,8 @@ func (p *Page) stored() (more bool) {
 	return p.room() > 0
 }
 
-// A summary is what the target compares after pieces and effects. It finds most cases in which a handler is not as deterministic as an
-// effect has to be. The attempt then fails, and the source keeps the key.
+// A summary describes a key at the source. The target compares it with its own copy after loading pieces or effects. That catches most
+// cases in which replaying a command gives a different result. The attempt to move the slots then fails, and the source keeps the key.
 type summary struct {
 	size, elements, deadline int64
 	access                   keyspace.Access // is copied, not compared

@@ -22,9 +22,10 @@ type pieceReader struct {
 // A cutter makes the pieces of one kind.
 type cutter struct {
 	kind kind
-	// add adds the content of a piece to a page: one element, and more while there is room. It reports whether elements are left.
+	// add adds the content of a piece to a page: at least one element, and further elements while there is room. It reports whether
+	// elements are left.
 	add func(p *Page) (more bool)
-	// then returns the cutter for the next part of the value. It is nil, or returns nil, if there is none.
+	// then is a function that returns the cutter for the next part of the value. If there is no such part, it is nil or returns nil.
 	then func() *cutter
 }
 
@@ -36,7 +37,7 @@ func newPieceReader(db *keyspace.Database, ref keyspace.Ref) *pieceReader {
 // addPieces adds pieces until the page is full or the key is complete.
 func (r *pieceReader) addPieces(p *Page, key string) {
 	before := p.room()
-	p.records = slices.Grow(p.records, int(max(0, before)+p.size/8)) // the last element exceeds the room
+	p.records = slices.Grow(p.records, int(max(0, before)+p.size/8)) // the last element may overshoot the room
 	for room := true; room && r.next != nil; room = p.room() > 0 {
 		c := r.next
 		p.record(c.kind, key, func() {
@@ -140,7 +141,7 @@ func loadList(r *record) bool {
 	return ok
 }
 
-// cutTable returns the cutter for a hash table. scan adds the element at a cursor, and returns the next cursor.
+// cutTable returns the cutter for a hash table. The scan callback adds the element at a cursor to the page, and returns the next cursor.
 func cutTable(k kind, scan func(p *Page, cursor uint32) uint32) *cutter {
 	cursor := uint32(0)
 	return &cutter{kind: k, add: func(p *Page) bool {

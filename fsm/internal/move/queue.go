@@ -5,21 +5,21 @@ import "github.com/redraftdb/redraft/fsm/keyspace"
 // MaxBacklog is the maximum memory, in bytes, of the effects in a Queue.
 const MaxBacklog = 256 << 20
 
-// A Queue has the keys that are missing or out of date at the target, the oldest change first. It is sent in rounds: the first one is the
-// scan of the slots, and each later one has the keys that waited at its start. It is not synchronized.
+// A Queue holds the keys that are missing or out of date at the target, the oldest change first. It is sent in rounds: the first round is
+// the scan of the slots, and each later round sends the keys that were waiting when it began. A Queue is not synchronized.
 type Queue struct {
 	wholeOnly  bool
 	maxBacklog int64
 
 	order   []*task
-	byKey   map[string]*task // the tasks in order
-	current *task            // removed from order, and partly sent; nil for none
+	byKey   map[string]*task // the tasks of Queue.order, by key
+	current *task            // removed from Queue.order, and partly sent; nil for none
 	backlog int64            // bytes of all effects
 	spent   []*keyspace.View // views that the caller must release; see SpentViews
 
 	rounds  int  // completed rounds
 	inRound bool // Fill has begun a round that is not counted yet
-	left    int  // tasks in order that the current round has yet to begin
+	left    int  // tasks in Queue.order that the current round has yet to begin
 }
 
 // A task is what has to be sent for a key: effects or, if there are none, the key itself.
@@ -44,7 +44,7 @@ func (q *Queue) Resend(key []byte) {
 	q.dropEffects(t, len(t.effects))
 }
 
-// taskOf returns the task that waits for a key, which may be a new one.
+// taskOf returns the queued task for a key. It adds a task if there is none.
 func (q *Queue) taskOf(key []byte) *task {
 	t := q.byKey[string(key)]
 	if t == nil {
@@ -55,7 +55,7 @@ func (q *Queue) taskOf(key []byte) *task {
 	return t
 }
 
-// pop removes the first task that waits.
+// pop removes and returns the oldest queued task.
 func (q *Queue) pop() *task {
 	t := q.order[0]
 	delete(q.byKey, t.key)
@@ -92,8 +92,8 @@ func (q *Queue) needsPieces(db *keyspace.Database, ref keyspace.Ref, p *Page) bo
 	return !q.wholeOnly && ref.Found() && db.Size(ref) > p.size && int64(len(db.Key(ref))) < p.size/2 && cutterOf(db, ref) != nil
 }
 
-// AddScanned adds keys that the scan has found to a page: all of them or, if it returns false, none. A large key waits in the queue
-// instead, as part of the first round.
+// AddScanned adds the keys that the scan has found to a page. If they do not all fit, it adds none and returns false. A key that must be
+// sent in pieces is queued instead, as part of the first round.
 func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) bool {
 	cost := int64(0)
 	for _, ref := range refs {
@@ -115,7 +115,7 @@ func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) 
 	return true
 }
 
-// Fill adds queued tasks to a page, after the scan has ended. It may freeze db, so nobody else may do that during the call.
+// Fill adds queued tasks to a page, after the scan has ended. It may take a view of db, so no other goroutine may take one during the call.
 func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 	if t := q.current; t != nil && t.pieces != nil && t.pieces.next == nil {
 		q.endCurrent()
@@ -139,7 +139,7 @@ func (q *Queue) endRound() {
 	}
 }
 
-// step adds something to a page, or begins a task. It returns false if the page is complete.
+// step adds a whole key, pieces or effects to a page, or begins a task. It returns false if the page is full or the queue is empty.
 func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	if q.current != nil {
 		return q.continueCurrent(p)
@@ -149,7 +149,8 @@ func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	t := q.order[0]
 	key := []byte(t.key)
 	ref, _ := db.Find(key)
-	// A task of the next round is begun only if it ends in this page. Otherwise a busy key would keep the current round from ending.
+	// A task of the next round is begun only if it fits entirely into this page, or the page is empty. Otherwise a busy key would keep the
+	// current round from ending.
 	due := q.left > 0 || p.Empty()
 	switch {
 	case t.effects != nil:
@@ -189,13 +190,13 @@ func (q *Queue) continueCurrent(p *Page) (more bool) {
 	return n > 0
 }
 
-// Backlog returns the memory of the effects that wait, in bytes.
+// Backlog returns the memory that the queued effects use, in bytes.
 func (q *Queue) Backlog() int64 { return q.backlog }
 
 // Rounds returns how many rounds Fill has completed.
 func (q *Queue) Rounds() int { return q.rounds }
 
-// Pending returns how many tasks wait, their cost, and the key of the most expensive one.
+// Pending returns the number of unfinished tasks, their total cost, and the key of the most expensive one.
 func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKey string) {
 	if t := q.current; t != nil {
 		tasks, cost, largestKey = 1, t.cost, t.key

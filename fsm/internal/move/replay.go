@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// replay runs the effects of a record. They get a state of their own, which has only the database. So they see the hidden key, have the
-// source's clock, and reach neither clients nor replicas.
+// replay runs the effects of a record. They run against a separate call.State that contains only the database. So they can see the hidden
+// key, they use the source's clock, and neither clients nor replicas hear of them.
 func (t *Target) replay(r *record) bool {
 	s := readSettings(&r.Reader)
 	if !s.parameters.Version.Known() {
@@ -38,7 +38,7 @@ func (t *Target) replay(r *record) bool {
 	return true
 }
 
-// silentHost is the call.Host of effects. Nothing depends on a hidden key, so it tells nobody.
+// silentHost is the call.Host of effects. Nothing depends on a hidden key, so silentHost reports changes to nobody.
 type silentHost struct{ codecs module.Codecs }
 
 // KeyChanged implements call.Host.

@@ -42,7 +42,8 @@ func loadStream(r *record) bool {
 	return r.changeStream(func(s *stream.Stream) bool { return s.AppendSlice(slice) == nil })
 }
 
-// changeStream calls change with the stream at the record's key in a writable state. It returns false if there is none.
+// changeStream makes the stream at the record's key writable, passes it to the change callback, and returns the callback's result. It
+// returns false if the key does not exist.
 func (r *record) changeStream(change func(*stream.Stream) bool) bool {
 	if !r.ref.Found() {
 		return false
@@ -59,7 +60,7 @@ func (r *record) changeStream(change func(*stream.Stream) bool) bool {
 	return ok
 }
 
-// cutGroup returns the cutter for a group and all that follows it. g is nil after the last group.
+// cutGroup returns the cutter for a consumer group and the rest of the stream after it. g is nil after the last group.
 func cutGroup(s *stream.Stream, g *stream.Group) *cutter {
 	if g == nil {
 		return cutExtras(s)
