@@ -5,8 +5,8 @@ import "math/bits"
 // MaxCell is the size in bytes of the largest cell.
 const MaxCell = 16 << 10
 
-// Cell sizes grow in steps of 16 bytes up to fineCells, and then in eight steps per doubling. Changing the sizes
-// requires a feature level; see keyspace.Database.DataBytes.
+// Cell sizes grow in steps of 16 bytes (one granule) up to fineCells bytes, and then in eight steps per doubling. Changing the sizes
+// requires a feature level, because all nodes must compute the same data size; see keyspace.Database.DataBytes.
 const (
 	fineCells   = 1 << fineBits
 	fineBits    = 10
@@ -32,11 +32,11 @@ func classOf(size int) (index int, granules uint16) {
 	}
 	doubling := bits.Len(uint(size-1)) - 1 - fineBits
 	step := fineCells / 8 << doubling
-	steps := (size - 1) / step // from 8 to 15; the cell's size is one step more
+	steps := (size - 1) / step // from 8 to 15; the cell's size is (steps+1)*step
 	return fineClasses + 8*doubling + steps - 8, uint16((steps + 1) * step / granule)
 }
 
-// classOfGranules returns the class of cells with a size in granules.
+// classOfGranules returns the class of the cells whose size is the given number of granules.
 func classOfGranules(granules uint16) int {
 	index, _ := classOf(int(granules) * granule)
 	return index

@@ -4,7 +4,7 @@ package arena
 
 const poisoned = false
 
-// poisonState is what a slab records to detect misuse of its cells: without the build tag poison, nothing.
+// poisonState is what a slab records to detect misuse of its cells. It is empty without the build tag poison.
 type poisonState struct{}
 
 func (s *slab) markAllocated(uint16, bool) {}

@@ -6,14 +6,14 @@ import "fmt"
 
 const poisoned = true
 
-// Fill patterns for cells that are allocated but not written yet, and for freed cells. Neither is zero, which code
-// could rely on by mistake.
+// Fill patterns for cells that are allocated but not written yet, and for freed cells. Neither pattern is zero, so that code cannot rely on
+// zeroed memory by mistake.
 const (
 	unwritten = 0xa7
 	freed     = 0xdb
 )
 
-// linkBytes is the number of bytes at the beginning of a freed cell that contain the link to the next one.
+// linkBytes is the number of bytes at the beginning of a freed cell that contain the link to the next free cell.
 const linkBytes = 2
 
 // poisonState is what a slab records to detect misuse of its cells: a bit for each granule at which a live cell

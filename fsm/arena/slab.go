@@ -11,7 +11,7 @@ type region [regionSlabs]slab
 // regionBytes is the size of a region: 24 bytes for each descriptor on a 64-bit machine.
 const regionBytes = regionSlabs * 24
 
-// fill says how full a slab is, which determines the list of its class that it is on.
+// fill says how full a slab is, and therefore which of its size class's lists it is on.
 type fill uint8
 
 const (
@@ -34,12 +34,12 @@ type slab struct {
 	prev, next  uint32 // neighbours in the list of the class; next also links unused IDs
 	granules    uint16 // size of a cell in granules
 	live        uint16 // number of live cells
-	freeList    uint16 // list of freed cells, each with the position of the next in its first two bytes
+	freeList    uint16 // position of the first freed cell, or noCell; each freed cell holds the next position in its first two bytes
 	firstUnused uint16 // no cell at or after this position has ever been allocated
 }
 
-// fill returns how full the slab is. It compares sizes rather than cell counts, to avoid a division. A remainder that is
-// too small for a cell counts as empty.
+// fill returns how full the slab is. It compares sizes rather than cell counts, to avoid a division. Space at the end of the slab that is
+// too small for a cell counts as unused.
 func (s *slab) fill() fill {
 	used := int(s.live) * int(s.granules)
 	switch {
@@ -85,7 +85,7 @@ type class struct {
 	heads [full]uint32
 }
 
-// target returns the slab for the next cell, or 0 if a new one is needed.
+// target returns the slab for the next cell, or 0 if a new slab is needed.
 func (c *class) target() uint32 {
 	if id := c.heads[dense]; id != 0 {
 		return id
@@ -93,8 +93,8 @@ func (c *class) target() uint32 {
 	return c.heads[sparse]
 }
 
-// link adds a slab to the list for its fill. A sparse slab is added after the head: Alloc may be filling the head,
-// which would stay half empty if every slab that became sparse replaced it.
+// link adds a slab to the list for its fill. A sparse slab is added after the head: Alloc may be filling the head, and would leave it half
+// empty if every slab that became sparse took its place.
 func (a *Arena) link(c *class, id uint32, f fill) {
 	if f == full {
 		return
@@ -113,7 +113,7 @@ func (a *Arena) link(c *class, id uint32, f fill) {
 	}
 }
 
-// unlink removes a slab from the list for the fill that it had.
+// unlink removes a slab from the list for f, the fill that the slab had when it was linked.
 func (a *Arena) unlink(c *class, id uint32, f fill) {
 	if f == full {
 		return

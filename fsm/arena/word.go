@@ -9,8 +9,8 @@ import (
 // writes the rest of the cell. Readers use it to record something in a cell that they read, such as the access time. A
 // word is local to this node. It does not synchronize anything else, and a reader may see an old value.
 //
-// The offset of a word must be a multiple of four. Then the word is aligned, because cells begin at multiples of 16 bytes
-// of a slab, and the Go heap aligns the 64 KiB of a slab.
+// The offset of a word must be a multiple of four. Then the word is aligned, because cells begin at multiples of 16 bytes within a slab,
+// and the Go heap aligns the slab's 64 KiB block.
 //
 // A goroutine that has exclusive access to the Arena may also use the four bytes directly, in native byte order.
 

@@ -1,8 +1,8 @@
 // Package blocked stores blocking commands, such as a BLPOP on an empty list, while they wait for their keys.
 //
 // Which commands wait, and in which order, is replicated state. So when a log entry pushes an element to a list, every node
-// gives it to the same command. Only entries add and remove commands. There are four indexes: by order of arrival, by origin,
-// by deadline and by key. Commands from nodes that may be gone are not served; see the type process.
+// gives it to the same command. Only entries add and remove commands. Commands are indexed by order of arrival, by origin, by deadline, by
+// key and by retry time. Commands from nodes that may be gone are not served; see the type process.
 package blocked
 
 import (
@@ -165,10 +165,10 @@ func (l *Commands) Next(key Key, prev *Command) (next *Command) {
 	return next
 }
 
-// firstFrom returns the first command in byKey that is not before from and has the same key; nil if there is none.
-func (l *Commands) firstFrom(from wait) (found *Command) {
-	l.byKey.Ascend(from, func(w wait) bool {
-		if w.Key == from.Key {
+// firstFrom returns the first command in byKey at or after pivot that waits for pivot's key, or nil if there is none.
+func (l *Commands) firstFrom(pivot wait) (found *Command) {
+	l.byKey.Ascend(pivot, func(w wait) bool {
+		if w.Key == pivot.Key {
 			found = w.command
 		}
 		return false
@@ -207,7 +207,7 @@ func (l *Commands) Expired(now int64) *Command {
 	return nil
 }
 
-// Each visits all commands in the order of arrival until visit returns false. It must not add or remove any.
+// Each visits all commands in the order of arrival until visit returns false. visit must not add or remove commands.
 func (l *Commands) Each(visit func(*Command) bool) { l.all.Scan(visit) }
 
 // Select returns the commands whose origin satisfies a condition, in order of arrival.

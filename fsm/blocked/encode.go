@@ -24,7 +24,7 @@ const (
 //	number        the deadline
 //	number        1 for NeedsKey, plus 2 if the client's process is away, plus 4 if Retry is not 0
 //	number        Retry, only if it is not 0
-//	number        only if the process is away: since when, in ms since the epoch; 0 if no entry has been applied since
+//	number        only if the process is away: process.since, in ms since the epoch; 0 if its timer has not started
 //	number        the key count; then, for each key, its database (a number) and its name (a byte string)
 //	item          up to the end
 func (c *Command) Append(dst []byte) []byte {
@@ -55,8 +55,8 @@ func (c *Command) Append(dst []byte) []byte {
 	return append(dst, c.Item...)
 }
 
-// Read reads what Append wrote. Database numbers must be less than databases.
-func Read(b []byte, databases int) (*Command, error) {
+// Read decodes a command that Append wrote. Database numbers must be less than databaseCount.
+func Read(b []byte, databaseCount int) (*Command, error) {
 	r := wire.NewReader(b)
 	c := &Command{Origin: logitem.ReadOrigin(&r), Deadline: int64(r.Uvarint())}
 	flags := r.Uvarint()
@@ -76,7 +76,7 @@ func Read(b []byte, databases int) (*Command, error) {
 	for range keys {
 		db := r.Uvarint()
 		name := string(r.Bytes())
-		if db >= uint64(databases) {
+		if db >= uint64(databaseCount) {
 			return nil, ErrFormat
 		}
 		c.Keys = append(c.Keys, Key{int(db), name})

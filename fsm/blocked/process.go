@@ -13,7 +13,7 @@ import (
 type process struct {
 	node        string
 	incarnation uint64
-	id          uint64 // identifies it in the index by key: the arrival of its first command, so never 0
+	id          uint64 // identifies the process in Commands.byKey; the arrival number of its first command, so never 0
 	commands    int    // number of waiting commands
 	away        bool
 	since       int64 // the timestamp of the first entry after it was marked as away, in ms; 0 if there was none
@@ -76,9 +76,9 @@ func (l *Commands) IsAway(node string, incarnation uint64) bool {
 	return p != nil && p.away
 }
 
-// HasNode reports whether a node has waiting commands from an incarnation other than except.
-func (l *Commands) HasNode(node string, except uint64) bool {
-	return slices.ContainsFunc(l.processes, func(p *process) bool { return p.node == node && p.incarnation != except })
+// HasNode reports whether a node has waiting commands from an incarnation other than exceptIncarnation.
+func (l *Commands) HasNode(node string, exceptIncarnation uint64) bool {
+	return slices.ContainsFunc(l.processes, func(p *process) bool { return p.node == node && p.incarnation != exceptIncarnation })
 }
 
 // Return marks a process as present, and returns its commands if it was away.
@@ -121,7 +121,7 @@ func (l *Commands) Gone(now int64) []*Command {
 // expired reports whether the commands of a process should stop waiting.
 func (p *process) expired(now int64) bool { return p.away && p.since != 0 && now >= p.since+AwayMost }
 
-// nextGone returns when Gone will return commands, if their processes stay away; 0 means never.
+// nextGone returns the earliest time at which Gone will return commands if their processes stay away, or 0 if no timer is running.
 func (l *Commands) nextGone() int64 {
 	at := int64(0)
 	for _, p := range l.processes {

@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// NoRetry is the Retry of a command that time alone can serve, but for which no such time is known yet.
+// NoRetry is the Retry of a command whose keys can become ready just because time passes, as long as it is not known when they will.
 const NoRetry = math.MaxInt64
 
 // retries is the index of the commands whose Retry is not 0.
@@ -52,10 +52,10 @@ func (r retries) move(c *Command, to int64) {
 	r.byTime.Set(c)
 }
 
-// RetryBy brings the Retry of a waiting command forward to at. It does nothing if at is later, or if either time is 0.
-func (l *Commands) RetryBy(c *Command, at int64) {
-	if 0 < at && at < c.Retry {
-		l.retries.move(c, at)
+// RetryBy brings the Retry of a waiting command forward to retryTime. It does nothing if retryTime is later, or if either time is 0.
+func (l *Commands) RetryBy(c *Command, retryTime int64) {
+	if 0 < retryTime && retryTime < c.Retry {
+		l.retries.move(c, retryTime)
 	}
 }
 

@@ -24,7 +24,8 @@ type Head struct {
 // A Sink stores the feed of a group on a node. The machine calls Append and Publish under its lock.
 type Sink interface {
 	// Append receives whole frames, which are valid during the call. It may receive the same frames again, and a snapshot may
-	// leave a gap. segment is the last offset at or before the frames that may become Head.Start.
+	// leave a gap. segment is the offset at which the frames' segment begins. The feed is trimmed in whole segments, so that offset may
+	// become Head.Start.
 	Append(segment, offset uint64, frames []byte)
 	// Publish is called when the head has changed, after an entry or a snapshot.
 	Publish(Head)
@@ -35,16 +36,16 @@ type Sink interface {
 
 // A Move names an attempt to move slots.
 type Move struct {
-	Group   int    `json:"group"` // the source
+	Group   int    `json:"group"` // the group that the slots move from
 	Attempt uint64 `json:"attempt"`
 }
 
 // A Position holds what a consumer needs to start at the end of a group's feed.
 type Position struct {
 	Head
-	// Given is an attempt number. Each of the group's attempts up to that number has ended, or has given its slots away.
+	// Given is an attempt number. Each of the group's attempts to move slots, up to that number, has ended, or has given its slots away.
 	Given uint64 `json:"given"`
-	// Taken holds, for each source, the last attempt whose slots the group may have taken.
+	// Taken holds, for each source group, the last attempt whose slots this group may have taken.
 	Taken []Move `json:"taken,omitempty"`
 	// Map is the cluster map, if this is group 0.
 	Map *clustermap.Map `json:"-"`
@@ -59,7 +60,8 @@ type Place struct {
 // Before reports whether p comes before q.
 func (p Place) Before(q Place) bool { return p.DB < q.DB || p.DB == q.DB && p.Cursor < q.Cursor }
 
-// A Page is one portion of a copy. It holds the keys between two places, as they were at one offset in their group's feed.
+// A Page is one portion of a copy of the existing keys. It holds the keys between two places, as they were at one offset in their group's
+// feed.
 type Page struct {
 	Group  int
 	Offset uint64

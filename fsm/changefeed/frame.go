@@ -19,7 +19,7 @@ const (
 	MaxFrame = frameHeader + maxPiece
 )
 
-// checksum returns the checksum of a frame. It depends on the offset, so a frame is invalid anywhere else.
+// checksum returns the checksum of a frame. It depends on the frame's offset in the feed, so the frame is invalid at any other offset.
 func checksum(offset uint64, frame []byte) uint32 {
 	return crc32.Update(uint32(offset^offset>>32), crc32.MakeTable(crc32.Castagnoli), frame[checksumSize:])
 }
@@ -76,15 +76,15 @@ func (w *Writer) End() uint64 { return w.Offset + uint64(len(w.Frames)) }
 // Write adds a record.
 func (w *Writer) Write(r *Record) { w.WriteStreamed(r, nil) }
 
-// WriteStreamed adds a record whose Commands continue with the bytes that rest emits, so that they need not be in memory at once.
-// rest may be nil.
-func (w *Writer) WriteStreamed(r *Record, rest func(emit func([]byte))) {
+// WriteStreamed adds a record whose Commands continue with the bytes that writeRest emits, so that they need not all be in memory at once.
+// writeRest may be nil.
+func (w *Writer) WriteStreamed(r *Record, writeRest func(emit func([]byte))) {
 	w.begin(0)
 	w.Frames = r.appendHead(w.Frames, w.History)
 	w.add(r.Key)
 	w.add(r.Commands)
-	if rest != nil {
-		rest(w.add)
+	if writeRest != nil {
+		writeRest(w.add)
 	}
 	w.seal()
 }

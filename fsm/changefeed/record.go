@@ -15,7 +15,7 @@ const (
 	Write  Kind = iota + 1 // a command has changed a key
 	Expire                 // a key or some of its fields expired
 	Evict                  // a key was evicted
-	Copy                   // a key of a Page
+	Copy                   // an existing key, copied as part of a Page
 	Flush                  // a database was emptied
 	Swap                   // the databases DB and OtherDB were swapped
 
@@ -46,7 +46,7 @@ type Record struct {
 	DB, OtherDB int
 	Key         []byte
 	Commands    Commands
-	Move        Move // set for a marker, whose only other fields are Time and History
+	Move        Move // only for a marker; apart from Move, a marker uses only Kind, Time and History
 	// History identifies the feed before the record. Decode sets it, and a Writer ignores it.
 	History History
 }
@@ -63,7 +63,7 @@ func (r *Record) appendHead(b []byte, h History) []byte {
 	}
 	if !r.Kind.IsChange() {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.Move.Group)), r.Move.Attempt)
-		if h != 0 { // otherwise two histories could add and drop the same group, with different changes in it, and look alike
+		if h != 0 { // without the time, two histories that add and drop the same group would look alike, even if its changes differed
 			b = binary.AppendUvarint(b, uint64(r.Time))
 		}
 		return b

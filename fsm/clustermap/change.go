@@ -15,7 +15,7 @@ const MaxGroups = 1024
 
 // A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
 //
-// A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail in
+// A change may be applied late or twice. Most changes that were derived from a map set IfEpoch to that map's epoch, so that they fail in
 // that case. docs/internals/formats/cluster-map.md says which steps don't need the epoch.
 type Change struct {
 	// IfEpoch, if not nil, is the epoch that the map must have. A new map has epoch 0.
@@ -37,10 +37,10 @@ type Step struct {
 	CancelMove   *CancelMove `json:"cancel_move,omitempty"`
 	Moved        *Moved      `json:"moved,omitempty"`
 	Vacated      *Left       `json:"vacated,omitempty"` // adds a node to Group.Vacated, if it is leaving
-	// DropUnsealed is like DropGroup without a seal, for a group that has permanently lost its majority. Writes to slots that
-	// it has just taken may be lost.
+	// DropUnsealed is like DropGroup, but does not require the group to be sealed. It is for a group that has permanently lost its
+	// majority. Writes to slots that the group has just taken may be lost.
 	DropUnsealed *int `json:"drop_unsealed,omitempty"`
-	// Abandon adds a data group to Map.Abandoned. It may have slots, and stays in the map until DropUnsealed.
+	// Abandon adds a data group to Map.Abandoned. The group may have slots, and stays in the map until DropUnsealed.
 	Abandon *int `json:"abandon,omitempty"`
 }
 
@@ -50,7 +50,7 @@ type AddGroup struct {
 	Founder uint64 `json:"founder"` // not 0; see Group.Founder
 }
 
-// SetMembers sets the home and the members of a data group. Nodes that are no longer members become leaving.
+// SetMembers sets the home and the members of a data group. Former members that are not in Members are added to Group.Leaving.
 type SetMembers struct {
 	Group   int      `json:"group"`
 	Home    string   `json:"home,omitempty"`
@@ -76,15 +76,15 @@ type PlanMove struct {
 	To    int       `json:"to"`
 }
 
-// CancelMove cancels the plans for slots. An attempt that is under way may still succeed. If a reason is given, the move
-// is recorded as Map.Failure.
+// CancelMove cancels the plans for slots. An attempt to move them that is already under way may still succeed. If a reason is given, the
+// move is recorded as Map.Failure.
 type CancelMove struct {
 	Slots  slots.Set `json:"slots"`
 	Reason string    `json:"reason,omitempty"`
 }
 
-// Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map
-// already has this attempt or a later one.
+// Moved says that a group has taken slots from another group, whether or not the move is still planned. It does nothing if the map has
+// already recorded this attempt or a later one.
 //
 // It fails if the target was dropped or abandoned, and the slots stay where they were. After DropGroup, this failure loses no
 // writes: either no map has ever routed commands to the target, or it was sealed, and so cannot have taken the slots. After
@@ -110,7 +110,7 @@ var (
 	errTooMany = fmt.Errorf("a cluster has at most %d groups", MaxGroups)
 )
 
-// Do returns the change that has these steps and no condition.
+// Do returns a change with the given steps and no condition on the epoch.
 func Do(steps ...Step) Change { return Change{Steps: steps} }
 
 // Encode returns the change as JSON.
@@ -119,12 +119,12 @@ func (c Change) Encode() []byte {
 	return b
 }
 
-// DecodeChange decodes the output of Change.Encode. It rejects unknown fields, so a new field needs a feature level, below which it
-// must be rejected with the same error.
+// DecodeChange decodes the output of Change.Encode. It rejects unknown fields, so a new field needs a feature level. Below that level, a
+// change with the new field must be rejected with the same error.
 func DecodeChange(b []byte) (c Change, err error) {
 	err = decodeStrictly(b, &c)
 	if err != nil {
-		return Change{}, errStep // the text of the library's error may differ between versions
+		return Change{}, errStep // not err, because the error texts of encoding/json may differ between Go versions
 	}
 	return c, nil
 }
@@ -159,7 +159,8 @@ func (m *Map) Apply(c Change) (*Map, error) {
 	return &next, nil
 }
 
-// step changes a map that is not shared yet. The lists of nodes are shared with the earlier map, so they are replaced rather than modified.
+// step applies one step to m, which must not be shared yet. Its lists of nodes are still shared with the earlier map, so they are replaced
+// rather than modified.
 func (m *Map) step(s Step) error {
 	switch {
 	case s.count() != 1:
@@ -256,7 +257,7 @@ func (m *Map) dropGroup(number int, unsealed bool) error {
 	return nil
 }
 
-// abandon abandons a group. It also cancels the plans that involve the group, and frees its home node to have another
+// abandon adds a group to Map.Abandoned. It also cancels the plans that involve the group, and frees its home node to have another
 // home group.
 func (m *Map) abandon(number int) error {
 	g := m.dataGroup(number)

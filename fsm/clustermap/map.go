@@ -35,11 +35,11 @@ type Map struct {
 	Groups []Group `json:"groups"`
 	// LastGroup is the highest number that a group has had. A number is never used again.
 	LastGroup int `json:"last_group,omitempty"`
-	// Roles are the nodes that do not have the zero Role, ordered by ID.
+	// Roles holds the role of each node that does not have the default role, ordered by node ID.
 	Roles []Role `json:"roles,omitempty"`
 	// Balancing is set while an operator's request to balance the slots has not been planned yet.
 	Balancing bool `json:"balancing,omitempty"`
-	// Failure is the last move that was abandoned, if there was one.
+	// Failure is the last move that was cancelled with a reason, if there was one; see CancelMove.
 	Failure Failure `json:"failure,omitzero"`
 	// Abandoned are the numbers of all data groups that an operator has given up on because they had lost their majority. No node
 	// opens such a group or deletes its copy. It stays in Groups until its slots are salvaged, and in this list forever.
@@ -63,8 +63,9 @@ type Group struct {
 
 	// Home is the node that leads a data group whenever it is up; empty if there is none.
 	Home string `json:"home,omitempty"`
-	// Founder is the incarnation of the home node that may create the group's log. It is 0 once the group has made its first report.
-	// Until then no other node joins the group. So a node that has lost its directory never creates a second log with the same number.
+	// Founder says which incarnation (which start) of the home node may create the group's log. It is 0 once the group has made its first
+	// report. Until then no other node joins the group. So a node that has lost its directory never creates a second log with the same
+	// number.
 	Founder uint64 `json:"founder,omitempty"`
 	// Members are the nodes that should be voters. Leaving are former members that the leader has not removed yet. Both keep their
 	// copies of the group.
@@ -83,7 +84,7 @@ type Status struct {
 	Leader string   `json:"leader"`
 	Voters []string `json:"voters"`
 	Bytes  int64    `json:"bytes"` // approximate memory used by the group's data
-	// Sealed is set if the group's log refuses all slots forever.
+	// Sealed is set if the group's log has recorded that the group will never take slots again.
 	Sealed bool `json:"sealed,omitempty"`
 }
 
@@ -98,7 +99,7 @@ type Role struct {
 	Claim slots.Set `json:"claim,omitzero"`
 }
 
-// A Failure is a move that was abandoned.
+// A Failure records a move that was cancelled, and the reason.
 type Failure struct {
 	Epoch  uint64    `json:"epoch"`
 	Slots  slots.Set `json:"slots"`
@@ -111,7 +112,7 @@ func New() *Map { return &Map{Groups: []Group{{Slots: slots.All()}}} }
 // IsSpread reports whether slots may be in groups other than group 0.
 func (m *Map) IsSpread() bool { return m.Mode != Single }
 
-// Owner returns the group of a slot of database 0. The caller must not change it.
+// Owner returns the group that has a slot of database 0. The caller must not change the group.
 func (m *Map) Owner(slot int) *Group {
 	if m.owners == nil {
 		return &m.Groups[0]
@@ -124,7 +125,7 @@ func (m *Map) Group(number int) *Group {
 	return m.find(func(g *Group) bool { return g.Number == number })
 }
 
-// HomeGroup returns the group whose home is a node, or nil. The caller must not change it.
+// HomeGroup returns the group whose home is the given node, or nil. The caller must not change it.
 func (m *Map) HomeGroup(node string) *Group {
 	return m.find(func(g *Group) bool { return g.Home == node && node != "" })
 }
@@ -168,8 +169,8 @@ func (g *Group) Hosts(node string) bool {
 }
 
 // NeedsSeal reports whether a group without slots must be sealed before it is dropped. That is the case if it has ever had slots. A
-// node with an old map still sends commands there, and the group would run them if it took the slots again. These writes would be
-// dropped with the group.
+// node with an old map still sends commands there, and the group would run them if it took the slots again. Those writes would be lost when
+// the group is dropped.
 func (g *Group) NeedsSeal() bool { return g.LastAttempt > 0 && !g.Status.Sealed }
 
 // Encode returns the map as JSON.

@@ -2,7 +2,7 @@ package command
 
 import "github.com/redraftdb/redraft/fsm/command/usage"
 
-// arity returns the arity of a command whose name has the given number of words.
+// arity returns the arity of a command whose name has the given number of words: 1, or 2 for a subcommand.
 func arity(words int, args []*usage.Argument) int {
 	minWords, maxWords := usage.WordCount(args)
 	if minWords == maxWords {
@@ -16,7 +16,7 @@ func arity(words int, args []*usage.Argument) int {
 //   - A key after a token belongs to the specification that begins at that keyword. If there is none, and the last
 //     specification is unknown, the key belongs to that specification.
 //   - Other keys belong, in order, to the specifications with a fixed index. The last of these takes all that remain.
-//   - A pattern belongs to a specification of unknown keys, since the keys are made from it.
+//   - A pattern belongs to a specification of unknown keys, since the key names are built from the pattern.
 func assignKeySpecs(args []*usage.Argument, specs []KeySpec) {
 	fixed := []int{}
 	for i := range specs {

@@ -29,8 +29,8 @@ const (
 	CatTransaction
 	CatScripting
 
-	// CatOnly is not a category. In a declaration it prevents the group from adding one, as for SORT, which is
-	// generic but not in @keyspace.
+	// CatOnly is not a category. In a declaration it prevents the command's Group from adding a category, as for SORT, which is in the
+	// group "generic" but not in @keyspace.
 	CatOnly
 	// CatModule is not a category either. It marks a command of a Module, whose Group is then an additional category.
 	CatModule
@@ -42,8 +42,8 @@ var categoryWords = [...]string{
 	"connection", "transaction", "scripting",
 }
 
-// groupCategory returns the category that a group implies. ok is false if there is no such group. The
-// category of publish/subscribe follows from the flag instead, since PUBSUB HELP is not in it.
+// groupCategory returns the category that a Spec.Group implies. ok is false if there is no such group. The category @pubsub follows from
+// the flag PubSub instead, since PUBSUB HELP is in the group but not in the category.
 func groupCategory(group string) (c Categories, ok bool) {
 	switch group {
 	case "cluster", "pubsub", "server":
@@ -84,9 +84,8 @@ func Category(name string) (Categories, bool) {
 	return 0, false
 }
 
-// impliedCategories adds the categories that follow from flags and group to the declared ones. A container gets
-// none from its group. ReadOnly does not imply @read for scripting commands, since the script decides what is
-// read.
+// impliedCategories returns the declared categories plus those that follow from the flags and the group. A container gets no category from
+// its group. ReadOnly does not imply @read for scripting commands, since the script decides what is read.
 func (s *Spec) impliedCategories() Categories {
 	c := s.Categories
 	if c&CatOnly == 0 && !s.Container() {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command/usage"
 )
 
-// check returns an error if a declaration contradicts itself. d is what was derived from it.
+// check returns an error if a declaration contradicts itself. d is the data derived from the declaration.
 func (s *Spec) check(d *derived) error {
 	if err := s.checkText(); err != nil {
 		return err

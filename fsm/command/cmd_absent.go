@@ -2,13 +2,13 @@ package command
 
 import "strings"
 
-// Absent looks up a Redis or Valkey command that no node's Table lists, by its full name in any case. It returns nil for other
-// names. Files that were written for those servers may name it, in ACL rules and in rename-command. The result has only Name,
-// which is the full name, and categories.
+// Absent looks up a Redis or Valkey command that may be missing from a node's Table, by its full name in any case. It returns nil for other
+// names. Files that were written for Redis or Valkey may name such a command in ACL rules and in rename-command. The result has only Name,
+// which is the full name, and Categories.
 func Absent(name string) *Spec {
 	s := &Spec{Name: strings.ToLower(name)}
 	switch s.Name {
-	case "asking": // like FAILOVER, it exists in cluster mode
+	case "asking": // ASKING exists only in cluster mode
 		s.Categories = CatConnection | CatFast
 	case "failover", "cluster|syncslots":
 		s.Categories = CatAdmin | CatDangerous
@@ -17,7 +17,7 @@ func Absent(name string) *Spec {
 	case "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vsim":
 		s.Categories = CatRead
 	default:
-		if container, _, _ := strings.Cut(s.Name, "|"); container != "sentinel" { // users also log in at the Sentinel port
+		if container, _, _ := strings.Cut(s.Name, "|"); container != "sentinel" { // ACL users also apply to the Sentinel port
 			return nil
 		}
 		s.Categories = CatAdmin | CatDangerous

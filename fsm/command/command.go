@@ -22,8 +22,8 @@
 //
 // NewTable takes the declarations, rejects those that contradict themselves, and finds the command of a request.
 //
-// In this package the arguments of an invocation include the command's name as args[0] and, for a subcommand, its
-// name as args[1]. Indexes of keys count the same way.
+// An invocation is one call of a command. In this package its arguments include the command's name as args[0] and, for a subcommand, the
+// subcommand's name as args[1]. Indexes of keys count the same way.
 package command
 
 import (
@@ -35,8 +35,8 @@ import (
 // Spec declares a command, a container of subcommands, or a subcommand.
 //
 // A container (CONFIG, OBJECT …) has Sub, but neither Usage nor Keys. It has a Handler only if it can be called
-// without a subcommand, as COMMAND can. Each subcommand is a complete Spec of its own; it inherits only Group, if
-// that is empty, and the flag Own.
+// without a subcommand, as COMMAND can. Each subcommand is a complete Spec of its own; it inherits only the flag Own, CatModule, the
+// container's Level if that is higher, and Group and Spread.Scope if it does not set them.
 //
 // NewTable completes a Spec. After that it does not change, so goroutines may share it, and pointers to it may be
 // compared.
@@ -85,7 +85,7 @@ type Spec struct {
 	Tips []string
 
 	// Categories are the ACL categories that follow neither from the flags nor from the group. CatOnly among them
-	// prevents the group from adding one.
+	// prevents the group from adding a category.
 	Categories Categories
 
 	// Differs describes, in a sentence or two, how the command differs from the one in Redis. docs/reference/commands.md
@@ -105,19 +105,19 @@ type Spec struct {
 	// the declaring package.
 	Check any
 
-	// Handler runs the command. It is a function type of the declaring package, and only that package uses it.
+	// Handler runs the command. Its function type is defined by the declaring package, and only that package uses it.
 	Handler any
 
-	// Replicate sends the command to replicas that are Redis servers, after it has changed something. If it is nil,
-	// they get the new values of the keys that it has changed. It is a function type of the declaring package.
+	// Replicate sends the command to Redis replicas after the command has changed data. If Replicate is nil, the replicas get the new
+	// values of the changed keys. Its function type is defined by the declaring package.
 	Replicate any
 
 	// InScript runs the command when a script calls it, if Handler does not belong to the package that runs
-	// scripts. It is a function type of that package, or nil if scripts cannot call the command.
+	// scripts. Its function type is defined by that package. It is nil if scripts cannot call the command.
 	InScript any
 
 	// Hooks contain functions that answer further questions about the command, so that shared code does not have
-	// to compare names. They are a type of the declaring package, or nil.
+	// to compare names. Their type is defined by the declaring package. Hooks may be nil.
 	Hooks any
 
 	// Script says how the first argument names the script that the command runs. It is zero for commands that do not
@@ -130,7 +130,7 @@ type Spec struct {
 	done *derived // set by NewTable
 }
 
-// EarlierArity is the arity of a command below a feature level, in the convention of Spec.Arity.
+// EarlierArity is the arity that a command has while the feature level is less than Below, in the convention of Spec.Arity.
 type EarlierArity struct {
 	Below uint64
 	Arity int
@@ -216,7 +216,8 @@ func (s *Spec) Arity() int { return s.derive().arity }
 // Accepts reports whether n arguments, names included, match the arity.
 func (s *Spec) Accepts(n int) bool { return matchesArity(s.Arity(), n) }
 
-// AcceptsAt is Accepts at a feature level. A node of an earlier version stops if an entry has an argument count that it does not accept.
+// AcceptsAt is like Accepts, but uses the arity at the given feature level. A node of an earlier version stops if an entry has an argument
+// count that it does not accept.
 func (s *Spec) AcceptsAt(level uint64, n int) bool {
 	if level < s.Earlier.Below {
 		return matchesArity(s.Earlier.Arity, n)

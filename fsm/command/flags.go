@@ -39,9 +39,9 @@ const (
 	MayReplicate
 	// NoMandatoryKeys: has keys, but is also valid without any.
 	NoMandatoryKeys
-	// Protected: disabled unless its own configuration parameter enables it (DEBUG, MODULE).
+	// Protected: rejected unless enable-debug-command allows it for the client (DEBUG).
 	Protected
-	// NoAsyncLoading: refused while a replica loads new data and still serves the old.
+	// NoAsyncLoading: refused while a replica loads new data and still serves the old data.
 	NoAsyncLoading
 	// NoMulti: refused inside MULTI.
 	NoMulti
@@ -55,7 +55,7 @@ const (
 	Own
 	// RunInMulti: runs immediately between MULTI and EXEC instead of being queued.
 	RunInMulti
-	// RunQueue: runs the commands that were queued since MULTI, and may do whatever they may (EXEC).
+	// RunQueue: runs the commands that were queued since MULTI, and so may do anything that those commands do (EXEC).
 	RunQueue
 	// AllowSubscriber: allowed for a subscribed client that uses RESP2, in which other replies cannot be distinguished
 	// from messages.

@@ -11,7 +11,7 @@ const helpName = "help"
 // IsHelp reports whether s is the subcommand HELP of a container.
 func (s *Spec) IsHelp() bool { return s.Parent() != nil && s.Name == helpName }
 
-// HelpSub returns the declaration of the subcommand HELP. The handler replies with Help of the container.
+// HelpSub returns the declaration of the subcommand HELP. The handler must reply with the lines that Help returns for the container.
 func HelpSub(since string, handler any) *Spec {
 	return &Spec{
 		Name:       helpName,

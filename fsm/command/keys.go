@@ -99,8 +99,8 @@ func (s *Spec) appendKeyRefs(dst []KeyRef, args [][]byte, inexact bool) ([]KeyRe
 	return out, s.checkFound(len(out) - len(dst))
 }
 
-// EachKey visits the keys and the shard channels of an invocation. Unlike AppendKeys it visits the keys of each specification that
-// finds some, even if another one finds the arguments invalid. The number of arguments must match the arity.
+// EachKey visits the keys and the shard channels of an invocation. Unlike AppendKeys it visits the keys that one specification finds even
+// if another specification considers the arguments invalid. The number of arguments must match the arity.
 func (s *Spec) EachKey(args [][]byte, visit func(key []byte, channel bool)) {
 	for i := range s.Keys {
 		k := &s.Keys[i]
@@ -140,7 +140,7 @@ func (s *Spec) checkKeys(args [][]byte) error {
 	return nil
 }
 
-// checkFound returns an error if n keys are too few.
+// checkFound returns an error if n, the number of keys found, is 0 although the command requires a key.
 func (s *Spec) checkFound(n int) error {
 	if n == 0 && !s.Is(NoMandatoryKeys) {
 		return ErrArguments
@@ -160,8 +160,8 @@ var (
 	invalidRun = keyRun{first: 0, last: -1, step: 1, invalid: true}
 )
 
-// find returns the keys of a specification that the handler uses in an invocation. They lie within args. ACL rules, routing, tracking
-// and COMMAND GETKEYS all get their keys from it.
+// find returns the positions of the specification's keys in an invocation, exactly as the handler uses them. They lie within args. ACL
+// rules, routing, tracking and COMMAND GETKEYS all get their keys from find.
 func (k *KeySpec) find(args [][]byte) keyRun {
 	switch {
 	case k.exactBegin != nil:
@@ -213,7 +213,7 @@ func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 	}
 }
 
-// newKeyRun returns an invalid run if there would be no key or a key outside the arguments.
+// newKeyRun returns a keyRun with the given fields, or invalidRun if it would have no key, or a key outside the arguments.
 func newKeyRun(first, last, step, numArgs int) keyRun {
 	if first < 1 || last < first || last >= numArgs || step < 1 {
 		return invalidRun
@@ -239,19 +239,19 @@ func (b *BeginSearch) after(args [][]byte) int {
 	return 0
 }
 
-// lastKey returns the index of the last key of a range that begins at first.
-func (f *FindKeys) lastKey(first, numArgs int) int {
+// lastKey returns the index of the last key of a range that begins at firstIndex.
+func (f *FindKeys) lastKey(firstIndex, numArgs int) int {
 	switch {
 	case f.Last >= 0:
-		return first + f.Last
+		return firstIndex + f.Last
 	case f.Limit > 1:
-		return first + (numArgs-first)/f.Limit + f.Last
+		return firstIndex + (numArgs-firstIndex)/f.Limit + f.Last
 	default:
 		return numArgs + f.Last
 	}
 }
 
-// keyCount reads a numkeys argument. It accepts up to 9 digits, without a leading zero, which Redis also rejects.
+// keyCount reads a numkeys argument. It accepts up to 9 digits. Like Redis, it rejects a leading zero.
 func keyCount(b []byte) (int, bool) {
 	leadingZero := len(b) > 1 && b[0] == '0'
 	if len(b) == 0 || len(b) > 9 || leadingZero {

@@ -13,14 +13,14 @@ const (
 	OW
 	// RM: removes the key.
 	RM
-	// Access: returns data of the value to the client, or copies it to another key. What is computed from the data counts as
+	// Access: returns data from the value to the client, or copies it to another key. What is computed from the data counts as
 	// data, but the length and the type do not. It requires read permission.
 	Access
 	// Update: may change data in the value.
 	Update
 	// Insert: may add data to the value, but does not change what is there.
 	Insert
-	// Delete: may remove data from the value, or the value.
+	// Delete: may remove data from the value, or the whole value.
 	Delete
 	// NotKey: the arguments are not keys but shard channels, which belong to hash slots like keys.
 	NotKey
@@ -48,7 +48,7 @@ func (f KeyFlags) Words() []string {
 // KeySpec says where some keys of a command are. Begin says at which argument the search begins, and Find which
 // arguments after that point are keys. The fields are those in COMMAND INFO.
 //
-// Declarations use the constructors below. Each returns a slice, so that a single one is a complete declaration.
+// Declarations use the constructors below. Each returns a slice, so that a single call is a complete declaration.
 // Keys joins several:
 //
 //	GET key                          OneKey(RO | Access)
@@ -60,15 +60,14 @@ func (f KeyFlags) Words() []string {
 //	ZUNIONSTORE destination …        Keys(KeyAt(1, OW|Update), KeyNum(2, RO|Access))
 //	XREAD … STREAMS key [key ...] …  StreamKeys(1, RO|Access)
 //
-// SET, BITFIELD, SORT, SORT_RO, GEORADIUS and MIGRATE have constructors of their own (keyspec_special.go).
+// SET, DELEX, BITFIELD, SORT, SORT_RO, GEORADIUS and MIGRATE have constructors of their own (keyspec_special.go).
 type KeySpec struct {
 	Flags KeyFlags
 	Notes string
 	Begin BeginSearch
 	Find  FindKeys
-	// Filters, if not nil, reports whether an invocation applies a filter to the value of the key args[key]. The outcome reveals
-	// the value, so users need permission to read it, even without the flag Access. Only a command's first KeySpec may have the
-	// function.
+	// Filters, if not nil, reports whether an invocation applies a filter to the value of the key args[key]. The filter's outcome reveals
+	// the value, so users need permission to read the key, even without the flag Access. Only a command's first KeySpec may set Filters.
 	Filters func(args [][]byte, key int) bool
 
 	// locate finds the keys if Begin and Find do not describe them exactly; otherwise it is nil. ok is false if
@@ -130,7 +129,7 @@ type FindKeys struct {
 	Last, Limit int
 	// Step is the distance between keys.
 	Step int
-	// NumIndex is the argument with the number of keys and First the first key, for FindKeyNum.
+	// For FindKeyNum, NumIndex is the position of the argument that holds the number of keys, and First is the position of the first key.
 	NumIndex, First int
 }
 
@@ -152,19 +151,19 @@ func AllKeys(f KeyFlags) []KeySpec { return KeyRange(1, -1, 1, f) }
 // KeyAt declares that argument i is a key.
 func KeyAt(i int, f KeyFlags) []KeySpec { return KeyRange(i, i, 1, f) }
 
-// KeyRange declares that every step-th argument from first to last is a key. The command's name has index 0. A
-// negative last counts from the end; -1 is the last argument.
-func KeyRange(first, last, step int, f KeyFlags) []KeySpec {
-	if last >= 0 {
-		last -= first
-		if last < 0 { // backwards: let NewTable reject it
+// KeyRange declares that every step-th argument from firstIndex to lastIndex is a key. The command's name has index 0. A negative lastIndex
+// counts from the end; -1 is the last argument.
+func KeyRange(firstIndex, lastIndex, step int, f KeyFlags) []KeySpec {
+	if lastIndex >= 0 {
+		lastIndex -= firstIndex
+		if lastIndex < 0 { // backwards: let NewTable reject it
 			step = 0
 		}
 	}
 	return []KeySpec{{
 		Flags: f,
-		Begin: BeginSearch{Kind: BeginIndex, Index: first},
-		Find:  FindKeys{Kind: FindRange, Last: last, Step: step},
+		Begin: BeginSearch{Kind: BeginIndex, Index: firstIndex},
+		Find:  FindKeys{Kind: FindRange, Last: lastIndex, Step: step},
 	}}
 }
 
@@ -177,27 +176,26 @@ func KeyNum(i int, f KeyFlags) []KeySpec {
 	}}
 }
 
-// KeyAfter declares that the argument after a keyword is a key. The keyword is optional and is searched for starting at
-// index from.
-func KeyAfter(keyword string, from int, f KeyFlags) []KeySpec {
+// KeyAfter declares that the argument after a keyword is a key. The keyword is optional. The search for it begins at startIndex.
+func KeyAfter(keyword string, startIndex int, f KeyFlags) []KeySpec {
 	return []KeySpec{{
 		Flags: f,
-		Begin: BeginSearch{Kind: BeginKeyword, Keyword: keyword, From: from},
+		Begin: BeginSearch{Kind: BeginKeyword, Keyword: keyword, From: startIndex},
 		Find:  FindKeys{Kind: FindRange, Step: 1},
 	}}
 }
 
 // KeysAfter declares that all arguments after a keyword are keys.
-func KeysAfter(keyword string, from int, f KeyFlags) []KeySpec {
-	specs := KeyAfter(keyword, from, f)
+func KeysAfter(keyword string, startIndex int, f KeyFlags) []KeySpec {
+	specs := KeyAfter(keyword, startIndex, f)
 	specs[0].Find.Last = -1
 	return specs
 }
 
-// StreamKeys declares the keys of XREAD: the first half of the arguments after the keyword STREAMS, which is searched
-// for starting at index from.
-func StreamKeys(from int, f KeyFlags) []KeySpec {
-	specs := KeysAfter("STREAMS", from, f)
+// StreamKeys declares the keys of XREAD: the first half of the arguments after the keyword STREAMS. The search for the keyword begins at
+// startIndex.
+func StreamKeys(startIndex int, f KeyFlags) []KeySpec {
+	specs := KeysAfter("STREAMS", startIndex, f)
 	specs[0].Find.Limit = 2
 	specs[0].exactBegin = afterStreams
 	return specs

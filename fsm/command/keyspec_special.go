@@ -22,7 +22,7 @@ func SetKey() []KeySpec {
 	return specs
 }
 
-// DelexKey declares the key of DELEX, which looks at the value only for a condition.
+// DelexKey declares the key of DELEX, which reads the value only if a condition is given.
 func DelexKey() []KeySpec {
 	specs := OneKey(RW | Delete | VariableFlags)
 	specs[0].actualFlags = func(args [][]byte) KeyFlags {
@@ -34,12 +34,12 @@ func DelexKey() []KeySpec {
 	return specs
 }
 
-// hasCondition reports whether an argument at or after index from is a condition of SET and DELEX.
-func hasCondition(args [][]byte, from int) bool {
-	return hasWord(args, from, "IFEQ") || hasWord(args, from, "IFNE") || hasWord(args, from, "IFDEQ") || hasWord(args, from, "IFDNE")
+// hasCondition reports whether any argument in args[start:] is one of the conditions that SET and DELEX take.
+func hasCondition(args [][]byte, start int) bool {
+	return hasWord(args, start, "IFEQ") || hasWord(args, start, "IFNE") || hasWord(args, start, "IFDEQ") || hasWord(args, start, "IFDNE")
 }
 
-// BitfieldKey declares the key of BITFIELD, which changes it only with SET and INCRBY.
+// BitfieldKey declares the key of BITFIELD, which changes the value only with SET or INCRBY.
 func BitfieldKey() []KeySpec {
 	specs := OneKey(RW | Access | Update | VariableFlags)
 	specs[0].Notes = "With GET alone the value is only read"
@@ -59,16 +59,15 @@ func BitfieldKey() []KeySpec {
 	return specs
 }
 
-// SortROKeys declares the keys of SORT_RO: the one that is sorted, and those that BY and GET make from its
-// elements.
+// SortROKeys declares the keys of SORT_RO: the key that is sorted, and the keys whose names BY and GET build from its elements.
 func SortROKeys() []KeySpec {
 	patternKeys := UnknownKeys(RO|Access, "Keys of BY and GET are made from the elements that are sorted")
 	patternKeys[0].dynamicOption = sortDynamicOption
 	return Keys(OneKey(RO|Access), patternKeys)
 }
 
-// sortDynamicOption returns the first option of SORT that reads keys made from elements. As in Redis that is any
-// GET, and BY with an asterisk. With ownSlotAllowed it skips the options whose keys are in the slot of the sorted key.
+// sortDynamicOption returns the first option of SORT that reads keys whose names are built from the sorted elements. As in Redis that is
+// any GET, and BY with an asterisk. With ownSlotAllowed it skips the options whose keys are in the slot of the sorted key.
 func sortDynamicOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	slot := NoSlot
 	if ownSlotAllowed {
@@ -116,16 +115,16 @@ func SortKeys() []KeySpec {
 }
 
 // GeoRadiusKeys declares the keys of GEORADIUS and GEORADIUSBYMEMBER: the sorted set, and the destinations of
-// STORE and STOREDIST. Each of these words may also be the name of the other's destination. options is the index
-// of the first argument that may be an option: 6 or 5.
-func GeoRadiusKeys(options int) []KeySpec {
-	store := KeyAfter("STORE", options, OW|Update)
-	dist := KeyAfter("STOREDIST", options, OW|Update)
+// STORE and STOREDIST. Each of these words may also be the name of the other's destination. firstOption is the index of the first argument
+// that may be an option: 6 for GEORADIUS, and 5 for GEORADIUSBYMEMBER.
+func GeoRadiusKeys(firstOption int) []KeySpec {
+	store := KeyAfter("STORE", firstOption, OW|Update)
+	dist := KeyAfter("STOREDIST", firstOption, OW|Update)
 	for _, spec := range [][]KeySpec{store, dist} {
 		keyword := spec[0].Begin.Keyword
 		spec[0].locate = func(args [][]byte) (int, int, bool) {
 			at := 0
-			for i := options; i+1 < len(args); i++ {
+			for i := firstOption; i+1 < len(args); i++ {
 				if IsWord(args[i], keyword) {
 					at = i + 1 // if there are several, the last one wins
 				}
@@ -186,9 +185,9 @@ func afterStreams(args [][]byte) int {
 	return 0
 }
 
-// hasWord reports whether an argument at or after index from is the given word.
-func hasWord(args [][]byte, from int, word string) bool {
-	for i := from; i < len(args); i++ {
+// hasWord reports whether any argument in args[start:] is the given word.
+func hasWord(args [][]byte, start int, word string) bool {
+	for i := start; i < len(args); i++ {
 		if IsWord(args[i], word) {
 			return true
 		}

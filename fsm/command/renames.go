@@ -8,7 +8,7 @@ import (
 )
 
 // Renames is the effect of the directive rename-command: the commands that clients and scripts call by another name, or cannot
-// call. Only their requests are translated. Tables, ACL rules, the log and other nodes always use the real names.
+// call. Only the requests of clients and scripts are translated. Tables, ACL rules, the log and other nodes always use the real names.
 //
 // Renames is immutable. A nil *Renames changes no name.
 type Renames struct{ list []rename }
@@ -24,9 +24,9 @@ var (
 	errRenameCount = fmt.Errorf("at most %d commands can be renamed", maxRenames)
 )
 
-// ParseRenames reads pairs of a current name and a new one, as words of SplitLine. They apply in order. If table is not nil, the
-// names are also checked against its commands. The result is nil if no name changes. Errors never quote a new name, which may be a
-// secret.
+// ParseRenames reads pairs of a current name and a new name from text, which it splits with SplitLine. The pairs apply in order. If table
+// is not nil, the names are also checked against its commands. The result is nil if no name changes. Errors never quote a new name, which
+// may be a secret.
 func ParseRenames(text string, table *Table) (*Renames, error) {
 	words, ok := SplitLine([]byte(text))
 	switch {
@@ -129,15 +129,15 @@ func (r *Renames) Disables(spec *Spec) bool {
 // Commands returns the real names of the commands that are renamed or disabled, in upper case.
 func (r *Renames) Commands() []string { return r.Beyond(nil) }
 
-// Beyond returns the real names of the commands that r restricts more than other does: other lets clients call them by a
+// Beyond returns the real names of the commands that r restricts more than baseline does: baseline lets clients call them by a
 // name that r does not allow.
-func (r *Renames) Beyond(other *Renames) (names []string) {
+func (r *Renames) Beyond(baseline *Renames) (names []string) {
 	if r == nil {
 		return nil
 	}
 	for _, e := range r.list {
 		disabled := rename{real: e.real}
-		restricted := other != nil && (slices.Contains(other.list, e) || slices.Contains(other.list, disabled))
+		restricted := baseline != nil && (slices.Contains(baseline.list, e) || slices.Contains(baseline.list, disabled))
 		if !restricted {
 			names = append(names, e.real)
 		}

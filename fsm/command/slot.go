@@ -6,7 +6,7 @@ import "bytes"
 const Slots = 1 << 14
 
 // Slot returns the hash slot of a key: the CRC16 of the key modulo Slots. If there is a non-empty part between the
-// first "{" and the next "}", only that part counts, so that keys with the same part share a slot.
+// first "{" and the next "}", only that part, the hash tag, is hashed, so that keys with the same tag share a slot.
 func Slot(key []byte) uint16 {
 	if open := bytes.IndexByte(key, '{'); open >= 0 {
 		tag := key[open+1:]
@@ -43,7 +43,7 @@ func (s *Spec) SlotOf(args [][]byte) int {
 }
 
 // PatternSlot returns the hash slot of all keys that match a glob pattern, or SeveralSlots. All keys share a slot if the pattern
-// has no special character, or a hash tag before the first one.
+// has no special character, or has a complete hash tag before its first special character.
 func PatternSlot(pattern []byte) int {
 	special := bytes.IndexAny(pattern, `*?[\`)
 	if special < 0 {

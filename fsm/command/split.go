@@ -11,7 +11,7 @@ package command
 // ok is false if a quote is not closed or not followed by white space. The words share one allocation and do not
 // refer to line.
 func SplitLine(line []byte) (words [][]byte, ok bool) {
-	text := make([]byte, 0, len(line)) // no escape is shorter than what it stands for
+	text := make([]byte, 0, len(line)) // large enough for all words, because unescaping never adds bytes
 	for i := 0; ; {
 		for i < len(line) && IsSpace(line[i]) {
 			i++
@@ -28,33 +28,33 @@ func SplitLine(line []byte) (words [][]byte, ok bool) {
 	}
 }
 
-// splitWord appends the word that begins at line[i] and returns the position after it.
-func splitWord(text, line []byte, i int) (word []byte, end int, ok bool) {
+// splitWord appends the word that begins at line[i] to dst, and returns the position after the word.
+func splitWord(dst, line []byte, i int) (word []byte, end int, ok bool) {
 	for i < len(line) {
 		switch c := line[i]; c {
 		case ' ', '\t', '\r', '\n':
-			return text, i, true
+			return dst, i, true
 		case '"', '\'':
-			text, i, ok = splitQuoted(text, line, i+1, c)
+			dst, i, ok = splitQuoted(dst, line, i+1, c)
 			if !ok || i < len(line) && !IsSpace(line[i]) {
-				return text, i, false
+				return dst, i, false
 			}
-			return text, i, true
+			return dst, i, true
 		default:
-			text = append(text, c)
+			dst = append(dst, c)
 			i++
 		}
 	}
-	return text, i, true
+	return dst, i, true
 }
 
-// splitQuoted appends the text from line[i] to the closing quote and returns the position after the quote.
-func splitQuoted(text, line []byte, i int, quote byte) (quoted []byte, end int, ok bool) {
+// splitQuoted appends the text between line[i] and the closing quote to dst, and returns the position after the quote.
+func splitQuoted(dst, line []byte, i int, quote byte) (quoted []byte, end int, ok bool) {
 	for i < len(line) {
 		c := line[i]
 		switch {
 		case c == quote:
-			return text, i + 1, true
+			return dst, i + 1, true
 		case c == '\\' && quote == '"' && i+1 < len(line):
 			c, i = unescape(line, i+1)
 		case c == '\\' && quote == '\'' && i+1 < len(line) && line[i+1] == '\'':
@@ -63,9 +63,9 @@ func splitQuoted(text, line []byte, i int, quote byte) (quoted []byte, end int, 
 		default:
 			i++
 		}
-		text = append(text, c)
+		dst = append(dst, c)
 	}
-	return text, i, false
+	return dst, i, false
 }
 
 // unescape returns the character of the escape whose backslash is before line[i], and the position after it.

@@ -34,16 +34,16 @@ type Division struct {
 type Scope uint8
 
 const (
-	// ScopeOneSlot is the group of the command's keys, which must all be in one slot.
+	// ScopeOneSlot runs the command in the group of the command's keys, which must all be in one slot.
 	ScopeOneSlot Scope = iota
 	// ScopeEachSlot splits the command into one command per slot. Its arguments must be keys, each followed by the same number of
 	// values, unless it has Spread.Divide.
 	ScopeEachSlot
-	// ScopeAllKeys is all groups that have keys of the selected database.
+	// ScopeAllKeys runs the command in all groups that have keys of the selected database.
 	ScopeAllKeys
-	// ScopeAllDatabases is all groups, whichever database is selected.
+	// ScopeAllDatabases runs the command in all groups, whichever database is selected.
 	ScopeAllDatabases
-	// ScopeShared is group 0, which holds everything but the keys of database 0. See also the flag AllGroups.
+	// ScopeShared runs the command in group 0, which holds everything but the keys of database 0. See also the flag AllGroups.
 	ScopeShared
 )
 

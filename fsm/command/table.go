@@ -31,8 +31,7 @@ const (
 )
 
 // NewTable completes declarations and builds a table from them. It returns an error, which names the command, if
-// declarations contradict themselves or each other. A Spec may be in several tables, which must not be created at the
-// same time.
+// declarations contradict themselves or each other. A Spec may be in several tables, but those tables must not be created concurrently.
 func NewTable(specs ...*Spec) (*Table, error) {
 	t := &Table{byName: make(map[string]*Spec, len(specs))}
 	for _, s := range specs {

@@ -1,6 +1,6 @@
 package command
 
-// IsWord reports whether arg equals word, which is in upper case, when case is ignored.
+// IsWord reports whether arg equals word, ignoring case. word must be in upper case.
 func IsWord(arg []byte, word string) bool {
 	if len(arg) != len(word) {
 		return false

@@ -41,7 +41,7 @@ func Atan(x float64) float64 { return Atan2(x, 1) }
 // Atan2 returns the angle at which the point (x, y) lies, from -π to π.
 func Atan2(y, x float64) float64 {
 	if x == 0 || y == 0 || math.IsInf(x, 0) || math.IsInf(y, 0) || math.IsNaN(x) || math.IsNaN(y) {
-		return math.Atan2(y, x) // one of a few constants
+		return math.Atan2(y, x) // special cases, whose results are constants and so the same on every CPU
 	}
 	const far = 0x1p40
 	a, b := math.Abs(y), math.Abs(x)
@@ -66,7 +66,7 @@ func angle(y, x pair) pair {
 	if y.hi > x.hi {
 		return pair{halfPi1, halfPi2}.minus(angle(x, y))
 	}
-	// Rotate the point back by its angle, rounded to 32nds. The remaining angle is so small that only a few terms of
+	// Rotate the point back by its angle, rounded to a multiple of 1/32 radian. The remaining angle is so small that only a few terms of
 	// the series matter.
 	ratio := y.hi / x.hi
 	approx := float64(math.Round(32*ratio*(0.785+float64(0.273*(1-ratio)))) / 32)

@@ -11,7 +11,7 @@ package elementary
 
 import "math"
 
-// pair is the sum of two numbers, of which the second is at most half a unit in the last place of the first. It
+// pair represents the sum hi + lo, where lo is at most half a unit in the last place of hi. It
 // has a precision of about 106 bits. The operations are those of T. J. Dekker, "A floating-point technique for
 // extending the available precision" (1971).
 type pair struct{ hi, lo float64 }
@@ -64,17 +64,16 @@ func (a pair) root() pair {
 // shifted returns a · 2^n, which must be a normal number.
 func (a pair) shifted(n int) pair { return pair{math.Ldexp(a.hi, n), math.Ldexp(a.lo, n)} }
 
-// series evaluates a power series in x. first holds the low-order coefficients as pairs, starting with the coefficient
-// of x^0. rest holds the coefficients of the higher powers, highest first. Each coefficient must be greater than the
-// sum of all terms that follow it.
-func series(x pair, first []pair, rest []float64) pair {
+// series evaluates a power series in x. lowOrder holds the coefficients of the lower powers as pairs, starting with that of x^0. highOrder
+// holds the coefficients of the higher powers, highest first. Each coefficient must be greater than the sum of all terms that follow it.
+func series(x pair, lowOrder []pair, highOrder []float64) pair {
 	tail := 0.0
-	for _, c := range rest {
+	for _, c := range highOrder {
 		tail = float64(tail*x.hi) + c
 	}
 	s := pair{hi: tail}
-	for i := len(first) - 1; i >= 0; i-- { // s = s·x + c, with s.lo a little larger than in a pair
-		c := first[i]
+	for i := len(lowOrder) - 1; i >= 0; i-- { // s = s·x + c, where s.lo may be a little larger than a pair normally allows
+		c := lowOrder[i]
 		p := product(s.hi, x.hi)
 		lo := p.lo + (float64(s.hi*x.lo) + float64(s.lo*x.hi))
 		s = quickSum(c.hi, p.hi)

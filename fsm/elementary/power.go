@@ -33,7 +33,7 @@ func Exp(x float64) float64 {
 // Log returns the natural logarithm of x.
 func Log(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 1) {
-		return math.Log(x) // one of a few constants
+		return math.Log(x) // special cases, whose results are constants and so the same on every CPU
 	}
 	return logarithm(x).hi
 }
@@ -49,7 +49,7 @@ func Log10(x float64) float64 {
 // Pow returns x^y.
 func Pow(x, y float64) float64 {
 	if x == 0 || x == 1 || y == 0 || math.IsInf(x, 0) || math.IsInf(y, 0) || math.IsNaN(x) || math.IsNaN(y) {
-		return math.Pow(x, y) // one of a few constants
+		return math.Pow(x, y) // special cases, whose results are constants and so the same on every CPU
 	}
 	sign := 1.0
 	if x < 0 {
@@ -82,10 +82,10 @@ func Pow(x, y float64) float64 {
 	return sign * scaled(m, n)
 }
 
-// isHalfway reports whether x^y is exactly halfway between two numbers, as 3^34 is: its odd factor has 54 binary
-// digits. x must be positive and not 1.
+// isHalfway reports whether x^y is exactly halfway between two adjacent float64 values, as 3^34 is. That is the case if its largest odd
+// factor has 54 bits. x must be positive and not 1.
 func isHalfway(x, y float64) bool {
-	for y != math.Trunc(y) { // x^1.5 is √x^3
+	for y != math.Trunc(y) { // x^1.5 is (√x)^3
 		r := math.Sqrt(x)
 		if product(r, r) != (pair{hi: x}) {
 			return false
@@ -147,7 +147,7 @@ func Tanh(x float64) float64 {
 	return math.Copysign(up.minus(down).over(up.plus(down)).hi, x)
 }
 
-// The hyperbolic functions use series below small. Above far, e^-x is negligible compared to e^x.
+// The hyperbolic functions use power series if |x| < small. If x > far, e^-x is negligible compared to e^x.
 const (
 	small = 0.75
 	far   = 40
@@ -171,7 +171,7 @@ func halfExp(x float64) float64 {
 	return scaled(m, n-1)
 }
 
-// exponential returns e^x as m · 2^n with m between 0.7 and 1.5. x must be at most a thousand.
+// exponential returns e^x as m · 2^n with m between 0.7 and 1.5. |x| must be at most 1000.
 func exponential(x pair) (m pair, n int) {
 	k := math.Round(x.hi / ln2Hi)
 	x = x.plus(product(-k, ln2Hi)).plus(product(-k, ln2Lo))
@@ -197,7 +197,7 @@ func logarithm(x float64) pair {
 		m = float64(2 * m)
 		n--
 	}
-	// With t = (m-1)/(m+1), the logarithm of m is twice the number whose hyperbolic tangent is t.
+	// With t = (m-1)/(m+1), the logarithm of m is 2·atanh(t).
 	t := pair{hi: m - 1}.over(sum(m, 1))
 	t = t.times(oddSeries(t.times(t)))
 	return product(float64(n), ln2Hi).plus(product(float64(n), ln2Lo)).plus(pair{2 * t.hi, 2 * t.lo})

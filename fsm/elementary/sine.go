@@ -12,7 +12,7 @@ const (
 	halfPi3 = -1.4973849048591698e-33
 )
 
-// tiny is the limit below which a function whose series is x + c·x³ + … returns x.
+// tiny is the limit below which x³ is negligible compared to x. If |x| < tiny, a function with the series x + c·x³ + … returns x.
 const tiny = 0x1p-27
 
 // Sin returns the sine of x.
@@ -39,7 +39,7 @@ func Tan(x float64) float64 {
 	return sinePlusQuarters(rest, quarters).over(sinePlusQuarters(rest, quarters+1)).hi
 }
 
-// sinePlusQuarters returns the sine of x plus a number of quarter turns. x must be from -π/4 to π/4.
+// sinePlusQuarters returns sin(x + quarters·π/2). x must be from -π/4 to π/4.
 func sinePlusQuarters(x pair, quarters int) pair {
 	var s pair
 	if quarters&1 == 0 {
@@ -80,7 +80,7 @@ func cosineSeries(x pair) pair {
 // reduce subtracts quarter turns from x, so that at most half a quarter turn is left. It returns the remainder and the
 // number of quarter turns modulo 4.
 func reduce(x float64) (rest pair, quarters int) {
-	const nearLimit = 12 // up to eight quarters, whose product with halfPi1 is exact
+	const nearLimit = 12 // keeps |k| at most 8, so that k·halfPi1 is exact
 	switch {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		return pair{hi: math.NaN()}, 0
@@ -96,9 +96,8 @@ func reduce(x float64) (rest pair, quarters int) {
 }
 
 // reduceFar does what reduce does for x >= 1. It multiplies x by 2/π in integers, as M. Payne and R. Hanek do ("Radian
-// reduction for trigonometric functions", 1983). Let x = m · 2^e with an integer m. Then the digits of 2/π above
-// 2^(1-e) only add whole turns. So the next 256 digits are enough, and only the lowest 256 digits of their product with
-// m are needed.
+// reduction for trigonometric functions", 1983). Let x = m · 2^e with an integer m. Then the binary digits of 2/π that are worth more than
+// 2^(1-e) only add whole turns. So the next 256 digits are enough, and only the lowest 256 digits of their product with m are needed.
 func reduceFar(x float64) (rest pair, quarters int) {
 	b := math.Float64bits(x)
 	m, e := b&(1<<52-1)|1<<52, int(b>>52)-1075
@@ -112,7 +111,7 @@ func reduceFar(x float64) (rest pair, quarters int) {
 	}
 	quarters = int(turns[0] >> 62)
 	turns[0] &= 1<<62 - 1
-	roundUp := turns[0]>>61 != 0 // more than half a quarter turn: subtract from the next one
+	roundUp := turns[0]>>61 != 0 // more than half a quarter turn: measure the remainder from the next quarter turn
 	if roundUp {
 		quarters++
 		turns[0] ^= 1<<62 - 1
@@ -132,9 +131,9 @@ func reduceFar(x float64) (rest pair, quarters int) {
 	return rest, quarters & 3
 }
 
-// digitsOfTwoOverPi returns 64 binary digits of 2/π. Digits 0 to 63 come before the binary point.
-func digitsOfTwoOverPi(from int) uint64 {
-	word, bit := from/64, from%64
+// digitsOfTwoOverPi returns 64 binary digits of 2/π, beginning with digit number firstDigit. Digits 0 to 63 come before the binary point.
+func digitsOfTwoOverPi(firstDigit int) uint64 {
+	word, bit := firstDigit/64, firstDigit%64
 	return twoOverPi[word]<<bit | twoOverPi[word+1]>>(64-bit)
 }
 

@@ -31,7 +31,8 @@ type Victim struct {
 }
 
 // Chooser chooses victims. It remembers good candidates from earlier calls to Choose, so that a few new samples are enough, and
-// the victims that have not been evicted yet (Done). It is used by one goroutine at a time. The zero value is ready to use.
+// the victims that have not been passed to Done yet, so that no key is chosen twice. It is used by one goroutine at a time. The zero value
+// is ready to use.
 type Chooser struct {
 	pool   []candidate // sorted by score; the best candidate is last
 	policy Policy      // the policy under which the pool was filled
@@ -56,9 +57,9 @@ type databaseKey struct {
 	key string
 }
 
-// Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns no keys if
+// Choose returns keys whose deletion frees at least needBytes, but no more than maxVictims keys. It returns no keys if
 // the policy protects all keys. now is the time in ms since the epoch; random choices depend on seed.
-func (c *Chooser) Choose(databases []*keyspace.Database, config Config, now int64, seed uint64, need int64) (victims []Victim) {
+func (c *Chooser) Choose(databases []*keyspace.Database, config Config, now int64, seed uint64, needBytes int64) (victims []Victim) {
 	if config.Policy == NoEviction {
 		return nil
 	}
@@ -67,14 +68,14 @@ func (c *Chooser) Choose(databases []*keyspace.Database, config Config, now int6
 		c.pool = nil
 	}
 	s := sampling{config, c, databases, random.Source(seed), now}
-	for len(victims) < maxVictims && need > 0 {
+	for len(victims) < maxVictims && needBytes > 0 {
 		v, ok := s.next()
 		if !ok {
 			break
 		}
 		c.add(v)
 		victims = append(victims, v)
-		need -= v.Bytes
+		needBytes -= v.Bytes
 	}
 	return victims
 }
@@ -110,7 +111,7 @@ func (s *sampling) next() (Victim, bool) {
 		return s.any()
 	}
 	for range 4 * poolSize {
-		if s.Policy != VolatileTTL || len(s.pool) == 0 { // VolatileTTL visits keys in expiry order, so its pool lasts until it is empty
+		if s.Policy != VolatileTTL || len(s.pool) == 0 { // VolatileTTL visits keys in expiry order, so refill only an empty pool
 			s.refill()
 		}
 		n := len(s.pool)
@@ -147,7 +148,7 @@ func (s *sampling) candidates(db *keyspace.Database) int {
 	return db.Len()
 }
 
-// draw returns a random candidate.
+// draw returns a random key of db that the policy does not protect.
 func (s *sampling) draw(db *keyspace.Database) keyspace.Ref {
 	if s.Policy.Volatile() {
 		return db.NthExpiring(s.random.IntN(db.Expires()))
@@ -157,7 +158,7 @@ func (s *sampling) draw(db *keyspace.Database) keyspace.Ref {
 
 // any chooses a victim under a random policy, taking the databases in turn.
 func (s *sampling) any() (Victim, bool) {
-	const tries = 8 // most keys may have been chosen already
+	const tries = 8 // per database; one draw is not enough, because most keys may have been chosen already
 	for range s.databases {
 		s.turn = (s.turn + 1) % len(s.databases)
 		db := s.databases[s.turn]
@@ -194,8 +195,8 @@ func (s *sampling) refill() {
 	}
 }
 
-// neighbours considers consecutive keys in canonical order, beginning with a random one. The keys are ordered by hash, so
-// they are as good as independent samples, and cheaper.
+// neighbours considers consecutive keys in the database's canonical order, beginning with a random key. That order is by hash, so
+// consecutive keys are as good as independent samples, and cheaper.
 func (s *sampling) neighbours(number int, db *keyspace.Database, samples int) {
 	first := db.Nth(s.random.IntN(db.Len()))
 	look := func(ref keyspace.Ref) {

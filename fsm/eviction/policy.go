@@ -44,6 +44,6 @@ func (p Policy) Volatile() bool { return p <= VolatileTTL || p == VolatileLRM }
 // Random reports whether the policy chooses keys at random.
 func (p Policy) Random() bool { return p == VolatileRandom || p == AllKeysRandom }
 
-// Protects reports whether a key must not be evicted. NoEviction protects no key: those that were chosen under another policy
-// are still evicted.
+// Protects reports whether a key must not be evicted. It returns false for NoEviction, so keys that were already chosen under another
+// policy are still evicted.
 func (p Policy) Protects(ref keyspace.Ref) bool { return p.Volatile() && ref.Deadline() == 0 }

@@ -5,7 +5,7 @@
 //	ranges := shape.Ranges()                                                 // scores to search
 //	distance, ok := shape.Contains(geo.Decode(bits))
 //
-// A number interleaves the bits of longitude and latitude, so points with nearby numbers are near each other, and a cell of
+// Such a number interleaves the bits of longitude and latitude, so points with nearby numbers are near each other, and a cell of
 // a grid is a range of numbers.
 //
 // Results become scores of sorted sets, which must be the same on all nodes, whatever their CPUs. So sines come from package
@@ -30,7 +30,7 @@ func (p Point) Valid() bool {
 	return p.Longitude >= -MaxLongitude && p.Longitude <= MaxLongitude && p.Latitude >= -MaxLatitude && p.Latitude <= MaxLatitude
 }
 
-// Encode returns the number of a valid point.
+// Encode returns the 52-bit number that represents a point. The point must be valid.
 func Encode(p Point) uint64 { return cellAt(p, MaxLatitude, steps).bits }
 
 // Decode returns the center of the cell that a number stands for. Any number is valid.

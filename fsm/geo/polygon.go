@@ -14,7 +14,7 @@ type Polygon struct {
 	bounds   area
 }
 
-// NewPolygon returns the polygon with at least three valid vertices. It keeps the slice.
+// NewPolygon returns the polygon with the given vertices. There must be at least three, and all must be valid. It keeps the slice.
 func NewPolygon(vertices []Point) *Polygon {
 	b := area{west: math.Inf(1), east: math.Inf(-1), south: math.Inf(1), north: math.Inf(-1)}
 	for _, v := range vertices {
@@ -23,7 +23,7 @@ func NewPolygon(vertices []Point) *Polygon {
 	return &Polygon{vertices: vertices, center: meanDirection(vertices), bounds: b}
 }
 
-// meanDirection returns the point above the center of mass of some points. It may be nearer to a pole than MaxLatitude.
+// meanDirection returns the point above the center of mass of some points. Its latitude may be beyond ±MaxLatitude.
 func meanDirection(points []Point) Point {
 	var x, y, z float64
 	for _, p := range points {
@@ -52,7 +52,7 @@ func (g *Polygon) Contains(p Point) (distance float64, ok bool) {
 	return Distance(g.center, p), true
 }
 
-// passesEast reports whether the edge from a to b meets the latitude of p east of p. The northern end is not part of the edge.
+// passesEast reports whether the edge from a to b crosses p's latitude to the east of p. The northern end is not part of the edge.
 func passesEast(a, b, p Point) bool {
 	if p.Latitude < min(a.Latitude, b.Latitude) || p.Latitude >= max(a.Latitude, b.Latitude) {
 		return false
@@ -61,14 +61,14 @@ func passesEast(a, b, p Point) bool {
 }
 
 // Ranges returns the scores of the cells that may contain points of the polygon, in the order in which Valkey searches them.
-// Where Valkey's nine cells do not cover the polygon, it uses larger cells.
+// Where Valkey's nine cells do not cover the polygon, Ranges uses larger cells.
 func (g *Polygon) Ranges() []Range {
 	b := g.bounds
 	circle := Shape{Center: g.center, Unit: 1}
 	for _, corner := range [...]Point{{b.west, b.south}, {b.west, b.north}, {b.east, b.south}, {b.east, b.north}} {
 		circle.Radius = max(circle.Radius, Distance(g.center, corner))
 	}
-	const margin = 1e-9 // a point at an upper limit is outside the grid
+	const margin = 1e-9 // stay below the upper limits, because a point exactly at such a limit is outside the grid
 	middle := Point{clamp(g.center.Longitude, MaxLongitude-margin), clamp(g.center.Latitude, MaxLatitude-margin)}
 	c := cellAt(middle, MaxLatitude, circle.step())
 	tooSmall := c.coversTooLittle(b) // Valkey's check, which enlarges the cells at most once

@@ -25,9 +25,9 @@ func Distance(a, b Point) float64 {
 	if v == 0 {
 		return latitudeDistance(a.Latitude, b.Latitude)
 	}
-	south, north := radians(a.Latitude), radians(b.Latitude)
-	u := elementary.Sin((north - south) / 2)
-	h := float64(u*u) + float64(elementary.Cos(south)*elementary.Cos(north)*v*v)
+	latA, latB := radians(a.Latitude), radians(b.Latitude)
+	u := elementary.Sin((latB - latA) / 2)
+	h := float64(u*u) + float64(elementary.Cos(latA)*elementary.Cos(latB)*v*v)
 	return 2 * earthRadius * elementary.Asin(min(1, math.Sqrt(h))) // rounding may give slightly more than 1
 }
 
@@ -57,7 +57,8 @@ func (s *Shape) Contains(p Point) (distance float64, ok bool) {
 	return distance, distance <= s.Radius*s.Unit
 }
 
-// bounds returns the area that contains the shape. It has the width that is needed on the side closer to a pole.
+// bounds returns the area that contains the shape. Its range of longitudes is computed at the edge nearer to a pole, where the same width
+// spans more degrees.
 func (s *Shape) bounds() area {
 	width, height := s.Radius, s.Radius
 	if s.Box {
@@ -73,7 +74,7 @@ func (s *Shape) bounds() area {
 	return area{west: lon - deltaLon, east: lon + deltaLon, south: lat - deltaLat, north: lat + deltaLat}
 }
 
-// step returns the finest grid in which nine cells cover the shape, or nearly so.
+// step returns the cell.step of the finest grid in which nine cells cover the shape, or nearly so.
 func (s *Shape) step() int {
 	reach := s.Radius
 	if s.Box {
@@ -114,26 +115,26 @@ func (s *Shape) Ranges() []Range {
 	return center.rangesAround(within)
 }
 
-// rangesAround returns the scores of the cell, and of each neighbour that overlaps the area within.
-func (c cell) rangesAround(within area) []Range {
+// rangesAround returns the scores of the cell, and of each neighbour that overlaps bounds.
+func (c cell) rangesAround(bounds area) []Range {
 	a := c.area()
 	all := c.step == 1 // with only four cells, all are searched
 	reached := func(east, north int) bool {
-		beyondLatitude := north < 0 && a.south < within.south || north > 0 && a.north > within.north
-		beyondLongitude := east < 0 && a.west < within.west || east > 0 && a.east > within.east
+		beyondLatitude := north < 0 && a.south < bounds.south || north > 0 && a.north > bounds.north
+		beyondLongitude := east < 0 && a.west < bounds.west || east > 0 && a.east > bounds.east
 		return all || !beyondLatitude && !beyondLongitude
 	}
 	var ranges []Range
-	last := 0 // index of the last neighbour; an equal one is omitted
+	lastAdded := 0 // index in cells of the neighbour that was added last; a neighbour equal to it is skipped
 	var cells [9]cell
 	for i, side := range [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}} {
 		cells[i] = c.neighbour(side[0], side[1])
-		if !reached(side[0], side[1]) || last > 0 && cells[i] == cells[last] {
+		if !reached(side[0], side[1]) || lastAdded > 0 && cells[i] == cells[lastAdded] {
 			continue
 		}
 		low, high := cells[i].scores()
 		ranges = append(ranges, Range{low, high})
-		last = i
+		lastAdded = i
 	}
 	return ranges
 }

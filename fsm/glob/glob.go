@@ -1,6 +1,6 @@
 // Package glob matches byte strings against the glob patterns of KEYS, SCAN, PSUBSCRIBE, CONFIG GET and ACL rules.
 //
-// A pattern consists of atoms, each of which matches exactly one byte, and stars, each of which matches any number:
+// A pattern consists of atoms, each of which matches exactly one byte, and stars, each of which matches any number of bytes:
 //
 //	?        any byte
 //	[abc]    one of the listed bytes; [a-c] is a range, whose ends may be in either order; [^…] is any other byte
@@ -12,13 +12,13 @@
 //
 //   - A class that is not closed ends with the pattern. "[^" matches any byte, and "[" alone matches none.
 //   - A backslash at the very end stands for itself.
-//   - A bracket after a dash is the end of a range, not of the class.
+//   - A "]" after a dash is the second bound of a range, and does not close the class.
 //   - The ends of a range are compared as signed bytes, as Redis does where char is signed in C. So [\x01-\xff] is
 //     reversed and contains only \xff, \x00 and \x01.
 //
-// The cost is at most the product of the two lengths. When the atoms after a star do not match, only that star has to match
-// more bytes. Trying an earlier star again could only lead to a later start for the same remainder of the pattern. There is
-// no recursion, so the number of stars is not limited. (Redis 7.0.15 on Debian reports no match for more than a thousand.)
+// The cost is at most the length of the pattern times the length of the string. When the atoms after a star do not match, only that star
+// has to match more bytes. Trying an earlier star again could only lead to a later start for the same remainder of the pattern. There is no
+// recursion, so the number of stars is not limited. (Redis 7.0.15 on Debian reports no match for more than a thousand.)
 package glob
 
 import "math"
@@ -33,8 +33,8 @@ func Match(pattern, s []byte) bool {
 }
 
 // MatchWithin does what Match does and also returns its cost: the number of bytes of the pattern that were
-// compared. It gives up when that exceeds limit; then ok is meaningless.
-func MatchWithin(pattern, s []byte, limit int) (ok bool, tries int) {
+// compared. It gives up when the cost exceeds limit; then ok is meaningless.
+func MatchWithin(pattern, s []byte, limit int) (ok bool, cost int) {
 	return match(pattern, s, false, limit)
 }
 
@@ -45,41 +45,41 @@ func MatchFold(pattern, s []byte) bool {
 }
 
 // MatchFoldWithin does what MatchFold does, with the limit of MatchWithin.
-func MatchFoldWithin(pattern, s []byte, limit int) (ok bool, tries int) {
+func MatchFoldWithin(pattern, s []byte, limit int) (ok bool, cost int) {
 	return match(pattern, s, true, limit)
 }
 
-func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
+func match(pattern, s []byte, fold bool, limit int) (matches bool, cost int) {
 	if len(s) == 0 {
 		return len(pattern) == 0 || len(pattern) == 1 && pattern[0] == '*', 0
 	}
 	p, i := 0, 0
-	// The atoms after the last star begin at pattern[afterStar]. They are being compared with s beginning at start.
+	// The atoms after the last star begin at pattern[afterStar]. They are being compared with s[start:].
 	afterStar, start := -1, 0
 	for i < len(s) {
 		if p < len(pattern) && pattern[p] == '*' {
 			p = skipStars(pattern, p)
 			if p == len(pattern) {
-				return true, tries
+				return true, cost
 			}
 			afterStar, start = p, i
 			continue
 		}
 		if p < len(pattern) {
 			next, ok := matchAtom(pattern, p, s[i], fold)
-			tries += next - p
+			cost += next - p
 			if ok {
 				p, i = next, i+1
 				continue
 			}
 		}
-		if afterStar < 0 || tries > limit {
-			return false, tries
+		if afterStar < 0 || cost > limit {
+			return false, cost
 		}
 		start++
 		p, i = afterStar, start
 	}
-	return skipStars(pattern, p) == len(pattern), tries
+	return skipStars(pattern, p) == len(pattern), cost
 }
 
 // Depth returns the number of runs of stars that are followed by an atom. Redis recurses once for each run, and limits
@@ -148,8 +148,8 @@ func matchClass(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {
 	return p, found != negated
 }
 
-// inRange reports whether c lies between two bounds, which may be in either order. They are sorted before they are
-// folded, so folding can make the range empty.
+// inRange reports whether c lies between two bounds, which may be in either order. The bounds are sorted before they are converted to lower
+// case, so case folding can make the range empty.
 func inRange(a, b, c byte, fold bool) bool {
 	low, high := int8(a), int8(b)
 	if low > high {

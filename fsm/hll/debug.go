@@ -16,8 +16,8 @@ func RegisterValues(b []byte) []byte {
 	return out
 }
 
-// DecodeRuns returns the runs of a sparse sketch in the format of PFDEBUG DECODE: z:N and Z:N are N registers with
-// 0, in one byte and in two, and v:V,N are N registers with V.
+// DecodeRuns returns the runs of a sparse sketch in the format of PFDEBUG DECODE: z:N is a one-byte run of N zero registers, Z:N is a
+// two-byte run of N zero registers, and v:V,N is a run of N registers with the value V.
 func DecodeRuns(b []byte) []byte {
 	var out []byte
 	for at := headerSize; at < len(b); {
@@ -37,8 +37,8 @@ func DecodeRuns(b []byte) []byte {
 }
 
 // SelfTest implements PFSELFTEST. It writes and reads registers, and counts up to ten million elements, which are
-// derived from salt. The count must be nearly right, and the same in both encodings. A sketch longer than maxSparse bytes is
-// dense. The error contains the text of the reply.
+// derived from salt. The count must be nearly right, and the same in both encodings. A sparse sketch becomes dense when it would exceed
+// maxSparse bytes. The error contains the text of the reply.
 func SelfTest(salt uint64, maxSparse int) error {
 	if err := testRegisters(salt); err != nil {
 		return err

@@ -25,7 +25,7 @@ func Decode(b []byte) string { return string(DecodeRuns(b)) }
 // Deprecated: Use [ToDense].
 func Dense(b []byte) ([]byte, error) { return ToDense(b) }
 
-// Raise sets a register to n if it is smaller.
+// Raise sets a register to n if its value is less than n.
 //
 // Deprecated: Use [RaiseRegister].
 func Raise(b []byte, index int, n byte, maxSparse int) (sketch []byte, changed bool, err error) {

@@ -28,7 +28,7 @@ func (u *Union) Count() uint64 {
 }
 
 // estimate is the improved estimator of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
-// (arXiv:1702.01284), algorithm 6. The result is stored in the sketch, so all nodes must get the same result. Therefore
+// (arXiv:1702.01284), algorithm 6. The estimate is cached in the sketch, so it must be the same on all nodes. Therefore
 // each operation is rounded separately, and in the order that Redis uses.
 func (h *histogram) estimate() uint64 {
 	const (

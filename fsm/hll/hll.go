@@ -4,9 +4,9 @@
 //	sketch, changed, err := hll.Add(sketch, element, maxSparse)
 //	n, err := hll.Count(sketch)
 //
-// A sketch consists of a header of 16 bytes and 16384 registers of 6 bits. 14 bits of an element's hash select a register. The
-// value of the element is the number of zeros with which the other 50 bits begin, plus one. A register contains the largest value
-// of its elements.
+// A sketch consists of a header of 16 bytes and 16384 registers of 6 bits. The low 14 bits of an element's hash select a register. The
+// value of the element is the number of trailing zeros in the other 50 bits, plus one. A register contains the largest value of its
+// elements.
 //
 //	"HYLL" | encoding u8 | unused, 3 bytes | cached count u64 | registers
 //
@@ -46,9 +46,9 @@ const (
 	hashBits        = 64 - indexBits
 	registerBits    = 6
 	denseSize       = headerSize + (Registers*registerBits+7)/8
-	maxShortZeroRun = 1 << 6 // registers in one byte of the sparse form
+	maxShortZeroRun = 1 << 6 // the longest run of zero registers that fits in one byte
 	maxValueRun     = 1 << 2
-	maxSparseValue  = 1 << 5 // the largest register that the sparse form holds
+	maxSparseValue  = 1 << 5 // the largest register value that the sparse encoding can hold
 )
 
 // Registers is the number of registers of a sketch.
@@ -96,7 +96,7 @@ func Add(b, element []byte, maxSparse int) (sketch []byte, changed bool, err err
 	return RaiseRegister(b, int(hash%Registers), byte(bits.TrailingZeros64(hash>>indexBits|1<<hashBits)+1), maxSparse)
 }
 
-// RaiseRegister sets a register to n if it is smaller. n must not be 0. Otherwise it does what Add does.
+// RaiseRegister sets a register to n if its value is less than n. n must not be 0. In all other respects it behaves like Add.
 func RaiseRegister(b []byte, index int, n byte, maxSparse int) (sketch []byte, changed bool, err error) {
 	if IsDense(b) {
 		return b, raiseDense(b, index, n), nil
@@ -221,8 +221,8 @@ func raiseAsDense(b []byte, index int, n byte) ([]byte, bool, error) {
 	return d, true, nil
 }
 
-// mergeRuns merges adjacent runs with the same value, among the five runs that start at a position, as far as they fit
-// into one run.
+// mergeRuns merges adjacent runs with the same nonzero value if the result fits into one run. It makes five attempts, beginning with the
+// run at b[at].
 func mergeRuns(b []byte, at int) []byte {
 	for left := 5; left > 0 && at < len(b); left-- {
 		r := runAt(b, at)
@@ -254,8 +254,8 @@ func ToDense(b []byte) ([]byte, error) {
 	return d, err
 }
 
-// runs calls visit for the runs of a sparse sketch. It stops at the first one that exceeds the number of
-// registers.
+// runs calls visit for the runs of a sparse sketch. It returns ErrCorrupt if the runs do not cover exactly all registers, and does not
+// visit a run that extends past the last register.
 func runs(b []byte, visit func(first int, r run)) error {
 	first := 0
 	for at := headerSize; at < len(b); {

@@ -24,7 +24,8 @@ const (
 
 // Argument is a node of the argument tree that COMMAND DOCS shows.
 type Argument struct {
-	// Name is the name in COMMAND DOCS. The names of groups are derived, and do not always match Redis.
+	// Name is the name in COMMAND DOCS. The name of a group (a OneOf or a Block) is derived from its parts, and does not always match the
+	// name in Redis.
 	Name string
 	Type Type
 	// Token is the word before the argument, or the argument itself if Type is PureToken; see HasToken.
@@ -114,11 +115,11 @@ func WordCount(args []*Argument) (minWords, maxWords int) {
 	return minWords, maxWords
 }
 
-// Walk calls visit for all arguments of a tree in the order of the usage line. It also passes the token of the
-// argument or, if it has none, of the nearest group around it that has one. The initial token is normally empty.
-func Walk(args []*Argument, token string, visit func(a *Argument, token string)) {
+// Walk calls visit for all arguments of a tree in the order of the usage line. It also passes the argument's token or, if the argument has
+// none, the token of the nearest enclosing group that has one. outerToken is the token that encloses args, and is normally empty.
+func Walk(args []*Argument, outerToken string, visit func(a *Argument, token string)) {
 	for _, a := range args {
-		t := token
+		t := outerToken
 		if a.Token != "" {
 			t = a.Token
 		}

@@ -2,7 +2,7 @@ package usage
 
 import "strings"
 
-// arguments converts a row of nodes to arguments.
+// arguments converts a row (a sequence of nodes, such as one alternative of a group) to arguments.
 func arguments(row []node) []*Argument {
 	var args []*Argument
 	for len(row) > 0 {
@@ -104,7 +104,7 @@ func block(args []*Argument) *Argument {
 	return &Argument{Name: blockName(args, ""), Type: Block, KeySpec: -1, Args: args}
 }
 
-// joinNames joins the names of the arguments that are not optional.
+// joinNames joins the names of the arguments that are not optional. If all are optional, it returns the name of the first argument.
 func joinNames(args []*Argument) string {
 	var names []string
 	for _, a := range args {

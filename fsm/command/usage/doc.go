@@ -31,6 +31,6 @@
 // # Stages
 //
 // The lexer (lexer.go) reads a line into nodes: words and groups. Folding (parse.go) removes the groups that only
-// say that something repeats, and marks what they repeat. The rest becomes arguments (build.go), whose types and
+// say that something repeats, and marks the nodes that they repeat. The remaining nodes become arguments (build.go), whose types and
 // names come from tables (names.go).
 package usage

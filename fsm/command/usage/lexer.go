@@ -18,7 +18,7 @@ type node struct {
 	written string
 
 	repeat   bool // the group ends with "..."
-	multiple bool // a group with "..." after the node repeats it
+	multiple bool // the node may be repeated: it was followed by a group that ends with "..."
 }
 
 // maxDepth is the maximum nesting of groups. Redis' own lines need six.
@@ -173,7 +173,7 @@ func IsToken(word string) bool {
 	return true
 }
 
-// written returns a row as a usage line without annotations.
+// written returns a row (a sequence of nodes) as a usage line without annotations.
 func written(row []node) string {
 	words := make([]string, len(row))
 	for i, n := range row {

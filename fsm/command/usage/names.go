@@ -25,7 +25,7 @@ func typeOf(word string) Type {
 	return String
 }
 
-// tokenName returns the name of a token in COMMAND DOCS. Signs and some abbreviations have special names.
+// tokenName returns the name of a token in COMMAND DOCS. Symbols and some abbreviations have special names.
 func tokenName(token string) string {
 	switch token {
 	case "*":
@@ -48,7 +48,8 @@ func tokenName(token string) string {
 	return strings.ToLower(token)
 }
 
-// choiceName returns the name of a group of alternatives, by its text or else by the alternatives.
+// choiceName returns the name of a group of alternatives. Well-known groups are recognized by their text or their first token. Other names
+// are derived from the names of the alternatives.
 func choiceName(text string, alts []*Argument) string {
 	switch text {
 	case "NX | XX", "NX | XX | GT | LT":
@@ -94,8 +95,8 @@ func choiceName(text string, alts []*Argument) string {
 	return joinNames(alts)
 }
 
-// blockName returns the name of a sequence of arguments: the token before it if one of them repeats, and otherwise
-// the names of those that are not optional.
+// blockName returns the name of a sequence of arguments. It examines them in order. At an argument that repeats, it returns the token
+// before the sequence, if there is one. At a group, it returns the name of args[0]. Otherwise the name comes from joinNames.
 func blockName(args []*Argument, token string) string {
 	for _, a := range args {
 		if a.Multiple && token != "" {

@@ -27,7 +27,7 @@ func Parse(line string) (Line, error) {
 func (n *node) fold() error {
 	choice := n.choice()
 	for i, row := range n.alts {
-		out := row[:0] // it never gets longer than the part of row that has been read
+		out := row[:0] // safe to reuse row: out never gets longer than the part of row that has been read
 		for j, r := range row {
 			if !r.repeat {
 				if err := r.fold(); err != nil {
@@ -54,8 +54,8 @@ func (n *node) fold() error {
 	return nil
 }
 
-// choice returns the text of a group's alternatives, without a group with "..." at the very end. That group must have
-// the same text in order to repeat all alternatives.
+// choice returns the text of a group's alternatives, omitting a final "[x ...]" group in the last alternative. That final group repeats the
+// whole choice if it contains the same text.
 func (n *node) choice() string {
 	if len(n.alts) == 0 {
 		return ""

@@ -3,14 +3,13 @@ package usage
 import "strings"
 
 // Random generates arguments that match a usage line. It omits and reorders options, varies the length of lists, and
-// makes counts such as numkeys agree with what they count. A server may still reject the invocation because of what it
-// means.
+// makes counts such as numkeys agree with what they count. A server may still reject the invocation for semantic reasons.
 //
 // pick(n) returns a number from 0 to n-1. It is the only source of randomness, so the same numbers give the same
-// result. value returns a value for an argument that is not a token, or nil to have one chosen by type. If value
-// is nil, all are chosen by type.
-func Random(args []*Argument, pick func(n int) int, value func(a *Argument) []byte) [][]byte {
-	g := generator{pick: pick, value: value}
+// result. customValue returns a value for an argument that is not a token, or nil to let Random choose by the argument's name or type. If
+// customValue is nil, Random chooses all values.
+func Random(args []*Argument, pick func(n int) int, customValue func(a *Argument) []byte) [][]byte {
+	g := generator{pick: pick, value: customValue}
 	g.keys = 1 + pick(3)
 	Walk(args, "", func(a *Argument, _ string) {
 		if a.Type == Key && a.Multiple && a.Optional {
@@ -26,7 +25,7 @@ func Random(args []*Argument, pick func(n int) int, value func(a *Argument) []by
 type generator struct {
 	pick  func(n int) int
 	value func(a *Argument) []byte
-	keys  int  // length of all lists that must have equal lengths
+	keys  int  // length of the list of keys, and of each list that has one element per key
 	loose bool // the list of keys may be empty
 	count int  // length of the next list if a count was written before it; else 0
 	out   [][]byte
@@ -61,7 +60,8 @@ func (g *generator) row(args []*Argument, afterToken bool) {
 	}
 }
 
-// movable reports whether the argument is an option that can be recognized and whose end is known, wherever it appears.
+// movable reports whether the argument is an option that may change places with other options: it begins with a token, and it is clear
+// where it ends.
 func (a *Argument) movable() bool {
 	_, maxWords := a.words()
 	if !a.Optional || !a.announced() {
@@ -149,8 +149,8 @@ func (g *generator) valueFor(a *Argument) []byte {
 	return []byte(choices[g.pick(len(choices))])
 }
 
-// values returns the values to choose from for an argument, by its name or else by its type. There are few keys,
-// fields and members, so that they repeat, and numbers near the limits.
+// values returns the values to choose from for an argument, by its name or else by its type. There are only a few keys, fields and members,
+// so that commands often use the same ones. The numbers include values near the limits.
 func values(a *Argument) []string {
 	switch a.Name {
 	case "bit":

@@ -1,5 +1,5 @@
-// Package admission tells the leader what an item needs, and how to propose it while memory or disk space is short. Package headroom has
-// the wrappers, and their effect on Apply. The functions take no lock.
+// Package admission tells the leader whether an item needs a growth limit or free space, and how to propose it while memory or disk space
+// is short. Package headroom defines the wrappers for such items, and their effect on Apply. The functions here take no lock.
 package admission
 
 import (
@@ -33,9 +33,9 @@ func NeedsLimit(m *machine.Machine, item []byte) bool {
 	return m.HasLevel(call.LevelProduction) && (writesModuleValue || search.Of(m).MayGrow(spec))
 }
 
-// AdmitShort returns what to propose in place of item while the leader is out of memory or, if disks is set, out of disk space.
+// AdmitShort returns what to propose in place of item while the leader is out of memory or, if disksFull is set, out of disk space.
 // It returns nil if the item must be refused. machine.Machine.CheckItem must have accepted the item.
-func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
+func AdmitShort(m *machine.Machine, item []byte, disksFull bool) []byte {
 	if m.HasFlag(item, command.DenyOOM) {
 		return nil
 	}
@@ -43,7 +43,7 @@ func AdmitShort(m *machine.Machine, item []byte, disks bool) []byte {
 	if err != nil || !machine.ItemHooksOf(spec).CarriesShortage {
 		return item
 	}
-	if disks && m.Level() > 0 {
+	if disksFull && m.Level() > 0 {
 		return headroom.Short(item, headroom.OutOfSpace)
 	}
 	return headroom.Short(item, headroom.OutOfMemory)

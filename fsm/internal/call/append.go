@@ -3,7 +3,8 @@ package call
 import "slices"
 
 // Append is like the built-in append, but for a slice that may get millions of elements. It copies a large slice in pieces, so that the
-// goroutine can be preempted between them (see package bigcopy). It also copies less often than append does.
+// goroutine can be preempted between them (see package bigcopy). It also copies less often than append does, because it always doubles the
+// capacity of a large slice.
 func Append[T any](s []T, v T) []T {
 	if len(s) == cap(s) && len(s) >= appendPiece {
 		s = doubled(s)
@@ -22,7 +23,7 @@ func doubled[T any](s []T) []T {
 	return larger
 }
 
-// appendAll is not inlined, because the goroutine can be preempted at the beginning of a call.
+// appendAll appends one piece. It must not be inlined, because the call is what gives the scheduler a chance to preempt the goroutine.
 //
 //go:noinline
 func appendAll[T any](s, piece []T) []T { return append(s, piece...) }

@@ -11,11 +11,11 @@ func (ctx *Context) Integer(arg []byte) (int64, bool) {
 	return n, ok
 }
 
-// AtLeast parses an integer that must not be less than minimum. If arg is invalid, it answers with the error problem.
-func (ctx *Context) AtLeast(minimum int64, arg []byte, problem string) (int, bool) {
+// AtLeast parses an integer that must not be less than minimum. If arg is invalid, it answers with errText as the error.
+func (ctx *Context) AtLeast(minimum int64, arg []byte, errText string) (int, bool) {
 	n, ok := number.ParseInt(arg)
 	if !ok || n < minimum {
-		ctx.Out.Error(problem)
+		ctx.Out.Error(errText)
 		return 0, false
 	}
 	return int(n), true

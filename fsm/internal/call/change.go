@@ -1,6 +1,7 @@
 package call
 
-// A Change says how a key has changed, and so who learns of it. The machine passes it to the components as a machine.KeyChange.
+// A Change says how a key has changed, which determines who is told about the change. The machine passes it to the components as a
+// machine.KeyChange.
 type Change uint8
 
 // The kinds of changes.
@@ -9,11 +10,11 @@ const (
 	FieldsExpired               // as Written, but the caller tells the replicas and the change feed which fields have expired
 	Expired                     // the key is about to be deleted, because it has expired
 	Failed                      // a command has changed some of the value and then failed; as in Redis, clients do not learn of that
-	InPlace                     // the value may have changed in a way that only a copy of it shows; see Context.ChangesInPlace
+	InPlace                     // the value may have changed in place (Context.ChangesInPlace); WATCH, replicas and the feed ignore it
 )
 
-// Touched tells everything that depends on a key that it has changed. A handler calls it once for each key, after it has changed the key.
-// If Redis counts several changes of the key, as SADD does for several members, the handler calls TouchedN instead.
+// Touched announces a change of a key to all components that depend on the key. A handler calls it once for each key, after it has changed
+// the key. If Redis counts several changes of the key, as SADD does for several members, the handler calls TouchedN instead.
 func (ctx *Context) Touched(key []byte) {
 	ctx.Result.Changes++
 	ctx.TouchedIn(ctx.DBNumber, key)
@@ -48,7 +49,8 @@ func (ctx *Context) changed(number int, key []byte, how Change) {
 // is enough for changes that WATCH ignores, such as those of a stream's groups.
 func (ctx *Context) ChangesInPlace(key []byte) { ctx.inPlace = append(ctx.inPlace, key) }
 
-// UpdateSizes announces the keys of ChangesInPlace, and counts their memory again. The machine calls it after the handler.
+// UpdateSizes announces a change of each key that was passed to ChangesInPlace, and recomputes the memory that the key uses. The machine
+// calls it after the handler.
 func (ctx *Context) UpdateSizes() {
 	for i, key := range ctx.inPlace {
 		ctx.changed(ctx.DBNumber, key, InPlace)

@@ -8,13 +8,13 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// LongWord is the minimum length in bytes for which Commands refers to a word instead of copying it. It is more than a cell of an arena can
-// hold.
+// LongWord is the minimum length in bytes for which Commands refers to a word instead of copying it. It is more than an arena cell can
+// hold, so a long word never points into a cell.
 const LongWord = 32 << 10
 
-// Commands collects commands while one command runs. It is like changefeed.Commands, but does not copy long words, because the copies
-// could exhaust the memory of every node at the same entry. So a word of LongWord bytes or more must not change until the running
-// command has ended.
+// Commands collects the Redis commands that are generated while one command runs. It is like changefeed.Commands, but does not copy long
+// words, because the copies could exhaust the memory of every node at the same entry. So a word of LongWord bytes or more must not change
+// until the running command has ended.
 type Commands struct {
 	encoded   []byte   // as in changefeed.Commands, but a long word has only its length
 	long      [][]byte // the long words
@@ -49,7 +49,7 @@ func (c *Commands) Append(name string, args ...[]byte) {
 	}
 }
 
-// reserve makes room for a command at once. Growing word by word would leave several times its size as garbage.
+// reserve makes room for a whole command in one step. Growing word by word would leave several times its size as garbage.
 func (c *Commands) reserve(args [][]byte) {
 	const perWord, perCommand = 3, 64 // bytes for the length of a short word, and for the name
 	size := perCommand
@@ -62,9 +62,9 @@ func (c *Commands) reserve(args [][]byte) {
 	c.encoded = bigcopy.Grow(c.encoded, size)
 }
 
-// Clear removes the commands. It keeps a buffer of up to keep bytes.
-func (c *Commands) Clear(keep int) {
-	if cap(c.encoded) > keep {
+// Clear removes the commands. It keeps a buffer of up to maxCapacity bytes.
+func (c *Commands) Clear(maxCapacity int) {
+	if cap(c.encoded) > maxCapacity {
 		c.encoded = nil
 	}
 	*c = Commands{encoded: c.encoded[:0]}
@@ -95,12 +95,12 @@ func (c *Commands) takeNumber() int {
 	return int(n)
 }
 
-// Before returns the commands that precede rest, which Next has returned. The result shares its memory with c.
-func (c Commands) Before(rest Commands) Commands {
-	return Commands{c.encoded[:len(c.encoded)-len(rest.encoded)], c.long[:len(c.long)-len(rest.long)], c.longBytes - rest.longBytes}
+// Before returns the commands that precede suffix, which must be a result of Next. The result shares its memory with c.
+func (c Commands) Before(suffix Commands) Commands {
+	return Commands{c.encoded[:len(c.encoded)-len(suffix.encoded)], c.long[:len(c.long)-len(suffix.long)], c.longBytes - suffix.longBytes}
 }
 
-// Flat returns the commands without a copy. ok is false if they have a long word; then use Stream.
+// Flat returns the commands as changefeed.Commands, without copying them. ok is false if they have a long word; then use Stream.
 func (c *Commands) Flat() (_ changefeed.Commands, ok bool) { return c.encoded, len(c.long) == 0 }
 
 // Stream emits the commands as changefeed.Commands, in pieces.

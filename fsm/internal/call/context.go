@@ -20,7 +20,7 @@ type Context struct {
 	DB       *keyspace.Database // the selected database
 	DBNumber int
 	Now      int64         // the machine's clock, ms since the epoch
-	Elapsed  int64         // ms that have passed on this node since then; 0 in an entry
+	Elapsed  int64         // ms that have passed on this node since Now; 0 while an entry is applied
 	Random   random.Source // the same on all nodes
 	Writing  bool          // the command is an item of an entry; otherwise it must not change anything
 	Scripted bool          // a script has called the command, so the answer must be the same on all nodes
@@ -30,7 +30,7 @@ type Context struct {
 	Waiting Waiting
 	Result  Result
 
-	// Memory that one command leaves to the next, so that handlers need not allocate.
+	// Buffers that are reused from one command to the next, so that handlers need not allocate.
 	Digits    [24]byte // room for the digits of an integer
 	Scratch   []byte
 	Elements  []Element          // see AnswerElements
@@ -43,7 +43,7 @@ type Context struct {
 type Result struct {
 	Hits, Misses uint64 // keys that were looked up for reading
 	Changes      uint64 // what INFO calls changes since the last save
-	Unfinished   bool   // a read has left a change to an entry; see machine.Call.Unfinished
+	Unfinished   bool   // a read should run again in an entry, to make a change; see machine.Call.Unfinished
 	Effects      Effects
 }
 

@@ -16,13 +16,15 @@ func (ctx *Context) FindsExpired() bool {
 	return ctx.Parameters.AccessExpired || ctx.copiesOtherServer()
 }
 
-// copiesOtherServer reports whether the command repeats what another server has done. Then the clock of that server decides what expires.
+// copiesOtherServer reports whether the command replays a write from another server. In that case, that server's clock decides what
+// expires.
 func (ctx *Context) copiesOtherServer() bool {
 	return ctx.State.Foreign || ctx.Access.Imports && ctx.Parameters.ImportMode
 }
 
-// HasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
-// before 1970 cannot be stored.
+// HasPassed reports whether a deadline that a command is about to set has already passed, so that the key or the field should be deleted
+// instead. A command that replays a write from another server stores even a past deadline, unless it is 0 or negative, which cannot be
+// stored.
 func (ctx *Context) HasPassed(at int64) bool {
 	return at <= ctx.Now && !(ctx.copiesOtherServer() && at > 0)
 }
@@ -36,7 +38,8 @@ func (ctx *Context) FieldExpiryTime() int64 {
 	return ctx.Now
 }
 
-// RemainingTTL returns the ms until a deadline by this node's clock. It is never negative, because the key still exists.
+// RemainingTTL returns the time until a deadline, in ms, according to this node's clock. It is never negative, because the key still
+// exists.
 func (ctx *Context) RemainingTTL(at int64) int64 { return max(0, at-ctx.Now-ctx.Elapsed) }
 
 // TimeUnit returns the option EX, PX, EXAT or PXAT in upper case, or an empty string if word is none of them.
@@ -77,14 +80,14 @@ func (o *ExpireOptions) Parse(args [][]byte) (problem string) {
 	return ""
 }
 
-// Allow reports whether the conditions allow changing a deadline from old to at. old is 0 for a key without a deadline,
-// which counts as later than any deadline.
-func (o *ExpireOptions) Allow(old, at int64) bool {
-	if old == 0 {
+// Allow reports whether the conditions allow changing a deadline from oldDeadline to newDeadline. oldDeadline is 0 for a key without a
+// deadline, which counts as later than any deadline.
+func (o *ExpireOptions) Allow(oldDeadline, newDeadline int64) bool {
+	if oldDeadline == 0 {
 		return !o.xx && !o.gt
 	}
 	switch {
-	case o.nx, o.gt && at <= old, o.lt && at >= old:
+	case o.nx, o.gt && newDeadline <= oldDeadline, o.lt && newDeadline >= oldDeadline:
 		return false
 	}
 	return true

@@ -5,9 +5,9 @@
 // A handler takes these steps, in this order:
 //
 //  1. It parses Context.Args, and looks up its keys (lookup.go).
-//  2. It counts its work (work.go). That, or a lookup, may stop the handler, so it has not changed or answered anything yet.
+//  2. It counts its work (work.go). Counting or a lookup may stop the handler, so it must not have changed or answered anything yet.
 //  3. It changes Context.DB, announces each changed key (change.go), and publishes keyspace events (event.go).
 //  4. It writes one reply to Context.Out.
 //
-// The machine prepares the Context before that, and afterwards calls the command's Replicator (replicate.go).
+// The machine prepares the Context before the handler runs, and afterwards calls the command's Replicator (replicate.go).
 package call

@@ -22,7 +22,8 @@ func (ctx *Context) SpendSample(n, count int) {
 	}
 }
 
-// DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if the elements are listed first.
+// DrawsFromList reports whether to copy the n elements of a table to a list before drawing count times with repetition, because that costs
+// less work. It always returns false below LevelSizes.
 func (ctx *Context) DrawsFromList(n, count int) bool {
 	return ctx.HasLevelSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
 }
