@@ -64,20 +64,20 @@ func numberLength(s string) int {
 	return n
 }
 
-// skip returns the position of the first byte at or after i that is not in a class.
-func skip(s string, i int, class func(byte) bool) int {
-	for i < len(s) && class(s[i]) {
+// skip returns the position of the first byte at or after i for which inClass is false, or len(s) if there is no such byte.
+func skip(s string, i int, inClass func(byte) bool) int {
+	for i < len(s) && inClass(s[i]) {
 		i++
 	}
 	return i
 }
 
 // skipEscaped is like skip, but also skips escaped bytes.
-func skipEscaped(s string, i int, class func(byte) bool) int {
+func skipEscaped(s string, i int, inClass func(byte) bool) int {
 	for ; i < len(s); i++ {
 		if isEscape(s, i) {
 			i++
-		} else if !class(s[i]) {
+		} else if !inClass(s[i]) {
 			break
 		}
 	}

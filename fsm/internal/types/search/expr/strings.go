@@ -27,7 +27,8 @@ func mapBytes(s string, f func(byte) byte) string {
 	return string(b)
 }
 
-// ofBytes makes a function that changes each byte of a string, and returns null for other values.
+// ofBytes returns the body of a built-in function that applies f to each byte of a string. The body returns null for other kinds of
+// values.
 func ofBytes(f func(byte) byte) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		if args[0].kind != KindString {
@@ -45,8 +46,8 @@ func startsWith(_ *evaluation, args []Value) (Value, error) {
 	return Bool(strings.HasPrefix(args[0].text, args[1].text)), nil
 }
 
-// contains counts the occurrences of a string, including overlapping ones. It uses the Knuth-Morris-Pratt algorithm, which is
-// linear for every input.
+// contains counts the occurrences of its second argument in its first, including overlapping ones. It uses the Knuth-Morris-Pratt
+// algorithm, which takes linear time for every input.
 func contains(ev *evaluation, args []Value) (Value, error) {
 	s, pattern := args[0].text, args[1].text
 	if pattern == "" {
@@ -78,8 +79,8 @@ func contains(ev *evaluation, args []Value) (Value, error) {
 	return Number(float64(count)), nil
 }
 
-// substring takes an offset and a length in bytes. A negative offset counts from the end. A negative length leaves out that many
-// bytes at the end.
+// substring returns part of a string, given an offset and a length in bytes. A negative offset counts from the end of the string. A
+// negative length leaves out that many bytes at the end.
 func substring(_ *evaluation, args []Value) (Value, error) {
 	s := args[0].text
 	offset := toInt(args[1].number)
@@ -94,10 +95,10 @@ func substring(_ *evaluation, args []Value) (Value, error) {
 	if n < 0 {
 		n = max(0, len(s)+n)
 	}
-	return String(strings.Clone(s[:min(n, len(s))])), nil // a slice would keep more memory than Size counts
+	return String(strings.Clone(s[:min(n, len(s))])), nil // without a copy, the result would retain more memory than Size counts
 }
 
-// toInt truncates f. It clamps first, because CPUs convert numbers that are out of range differently.
+// toInt truncates f to an integer. It first clamps f to the range of int32, because CPUs differ in how they convert out-of-range numbers.
 func toInt(f float64) int {
 	if math.IsNaN(f) {
 		return 0
@@ -134,7 +135,8 @@ func format(_ *evaluation, args []Value) (Value, error) {
 	}
 }
 
-// split cuts a string at any of the separator bytes, and strips another set of bytes from the pieces. It drops empty pieces.
+// split cuts a string at any of the bytes in its second argument, and strips the bytes in its third argument from both ends of each
+// piece. It drops empty pieces.
 func split(_ *evaluation, args []Value) (Value, error) {
 	const maxPieces = 1024 // as in Redis
 	s := args[0].text
@@ -162,10 +164,10 @@ func byteSet(s string) (set [256]bool) {
 	return set
 }
 
-// textOr returns the optional argument i, or its default.
-func textOr(args []Value, i int, otherwise string) string {
+// textOr returns the text of the optional argument i, or defaultText if that argument was not given.
+func textOr(args []Value, i int, defaultText string) string {
 	if i < len(args) {
 		return args[i].text
 	}
-	return otherwise
+	return defaultText
 }

@@ -14,7 +14,7 @@ const (
 	workPerFormatByte = 4       // units of work (see module.Meter)
 )
 
-// toTime converts seconds since 1970.
+// toTime converts a Unix time in seconds to a UTC time. It returns false if v does not convert to a number, or is out of range.
 func toTime(v Value) (time.Time, bool) {
 	if f, ok := v.Float(); ok && math.Abs(f) < maxSeconds {
 		return time.Unix(int64(f), 0).UTC(), true
@@ -42,13 +42,13 @@ func startOfMonth(t time.Time) int64 {
 	return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).Unix()
 }
 
-// shorthands are the verbs of strftime and strptime that stand for others, in the C locale.
+// shorthands holds the expansions, in the C locale, of the strftime and strptime verbs that abbreviate other formats.
 var shorthands = [256]string{
 	'c': "%a %b %e %H:%M:%S %Y", 'D': "%m/%d/%y", 'x': "%m/%d/%y", 'F': "%Y-%m-%d", 'h': "%b",
 	'T': "%H:%M:%S", 'X': "%H:%M:%S", 'R': "%H:%M", 'r': "%I:%M:%S %p", 'n': "\n", 't': "\t",
 }
 
-// layouts are the verbs of strftime that package time supports.
+// layouts maps a strftime verb to the equivalent layout of package time, if there is one.
 var layouts = [256]string{
 	'a': "Mon", 'A': "Monday", 'b': "Jan", 'B': "January", 'd': "02", 'e': "_2", 'H': "15", 'I': "03", 'j': "002", 'm': "01",
 	'M': "04", 'p': "PM", 'P': "pm", 'S': "05", 'y': "06", 'z': "-0700", 'Z': "GMT", '%': "%",
@@ -66,8 +66,8 @@ func (ev *evaluation) walkFormat(format string, onLiteral func(byte), onVerb fun
 			continue
 		}
 		i++
-		if long := shorthands[format[i]]; long != "" {
-			if err := ev.walkFormat(long, onLiteral, onVerb); err != nil {
+		if expansion := shorthands[format[i]]; expansion != "" {
+			if err := ev.walkFormat(expansion, onLiteral, onVerb); err != nil {
 				return err
 			}
 		} else if !onVerb(format[i]) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A Kind is the type of a Value. The numbers are sent between nodes.
+// A Kind is the type of a Value. Its numeric values are sent between nodes, so they must not change.
 type Kind uint8
 
 // The kinds, in the order in which Compare sorts them.
@@ -47,7 +47,7 @@ func Number(f float64) Value {
 	return Value{kind: KindNumber, number: f}
 }
 
-// String returns a string of any bytes.
+// String returns a string value. s may contain arbitrary bytes.
 func String(s string) Value { return Value{kind: KindString, text: s} }
 
 // List returns a list. The caller must not change elements afterwards.
@@ -95,7 +95,7 @@ func (v Value) IsTrue() bool { return v.number != 0 || v.text != "" || len(v.Ele
 // maxNumberText is the length of the longest string that can be a number. It bounds the time of a conversion.
 const maxNumberText = 400
 
-// Float converts a number, or a string that spells one. The empty string is 0.
+// Float returns v as a float64, if v is a number or a string that can be parsed as one. The empty string counts as 0.
 func (v Value) Float() (f float64, ok bool) {
 	switch {
 	case v.kind != KindString:
@@ -165,8 +165,8 @@ func Compare(a, b Value) int {
 	return cmp.Compare(a.number, b.number)
 }
 
-// CompareKeys orders documents that are otherwise equal: the shorter key first, and then by bytes. So doc:2 precedes doc:10. For
-// numbered keys that is the order in which they were written, which Redis uses.
+// CompareKeys breaks ties between documents: the shorter key comes first, and keys of equal length are compared bytewise. So doc:2
+// precedes doc:10. Redis breaks ties by the order in which keys were written, which is usually the same for numbered keys.
 func CompareKeys(a, b string) int {
 	if len(a) != len(b) {
 		return cmp.Compare(len(a), len(b))

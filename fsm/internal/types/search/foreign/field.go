@@ -43,7 +43,7 @@ func (d decoder) field() []string {
 	}
 	typ := d.Unsigned()
 	options := d.Unsigned()
-	d.skip(1) // its position among the sortable fields
+	d.skip(1) // the field's position among the sortable fields
 	return slices.Concat([]string{path, "AS", name}, d.fieldType(typ), wordsOf(options,
 		flag{noStem, "NOSTEM"}, flag{phonetic, "PHONETIC dm:en"}, flag{suffixTrie, "WITHSUFFIXTRIE"}, flag{indexEmpty, "INDEXEMPTY"},
 		flag{indexMissing, "INDEXMISSING"}, flag{sortable, "SORTABLE"}, flag{unnormalized, "UNF"}, flag{noIndex, "NOINDEX"}))
@@ -53,7 +53,7 @@ func (d decoder) field() []string {
 func (d decoder) fieldType(typ uint64) []string {
 	switch typ {
 	case typeText:
-		d.skip(1) // its position among the text fields
+		d.skip(1) // the field's position among the text fields
 		return []string{"TEXT", "WEIGHT", d.double()}
 	case typeNumeric:
 		return []string{"NUMERIC"}
@@ -76,7 +76,7 @@ func (d decoder) fieldType(typ uint64) []string {
 	return []string{strconv.FormatUint(typ, 10)} // FT.CREATE rejects it
 }
 
-// vector reads what follows VECTOR.
+// vector reads the settings of a vector field, and returns the arguments that follow VECTOR in FT.CREATE.
 func (d decoder) vector() []string {
 	if d.version >= versionBlobSize {
 		d.skip(1)
@@ -115,7 +115,7 @@ func (d decoder) hnsw() []string {
 		args = append(args, unlessZero("EPSILON", d.double())...)
 	}
 	if d.version >= versionRerank {
-		d.skip(1) // only for indexes on disk
+		d.skip(1) // the rerank setting, which applies only to indexes on disk
 	}
 	return args
 }
@@ -123,14 +123,14 @@ func (d decoder) hnsw() []string {
 // vamana reads the options of SVS-VAMANA.
 func (d decoder) vamana() (args []string) {
 	if d.Unsigned() != 0 {
-		args = []string{"COMPRESSION", "LVQ8"} // all kinds of compression are the same here
+		args = []string{"COMPRESSION", "LVQ8"} // redraft treats all kinds of compression alike
 	}
 	args = append(args, "GRAPH_MAX_DEGREE", d.integer(), "CONSTRUCTION_WINDOW_SIZE", d.integer())
 	d.skip(1) // REDUCE
 	return slices.Concat(args, unlessZero("SEARCH_WINDOW_SIZE", d.integer()), unlessZero("EPSILON", d.double()))
 }
 
-// unlessZero returns an option with its value. Zero stands for the default.
+// unlessZero returns an option followed by its value. It returns nil if the value is 0, which stands for the default.
 func unlessZero(option, value string) []string {
 	if value == "0" {
 		return nil

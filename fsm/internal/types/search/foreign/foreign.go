@@ -22,7 +22,8 @@ type Index struct {
 	Problem error    // why redraft cannot build the index; if set, Args is nil
 }
 
-// New returns the index that FT.CREATE creates from a name and further arguments.
+// New returns the index that FT.CREATE would create. args are the arguments after the name. If they are rejected, the result has a
+// Problem.
 func New(name string, args, aliases []string) Index {
 	def, err := schema.Parse(toBytes(append([]string{name}, args...)...))
 	if err != nil {
@@ -31,7 +32,8 @@ func New(name string, args, aliases []string) Index {
 	return Of(def, aliases)
 }
 
-// Of returns the index for a definition. It drops SKIPINITIALSCAN, as Redis does when it loads a file: the index must find its keys again.
+// Of returns the index for a definition. It drops SKIPINITIALSCAN, as Redis does when it loads an RDB file, because the existing keys
+// must be indexed again.
 func Of(def *schema.Definition, aliases []string) Index {
 	scanning := *def
 	scanning.SkipInitialScan = false

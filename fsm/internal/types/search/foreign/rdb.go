@@ -12,7 +12,7 @@ import (
 
 // The versions of the encoding, named for what they added.
 const (
-	versionOldest   = 17 // RediSearch 2.0; before it, an index was a key
+	versionOldest   = 17 // RediSearch 2.0; earlier versions stored an index as a key
 	versionPaths    = 18
 	versionBlobSize = 20
 	versionMulti    = 21
@@ -45,7 +45,8 @@ var errSynonyms = errors.New("synonyms are not supported")
 // Accepts reports whether a module's auxiliary data, which is stored outside keys, contains index definitions.
 func Accepts(id snapshot.ModuleID) bool { return id.Name == "ft_index0" && id.Version >= versionOldest }
 
-// Read reads all of the data that Accepts has accepted. An index that redraft cannot build is not an error: it has a Problem.
+// Read reads all index definitions from auxiliary data for which Accepts is true. An index that redraft cannot build is not an error: it
+// is returned with its Problem set.
 func Read(r *snapshot.ModuleReader) (indexes []Index, err error) {
 	d := decoder{r, r.ID().Version}
 	d.skip(1) // whether the data precedes or follows the keys
@@ -107,11 +108,11 @@ func (d decoder) rule() []string {
 	return args
 }
 
-// skipSynonyms returns the number of terms that have synonyms.
+// skipSynonyms skips the table of synonyms, and returns the number of terms in it.
 func (d decoder) skipSynonyms() (terms int) {
 	for range d.elements {
 		d.text()
-		d.texts() // the groups of the term
+		d.texts() // the synonym groups that the term belongs to
 		terms++
 	}
 	return terms
@@ -144,7 +145,8 @@ func (d decoder) integer() string { return strconv.FormatUint(d.Unsigned(), 10) 
 
 func (d decoder) double() string { return strconv.FormatFloat(d.Double(), 'g', -1, 64) }
 
-// choice reads a position in a list of words, and returns the word. An unknown position stays a number, which FT.CREATE rejects.
+// choice reads a number, and returns the word at that position in the space-separated list words. A number that is out of range is
+// returned in decimal, so that FT.CREATE rejects it.
 func (d decoder) choice(words string) string {
 	n := d.Unsigned()
 	list := strings.Fields(words)

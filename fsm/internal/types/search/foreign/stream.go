@@ -10,8 +10,8 @@ import (
 // Plain translates a command that RediSearch uses to replicate a definition change into the command that a client would send. For
 // any other command it returns nil. It does not change args.
 //
-// RediSearch sends forms such as FT._CREATEIFNX, which succeed if there is nothing to do. The handlers do the same for commands
-// from another server. Since Redis 8, the names begin with an underscore.
+// RediSearch sends forms such as FT._CREATEIFNX, which succeed even if there is nothing to do. The plain command can replace them,
+// because redraft's handlers are just as lenient with commands from another server. Since Redis 8, the names begin with an underscore.
 func Plain(args [][]byte) [][]byte {
 	name := bytes.TrimPrefix(args[0], []byte("_"))
 	if len(args) < 2 || len(name) < 3 || !command.IsWord(name[:2], "FT") || name[2] != '.' {
@@ -22,7 +22,7 @@ func Plain(args [][]byte) [][]byte {
 		return slices.ContainsFunc(args[2:], func(arg []byte) bool { return command.IsWord(arg, option) })
 	}
 	drop := func(withKeys bool) [][]byte {
-		if withKeys && !has("_FORCEKEEPDOCS") { // with that word, separate commands have already deleted the keys
+		if withKeys && !has("_FORCEKEEPDOCS") { // that option means that separate commands have already deleted the keys
 			return as("FT.DROPINDEX", args[1], []byte("DD"))
 		}
 		return as("FT.DROPINDEX", args[1])

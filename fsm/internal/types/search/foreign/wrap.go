@@ -8,8 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// All replicas of redraft get the same stream, and some do not support search. They would fail on an FT command, and discard the
-// transaction around it. So a definition change is sent as the message of a PING, which only redraft reads.
+// wrapPrefix marks a PING message that carries a change to an index definition. All servers that replicate from redraft get the same
+// stream, and some do not support search. They would fail on an FT command, and discard the transaction around it. So the command is sent
+// as the message of a PING, which only redraft interprets.
 const wrapPrefix = "redraft-index:"
 
 // Wrap returns the message of the PING that stands for a command.

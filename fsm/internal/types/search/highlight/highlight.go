@@ -17,7 +17,7 @@ const (
 	maxGap    = 8 * wordBytes // maximum distance between two matches of a fragment
 )
 
-// A Span is a range of bytes in a text. The spans of a list are in order, and do not overlap.
+// A Span is a range of bytes in a text. In a slice of spans, the spans must be in order and must not overlap.
 type Span struct{ Start, End int }
 
 // Tags surround each match. The zero value marks nothing.
@@ -115,8 +115,8 @@ func wordsStart(s string, from, to int) int {
 	return to - len(strings.TrimLeftFunc(context, isSeparator))
 }
 
-// wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is no such word, it keeps
-// one separator, as Redis does.
+// wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is no such word but the range begins
+// with a separator, it returns the position after that separator, as Redis does.
 func wordsEnd(s string, from, to int) int {
 	context := strings.TrimRightFunc(s[from:to], isLetter)
 	return from + max(len(strings.TrimRightFunc(context, isSeparator)), min(1, len(context)))

@@ -14,7 +14,7 @@ type record struct {
 	key      string
 	payload  string
 	cells    []cell // one for each field that the definition had when the key was read
-	deadline int64  // when the key or its first field expires, in ms since the epoch; 0 for never
+	deadline int64  // when the key or any of its hash fields next expires, in ms since the epoch; 0 for never
 	length   int64  // the number of words, each counted with the weight of its field
 	score    float32
 	slot     uint16
@@ -24,10 +24,10 @@ type record struct {
 // A cell is one field of a record.
 type cell struct {
 	terms  posting.List
-	first  string  // the first value, if the index keeps it (keepsValue); for a number, its term
+	first  string  // the field's first value, if keepsValue is true; a number is stored as its term
 	digest *digest // for TEXT: shows whether the text has changed
-	words  int32   // for TEXT: excludes stop words
-	span   int32   // for TEXT: the highest position
+	words  int32   // for TEXT: the number of words, excluding stop words
+	span   int32   // for TEXT: the highest word position
 	state  state
 }
 
@@ -35,9 +35,9 @@ type cell struct {
 type state uint8
 
 const (
-	unread    state = iota // the field is newer than the record
-	absent                 // the document does not have it
-	valueless              // JSON has null, or an array without values
+	unread    state = iota // FT.ALTER added the field after the key was read
+	absent                 // the document does not have the field
+	valueless              // the JSON value is null, or an array without values
 	present
 )
 
@@ -49,7 +49,7 @@ func (r *record) cell(position int) cell {
 	return r.cells[position]
 }
 
-// bytes estimates the memory of the record, including its entries in the tables of type documents.
+// bytes estimates the memory of the record, including its share of the lookup structures in the documents struct.
 func (r *record) bytes() int64 {
 	const perRecord, perCell = 144, 64
 	n := perRecord + len(r.key) + len(r.payload)
@@ -144,8 +144,8 @@ func deadlineTerm(at int64) string { return posting.UintTerm(uint64(max(at, 0)))
 // failures holds the keys that an index covers, but could not index.
 type failures struct {
 	reasons             *btree.Map[string, string] // by key
-	bytes               int64                      // total size of reasons
-	lastKey, lastReason string                     // kept even after the key is repaired
+	bytes               int64                      // estimated memory of the reasons map
+	lastKey, lastReason string                     // the latest failure; kept even after its key is repaired
 }
 
 // set records why a key could not be indexed. A nil err clears the key's failure.

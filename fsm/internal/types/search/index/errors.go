@@ -11,7 +11,7 @@ const (
 
 const errMaxMemory = "ERR a query is limited to %d bytes of intermediate results"
 
-// The reasons why a key is not indexed. They are part of the replicated state.
+// The reasons why a key is not indexed. These texts are part of the replicated state.
 const (
 	errNumber       schema.Error = "Invalid numeric value: '%.100s'"
 	errPoint        schema.Error = "Invalid geo string"

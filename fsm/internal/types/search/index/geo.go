@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// parsePoint parses a longitude and a latitude with a comma or a space between them, or fails.
+// parsePoint parses a longitude and a latitude that are separated by a comma or a space. It calls quota.Fail if they are invalid.
 func parsePoint(s string, m module.Meter) geo.Point {
-	first, second, ok := strings.Cut(s, ",")
+	longitudeText, latitudeText, ok := strings.Cut(s, ",")
 	if !ok {
-		first, second, _ = strings.Cut(s, " ")
+		longitudeText, latitudeText, _ = strings.Cut(s, " ")
 	}
-	longitude, ok1 := parseNumber(strings.Trim(first, text.Spaces), m)
-	latitude, ok2 := parseNumber(strings.Trim(second, text.Spaces), m)
+	longitude, ok1 := parseNumber(strings.Trim(longitudeText, text.Spaces), m)
+	latitude, ok2 := parseNumber(strings.Trim(latitudeText, text.Spaces), m)
 	if !ok1 || !ok2 {
 		quota.Fail(errPoint)
 	}
@@ -31,16 +31,18 @@ func parsePoint(s string, m module.Meter) geo.Point {
 	return p
 }
 
-// pointBits returns the geohash of a point. A point on the eastern or northern limit would fall outside the grid, so it is moved in.
+// pointBits returns the geohash of a point. A point on the eastern or northern edge would fall outside the grid, so it is moved just
+// inside.
 func pointBits(p geo.Point) uint64 {
 	const margin = 1e-9 // degrees; less than the precision of a point
 	return geo.Encode(geo.Point{Longitude: min(p.Longitude, geo.MaxLongitude-margin), Latitude: min(p.Latitude, geo.MaxLatitude-margin)})
 }
 
-// circleIntervals covers a circle with at most nine squares of a grid. The geohashes of the points in a square share their upper bits.
-// geo.Shape.Ranges would not do: like GEOSEARCH in Redis, it misses points near the poles.
+// circleIntervals covers a circle with at most nine squares of the geohash grid. The geohashes of the points in a square share their
+// upper bits, so each square is one interval of terms. geo.Shape.Ranges would not do: like GEOSEARCH in Redis, it misses points near the
+// poles.
 func circleIntervals(circle *geo.Shape) intervals {
-	in := intervals{work: 15, contains: func(term string) bool {
+	cover := intervals{work: 15, contains: func(term string) bool {
 		_, ok := circle.Contains(geo.Decode(posting.Uint(term)))
 		return ok
 	}}
@@ -57,19 +59,19 @@ func circleIntervals(circle *geo.Shape) intervals {
 				Latitude:  max(circle.Center.Latitude+y, -geo.MaxLatitude),
 			})
 			ends := [2]string{posting.UintTerm(n &^ lowBits), posting.UintTerm(n | lowBits)}
-			if !slices.Contains(in.ends, ends) {
-				in.ends = append(in.ends, ends)
+			if !slices.Contains(cover.ends, ends) {
+				cover.ends = append(cover.ends, ends)
 			}
 		}
 	}
-	return in
+	return cover
 }
 
 // extent returns upper bounds on how many degrees a circle reaches from its center.
 func extent(circle *geo.Shape) (east, north float64) {
-	const degree, metersPerDegree = math.Pi / 180, 111_000 // rounded down
+	const degree, metersPerDegree = math.Pi / 180, 111_000 // metersPerDegree is rounded down, to overestimate the extent
 	north = circle.Radius * circle.Unit / metersPerDegree
-	if math.Abs(circle.Center.Latitude)+north > 89 { // it may contain a pole
+	if math.Abs(circle.Center.Latitude)+north > 89 { // the circle may contain a pole
 		return geo.MaxLongitude, north
 	}
 	return elementary.Asin(elementary.Sin(float64(north*degree))/elementary.Cos(float64(circle.Center.Latitude*degree))) / degree, north

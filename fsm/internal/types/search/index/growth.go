@@ -14,18 +14,19 @@ import (
 // may change only with the feature level.
 
 const (
-	bytesPerTerm = 256 // in a column, in a record, and while its text is read
+	bytesPerTerm = 256 // memory for one term: in a column, in a record, and temporarily while the text is read
 	valueCopies  = 3   // copies of an indexed value: in a column, in a record, and while it is read
 )
 
-// WorstGrowth is roughly the most memory that a field needs for each byte of its value: every byte may be a tag, or half of a word
-// with a stem.
+// WorstGrowth is roughly the most memory that a field needs for each byte of its value. The worst case is one term per byte: each byte
+// may be a tag, or every two bytes may be a word that also has a stem.
 const WorstGrowth = bytesPerTerm + valueCopies
 
-// recordWithin reads all fields, unless the record would exceed old by more than room bytes. old may be nil. A key that cannot
-// be indexed with any amount of memory needs no room: it fits, and err says why it has failed.
+// recordWithin reads all fields into a new record. If that record would be more than room bytes larger than old, it returns no record,
+// and fits is false. old may be nil. A key that cannot be indexed with any amount of memory needs no room: fits is true, and err says why
+// the key has failed.
 func (r *reader) recordWithin(key string, old *record, room int64) (updated *record, fits bool, err error) {
-	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
+	const smallChange = 64 << 10 // bytes always allowed, so that a new TTL or a deleted field cannot remove a document
 	var oldTerms, oldBytes int64
 	if old != nil {
 		room = max(room, smallChange)
@@ -60,7 +61,8 @@ func (r *reader) newVectorBytes(old *record) (bytes int64) {
 	return bytes
 }
 
-// EstimateKey returns the bytes that indexing a copy of a stored key needs. It stops counting beyond room.
+// EstimateKey returns roughly how many bytes are needed to index a copy of a stored key. If the copy does not fit in room bytes,
+// EstimateKey stops counting, and returns a number greater than room.
 func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *call.Context) int64 {
 	r, ok := newReader(x.def, db, key)
 	if !ok {
@@ -78,7 +80,8 @@ func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *
 	return estimate(r.quota.keptTerms.Used, r.quota.bytes.Used)
 }
 
-// EstimateFields returns roughly how many bytes indexing the fields of a hash needs. In args, each value follows the name of its field.
+// EstimateFields returns roughly how many bytes are needed to index the fields of a hash. In args, each value follows the name of its
+// field.
 func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	var terms, bytes int64
 	for i := range x.def.Fields {
@@ -94,8 +97,8 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// EstimateDump is like EstimateFields, but for arguments that contain a serialized value. It assumes that one TEXT field contains all their
-// words, unless the index has only vectors.
+// EstimateDump is like EstimateFields, but for arguments that contain a serialized value. It counts all words in the arguments as if they
+// were in one TEXT field, unless the index has only VECTOR fields.
 func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)
 	var terms, bytes int64
@@ -131,7 +134,8 @@ func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 	return 2 * distinct.count // each word may also have a stem
 }
 
-// A sketch counts the distinct hashes of terms, which takes little memory. Collisions make the count a few percent too low.
+// A sketch estimates the number of distinct terms by counting their distinct hashes, which takes little memory. Collisions make the count
+// a few percent too low.
 type sketch struct {
 	count   int64
 	seen    []byte // a bit for each hash

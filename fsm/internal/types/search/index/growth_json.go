@@ -7,9 +7,9 @@ import (
 
 // fieldKinds says which kinds of values an index can take.
 type fieldKinds struct {
-	termsPerWord int64 // of a string; 0 if no field takes strings
+	termsPerWord int64 // terms for each word of a string: 2 with stemming, 0 if no field takes strings
 	numeric      bool
-	vectorBytes  map[int]int // by dimension
+	vectorBytes  map[int]int // the size of the largest vector, by dimension
 }
 
 func kindsOf(def *schema.Definition, m module.Meter) fieldKinds {
@@ -30,9 +30,9 @@ func kindsOf(def *schema.Definition, m module.Meter) fieldKinds {
 	return k
 }
 
-// EstimateJSON is like EstimateFields, but for arguments that contain one JSON document, or parts of it. Their place in the document is
-// not known yet, so a value counts if the index has any field of its type. An array of numbers with the dimension of a VECTOR field
-// counts as a vector.
+// EstimateJSON is like EstimateFields, but for arguments that contain one JSON document, or parts of it. It is not known yet where in the
+// document the values will end up, so a value counts if the index has any field of the value's type. An array of numbers counts as a
+// vector if its length is the dimension of a VECTOR field.
 func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)
 	terms, bytes := int64(1), int64(0) // the record itself takes about as much as a term
@@ -46,8 +46,8 @@ func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// measure counts the terms and the indexed bytes in JSON text, which may be invalid. Parsing it would use the very memory that is
-// being estimated.
+// measure counts the terms and the indexed bytes in JSON text, which may be invalid. It only scans the tokens, because parsing the text
+// would use the very memory that is being estimated.
 func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 	words := newSketch(len(json))
 	var numbers int // numbers outside vectors
@@ -62,7 +62,7 @@ func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 			numbers++
 			inArray++
 		case c == ']' && k.vectorBytes[inArray] > 0:
-			terms++ // for its place in the graph
+			terms++ // the vector's node in the graph counts as one term
 			bytes += int64(k.vectorBytes[inArray])
 			numbers -= inArray
 			inArray = 0

@@ -8,8 +8,8 @@
 // [Index.Search] gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions
 // (positions.go) and scores (score.go).
 //
-// An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go).
-// Results, work and Bytes are the same before and after a snapshot.
+// An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go). An
+// index that is loaded from a snapshot gives the same results, counts the same work and reports the same Bytes as the original.
 package index
 
 import (
@@ -89,8 +89,8 @@ func (x *Index) Keys() iter.Seq[string] {
 	}
 }
 
-// Freeze returns a copy that other goroutines may read while x changes. The copy must not be changed. The time depends only on the
-// number of fields.
+// Freeze returns a copy that other goroutines may read while x changes. The copy must not be changed. The time that Freeze takes depends
+// only on the number of fields.
 func (x *Index) Freeze() *Index {
 	frozen := &Index{def: x.def, documents: x.documents.freeze(), columns: slices.Clone(x.columns), texts: x.texts, failures: x.failures}
 	frozen.failures.reasons = x.failures.reasons.Copy()
@@ -113,7 +113,8 @@ func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
 	return work
 }
 
-// UpdateWithin is like Update, but may use only room bytes. If the key needs more, it is removed from the index, and fits is false.
+// UpdateWithin is like Update, but may use only room more bytes of memory. If the key needs more than that, it is removed from the index,
+// and fits is false.
 func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (work int64, fits bool) {
 	if !x.def.Covers(key) {
 		return 1, true
@@ -141,7 +142,7 @@ func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (wor
 	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, updated), fits
 }
 
-// replaceVectors gives a document new vectors, by the position of their field. old may be nil.
+// replaceVectors replaces the vectors of a document. vectors maps the position of a field to the field's new vectors. old may be nil.
 func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.Vector) (work int64) {
 	var fields []int // the fields in which the document has or had vectors
 	for i, c := range x.columns {
@@ -167,12 +168,12 @@ func (x *Index) replace(id uint32, old, updated *record) (work int64) {
 	return work + x.documents.replace(id, old, updated)
 }
 
-// changePresence adds a document to a set or removes it, if that has changed.
-func changePresence(set *posting.Table, id uint32, was, is bool) (work int64) {
+// changePresence adds a document to a set or removes it, if wasMember and isMember differ.
+func changePresence(set *posting.Table, id uint32, wasMember, isMember bool) (work int64) {
 	switch {
-	case was == is:
+	case wasMember == isMember:
 		return 0
-	case is:
+	case isMember:
 		set.Add(soleTerm, id)
 	default:
 		set.Remove(soleTerm, id)

@@ -17,11 +17,12 @@ import (
 type match struct {
 	*query.Node
 	docs     *roaring.Bitmap // immutable
-	operands []*match        // for the Children, except under Not
+	operands []*match        // the matches of the Children; Not keeps none, and Or omits the empty ones
 	words    []string        // for Words: the terms of the index that the node stands for, sorted
 }
 
-// bytes estimates the memory of a match without its operands. A set takes two bytes for each document, or one bit for each id.
+// bytes estimates the memory of a match without its operands. A set takes two bytes for each document, or one bit for each id up to its
+// highest, whichever is less.
 func (m *match) bytes() int64 {
 	const perWord = 16
 	n := perWord * int64(len(m.words))
@@ -31,8 +32,8 @@ func (m *match) bytes() int64 {
 	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192) // a bitmap grows in steps of 8 KB
 }
 
-// match evaluates a node over the documents in within. The result may include hidden and expired documents, but no document that
-// matches only because of an expired field.
+// match evaluates a node over the set within, or over all documents if within is nil. The result may include hidden and expired
+// documents, but no document that matches only because of an expired field.
 func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	s.meter.Spend(call.WorkCopy)
 	m := &match{Node: n, docs: roaring.New()}
@@ -140,16 +141,16 @@ func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 	m.words = slices.Compact(m.words)
 }
 
-// expand adds the documents of all terms that match a pattern. Only the command's work budget limits their number.
+// expand adds to docs the documents of all terms that match a pattern. Only the command's work budget limits the number of terms.
 func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *roaring.Bitmap) {
 	s.meter.Spend(workSeek(len(p.Text)))
-	start := p.Start()
-	first := start
+	prefix := p.Start()
+	firstTerm := prefix
 	if m.Op == query.Words {
-		first = max(start, text.FirstWord) // not the stems
+		firstTerm = max(prefix, text.FirstWord) // skip the stems, which sort before all words
 	}
-	for b := range table.From(first) {
-		if !strings.HasPrefix(b.Term, start) {
+	for b := range table.From(firstTerm) {
+		if !strings.HasPrefix(b.Term, prefix) {
 			break
 		}
 		if !p.Match(b.Term, s.meter) {
@@ -162,7 +163,8 @@ func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *ro
 	}
 }
 
-// intervals describe the terms of a NUMERIC or GEO condition: those between two ends that also pass a test.
+// intervals describe the terms that satisfy a NUMERIC or GEO condition. Such a term lies between one of the pairs in ends, and passes the
+// contains test.
 type intervals struct {
 	ends     [][2]string
 	contains func(term string) bool // false for all terms outside the ends
@@ -177,24 +179,25 @@ func numberIntervals(r query.Range) intervals {
 	}
 }
 
-// matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a
-// wide range combined with a rare tag costs at most about twice as much as the better of the two methods.
-func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.Bitmap) *roaring.Bitmap {
+// matchIntervals returns the candidates (the set within) that satisfy a condition on field f. It starts by scanning the field's column.
+// Once it has seen more blocks than there are candidates, it tests each candidate instead. So a wide range combined with a rare tag costs
+// at most about twice as much as the better of the two methods.
+func (s *search) matchIntervals(f *schema.Field, condition intervals, within *roaring.Bitmap) *roaring.Bitmap {
 	table := s.columns[f.Position].terms
 	docs := roaring.New()
 	var seen, candidates uint64
 	if within != nil {
 		candidates = within.GetCardinality()
 	}
-	for _, ends := range in.ends {
+	for _, ends := range condition.ends {
 		s.meter.Spend(posting.WorkSeek)
 		for b := range table.Between(ends[0], ends[1]) {
 			seen++
 			if within != nil && seen > candidates {
-				return s.testCandidates(f, in, within)
+				return s.testCandidates(f, condition, within)
 			}
-			s.meter.Spend(in.work)
-			if in.contains(b.Term) {
+			s.meter.Spend(condition.work)
+			if condition.contains(b.Term) {
 				b.AddTo(docs, s.meter)
 			}
 		}
@@ -202,12 +205,12 @@ func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.B
 	return s.unexpired(s.restrict(docs, within), f)
 }
 
-func (s *search) testCandidates(f *schema.Field, in intervals, candidates *roaring.Bitmap) *roaring.Bitmap {
+func (s *search) testCandidates(f *schema.Field, condition intervals, candidates *roaring.Bitmap) *roaring.Bitmap {
 	return s.filter(candidates, func(_ uint32, rec *record) bool {
 		terms := rec.cell(f.Position).terms
 		for i := range terms.Len() {
-			s.meter.Spend(call.WorkVisit + in.work)
-			if in.contains(terms.Term(i)) {
+			s.meter.Spend(call.WorkVisit + condition.work)
+			if condition.contains(terms.Term(i)) {
 				return true
 			}
 		}

@@ -85,11 +85,11 @@ func (c candidate) positions(m *match) (lists [][]int) {
 			lists = append(lists, list)
 		}
 	}
-	c.memory.Used = used // the caller drops the lists before it needs more
+	c.memory.Used = used // release the memory now: the caller drops the lists before it allocates more
 	return lists
 }
 
-// isClose reports whether the operands of an intersection are as close to each other as it requires.
+// isClose reports whether the words that match the operands of the intersection m are as close together as m.Proximity requires.
 func (c candidate) isClose(m *match) bool {
 	lists := c.positions(m)
 	if len(lists) < 2 {
@@ -99,32 +99,32 @@ func (c candidate) isClose(m *match) bool {
 	return ok && (m.Proximity.Slop == query.AnySlop || width-(len(lists)-1) <= m.Proximity.Slop)
 }
 
-// narrowest chooses a position from each list so that the first and the last are as close as possible, and returns their distance.
-// With inOrder the positions must ascend, which may be impossible. It consumes the lists. In each round it measures the first
-// elements of all lists, and then drops the lowest, because no narrower choice can begin with it.
+// narrowest chooses a position from each list so that the lowest and the highest are as close as possible, and returns their distance.
+// With inOrder, the positions must ascend from list to list. ok is false if no choice is possible. narrowest consumes the lists: in each
+// round it measures the first elements of all lists, and then drops the lowest, because no narrower choice can begin with that element.
 func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bool) {
 	for width = math.MaxInt; ; ok = true {
 		meter.Spend(1 + int64(len(lists)/4))
-		lowest, last := 0, 0
+		lowestList, highest := 0, 0
 		for i := range lists {
-			for inOrder && len(lists[i]) > 0 && lists[i][0] <= last {
+			for inOrder && len(lists[i]) > 0 && lists[i][0] <= highest {
 				lists[i] = lists[i][1:]
 			}
 			if len(lists[i]) == 0 {
 				return width, ok
 			}
-			last = max(last, lists[i][0])
-			if lists[i][0] < lists[lowest][0] {
-				lowest = i
+			highest = max(highest, lists[i][0])
+			if lists[i][0] < lists[lowestList][0] {
+				lowestList = i
 			}
 		}
-		width = min(width, last-lists[lowest][0])
-		lists[lowest] = lists[lowest][1:]
+		width = min(width, highest-lists[lowestList][0])
+		lists[lowestList] = lists[lowestList][1:]
 	}
 }
 
-// spread returns the divisor by which TFIDF and BM25 prefer words that appear close together. It is the Euclidean norm of the
-// distances between successive operands of m, rounded down, and at least 1.
+// spread returns the number by which TFIDF and BM25 divide a score, so that words that appear close together score higher. It is the
+// Euclidean norm of the distances between successive operands of m, rounded down, and at least 1.
 func (c candidate) spread(m *match) float64 {
 	if c.def.NoOffsets || len(m.operands) < 2 {
 		return 1

@@ -15,8 +15,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The limits of a document, over all fields of one index. They bound the time of Update, which cannot be stopped. Load checks them
-// too, so they must never be lowered.
+// The limits of a document, summed over all fields of one index. They bound the running time of Update, which cannot be interrupted. They
+// must never be lowered: Load checks them too, and would reject existing snapshots.
 const (
 	MaxBytes    = 8 << 20 // total size of the values that the index reads
 	MaxTerms    = 1 << 18 // distinct words and stems of each field, and all tags, numbers and points
@@ -35,7 +35,7 @@ type reader struct {
 	slot     uint16
 	quota    quotas
 
-	maxKept   int64 // distinct terms for which there is memory; at most MaxTerms
+	maxKept   int64 // how many distinct terms fit in memory; at most MaxTerms
 	checkOnly bool  // terms are counted but not kept, so the record is unusable
 
 	work    int64
@@ -63,7 +63,7 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 	return r, false
 }
 
-// limited resets the quotas and calls read. It returns the reason if read fails.
+// limited resets the quotas and calls read. If read exceeds a quota or calls quota.Fail, limited returns the reason.
 func (r *reader) limited(read func()) error {
 	r.quota = quotas{
 		bytes:     quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
@@ -111,7 +111,7 @@ func (r *reader) record(key string, fieldCount int, old *record) (complete *reco
 		rec := &record{key: key, cells: make([]cell, fieldCount), deadline: r.deadline, slot: r.slot}
 		r.readProperties(rec)
 		if old != nil && old.language != rec.language {
-			old = nil // its stems cannot be reused
+			old = nil // the old record's stems are for another language, and cannot be reused
 		}
 		vectors := map[int][]vector.Vector{}
 		for i := range rec.cells {
@@ -129,7 +129,8 @@ func (r *reader) record(key string, fieldCount int, old *record) (complete *reco
 	return complete, err
 }
 
-// readProperties sets the language, score and payload of a record. As in Redis, an invalid value means the default.
+// readProperties sets the language, score and payload of a record. As in Redis, an invalid value is replaced with the default. But a
+// language that Redis knows and redraft does not support makes the key fail.
 func (r *reader) readProperties(rec *record) {
 	rec.language = r.def.Language
 	rec.score = float32(r.def.Score)

@@ -24,16 +24,16 @@ const pieceSize = 64 << 10
 
 var errDamaged = errors.New("the data are damaged")
 
-// Save writes what Load cannot find in the keys: which of them are documents, their ids, the failures, and the graphs of the vectors.
-// Indexes that behave alike write the same bytes. emit may keep a piece.
+// Save writes what Load cannot rebuild from the keys: which keys are documents, their ids, the failures, and the graphs of the vectors.
+// It calls emit for each piece of that data, and emit may keep the piece. Indexes that behave identically write the same bytes.
 func (x *Index) Save(emit func(piece []byte)) {
 	header := binary.AppendUvarint([]byte{pieceHeader}, uint64(x.Len()))
 	header = binary.AppendUvarint(header, uint64(x.failures.reasons.Len()))
 	emit(wire.AppendBytes(wire.AppendBytes(header, x.failures.lastKey), x.failures.lastReason))
 
 	piece := []byte{pieceDocuments}
-	flush := func(above int) {
-		if len(piece) > above {
+	flush := func(threshold int) {
+		if len(piece) > threshold {
 			kind := piece[0]
 			emit(piece)
 			piece = []byte{kind}
@@ -48,7 +48,7 @@ func (x *Index) Save(emit func(piece []byte)) {
 		}
 		flush(pieceSize)
 	}
-	flush(1) // unless the piece holds only its kind
+	flush(1) // emit the last piece, unless it holds only the byte for its kind
 	piece = []byte{pieceFailures}
 	x.failures.reasons.Scan(func(key, reason string) bool {
 		piece = wire.AppendBytes(wire.AppendBytes(piece, key), reason)
@@ -64,8 +64,8 @@ func (x *Index) Save(emit func(piece []byte)) {
 	}
 }
 
-// Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must contain all documents as they were
-// then. Load does not keep the pieces.
+// Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must contain all documents as they were at the
+// time of Save. Load does not keep the pieces.
 func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Index, error) {
 	l := loader{Index: New(def), db: db, fields: make([]loadedField, len(def.Fields))}
 	if err := l.load(pieces); err != nil {
@@ -145,8 +145,8 @@ func (l *loader) piece(r wire.Reader) error {
 	return nil
 }
 
-// document reads the item of the next id, and indexes its key. FILTER is not checked again: FT.ALTER may have changed what a name in
-// it means.
+// document reads the saved item for the next id. Unless that id is free, it indexes the key that the item names. FILTER is not checked
+// again, because FT.ALTER may have changed what a name in the filter refers to.
 func (l *loader) document(piece *wire.Reader) error {
 	id := uint32(l.documents.records.Len())
 	fields := piece.Uvarint()

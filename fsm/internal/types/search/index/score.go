@@ -102,7 +102,7 @@ func (s *scoring) normalize(hits []Hit) {
 	}
 }
 
-// sum returns what a node and those below it contribute to a score.
+// sum returns what a query node and its descendants contribute to a document's score.
 func (s *scoring) sum(m *match, c candidate) (sum float64) {
 	if m.Op == query.Not || !c.matches(m) {
 		return 0
@@ -195,7 +195,7 @@ func (c candidate) frequency(term string) float64 {
 	return float64(n)
 }
 
-// highestFrequency returns the frequency of the document's most frequent term, or 1.
+// highestFrequency returns the frequency of the document's most frequent term, or 1 if it has no words.
 func (c candidate) highestFrequency() float64 {
 	c.meter.Spend(int64(len(c.texts)))
 	highest := 1.0

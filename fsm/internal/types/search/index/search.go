@@ -59,9 +59,9 @@ type search struct {
 	distances []map[uint32]float64 // for each of Query.Distances, by id
 }
 
-// Search returns all documents that match a query, in an order that is the same on all nodes. The query must be parsed with the
-// current definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before KNN chooses.
-// An error's text is the complete reply to the client.
+// Search returns all documents that match a query, in an order that is the same on all nodes. The query must have been parsed with the
+// current definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before a KNN clause picks
+// the nearest ones. An error's text is the complete reply to the client.
 func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
@@ -73,7 +73,7 @@ func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits
 func (s *search) hits(q *query.Query, o SearchOptions) []Hit {
 	root, docs := s.find(q, s.keys(o.InKeys))
 	s.meter.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
-	if s.memory.OnPeak != nil { // hits need room too, but MaxMemory does not limit them
+	if s.memory.OnPeak != nil { // report the memory of the hits too, although MaxMemory does not limit it
 		const perHit, perDistance = 56, 8
 		s.memory.OnPeak(s.memory.Used, s.memory.Used+int64(docs.GetCardinality())*int64(perHit+perDistance*len(s.distances)))
 	}
@@ -133,7 +133,7 @@ func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitma
 	return q
 }
 
-// keep returns the documents of the neighbors, and notes their distances if the query yields them.
+// keep returns the set of the neighbors' documents. It also records their distances in s.distances, if the query yields them.
 func (s *search) keep(similarity *query.Similarity, neighbors []vector.Neighbor) *roaring.Bitmap {
 	s.meter.Spend(int64(len(neighbors)) * call.WorkFind)
 	docs := roaring.New()

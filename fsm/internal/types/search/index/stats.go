@@ -11,7 +11,7 @@ import (
 // Stats are the figures of FT.INFO.
 type Stats struct {
 	Documents int64 // excludes hidden and expired documents
-	Terms     int64 // the distinct words and stems of each TEXT field, added up
+	Terms     int64 // the number of distinct words and stems, summed over the TEXT fields
 	Records   int64 // pairs of a document and a term of any kind
 	Positions int64 // words in TEXT fields, including repeats
 	IDs       int64 // one more than the highest id in use
@@ -50,7 +50,7 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 	return s
 }
 
-// Bytes estimates the memory of the index from its content. The time depends only on the number of fields.
+// Bytes estimates the memory of the index from its content. The time that it takes depends only on the number of fields.
 func (x *Index) Bytes() int64 {
 	s := x.sizes()
 	return s.InvertedBytes + s.VectorBytes + s.DocumentBytes

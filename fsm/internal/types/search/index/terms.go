@@ -16,7 +16,8 @@ const (
 	workTerm = 25 // sorting a term into a list
 )
 
-// valueGap is the distance between the last word of a value and the first of the next one. It keeps phrases inside one element of an array.
+// valueGap is the distance in positions between the last word of a value and the first word of the next value. It prevents a phrase from
+// matching across the elements of a JSON array.
 const valueGap = 100
 
 // keepsValue reports whether the cells of a field store its first value, for sorting.
@@ -25,7 +26,8 @@ func keepsValue(f *schema.Field) bool { return f.Sortable || f.Kind == schema.Nu
 // wordWeight returns how many times a word in a field counts. Redis, too, rounds the weight down to a positive integer.
 func wordWeight(f *schema.Field) int64 { return int64(min(max(f.Weight, 1), 1<<20)) }
 
-// cell turns the values of a field into terms. old is the previous cell, if it has the same language.
+// cell turns the values of a field into terms. old is the field's previous cell, which is reused if its text is unchanged. The caller
+// must pass a zero cell if the language has changed.
 func (r *reader) cell(f *schema.Field, v values, language text.Language, old cell) (c cell) {
 	switch {
 	case !v.found:
@@ -60,7 +62,8 @@ func (r *reader) cell(f *schema.Field, v values, language text.Language, old cel
 	return c
 }
 
-// A digest identifies a text. It is cryptographic: after a collision, a node that has rebuilt its index would differ from the others.
+// A digest identifies a text. The hash must be cryptographic: a collision would leave stale terms in a cell, and a node that has rebuilt
+// its index would then differ from the others.
 type digest [sha256.Size]byte
 
 func digestOf(texts []string) digest {
@@ -116,7 +119,7 @@ func splitTags(f *schema.Field, s string, add func(tag string)) {
 	}
 }
 
-// textCell returns the words of a TEXT field with their positions, which begin at 1. Stop words are not counted.
+// textCell returns a cell with the words of a TEXT field and their positions, which begin at 1. Stop words do not take up a position.
 func (r *reader) textCell(f *schema.Field, texts []string, language text.Language) (c cell) {
 	v := vocabulary{reader: r, language: language, stems: !f.NoStem, known: map[string]knownTerm{}}
 	add := func(term string) {
@@ -134,7 +137,7 @@ func (r *reader) textCell(f *schema.Field, texts []string, language text.Languag
 	return c
 }
 
-// eachWord calls add with the words of a text that are indexed.
+// eachWord calls add for each word of s that is not a stop word. With INDEXEMPTY, an empty s counts as the word "".
 func (r *reader) eachWord(f *schema.Field, s string, add func(word string)) {
 	r.work += int64(len(s))
 	if s == "" && f.IndexEmpty {
@@ -186,7 +189,7 @@ type vocabulary struct {
 	known    map[string]knownTerm
 }
 
-// A knownTerm says where in vocabulary.items a term is, and where its stem is. Both are equal if the term is its own stem.
+// A knownTerm says where in vocabulary.items a term is, and where its stem is. The two are equal if the term has no separate stem.
 type knownTerm struct{ item, stem int }
 
 func (v *vocabulary) add(word string, position int32) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
 
-// values is the content of a field in one document, whether that is a hash or JSON. A hash has at most one value.
+// values is the content of a field in one document, whether that is a hash or JSON. In a hash, a field has at most one value.
 type values struct {
 	found   bool
 	strings []string // for TEXT, TAG and GEO
@@ -42,18 +42,18 @@ func (r *reader) values(f *schema.Field) (v values) {
 		}
 		v.numbers = []float64{x}
 	case schema.Vector:
-		one, err := f.Vector.FromBlob(b)
+		vec, err := f.Vector.FromBlob(b)
 		if err != nil {
 			quota.Fail(errBlobSize.With(len(b), f.Vector.BlobSize()))
 		}
-		v.vectors = []vector.Vector{one}
+		v.vectors = []vector.Vector{vec}
 	default:
 		v.strings = []string{string(b)}
 	}
 	return v
 }
 
-// parseNumber counts the work of parsing, which for a number such as 5e-324 is a thousand times higher than usual.
+// parseNumber parses s, and counts the work of doing so. A number such as 5e-324 takes a thousand times more work than usual.
 func parseNumber(s string, m module.Meter) (float64, bool) {
 	m.Spend(expr.String(s).WorkFloat())
 	return text.ParseNumber(s)
@@ -131,7 +131,8 @@ func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector
 	return v
 }
 
-// property returns the first value at a source. With numeric, a string that spells a number becomes a number.
+// property returns the first value that the key has at source s, or a missing value. If numeric is true, a string that can be parsed as a
+// number is converted.
 func (r *reader) property(s schema.Source, numeric bool) (v expr.Value) {
 	if s.Identifier == "" {
 		return v

@@ -19,15 +19,16 @@ import (
 type view struct {
 	*Index
 	meter  *call.Meter
-	memory quota.Quota // for a search; a long read can be granted more work indefinitely, but not more memory
+	memory quota.Quota // limits a search's memory, which the meter cannot do: a long read may be granted more work indefinitely
 
 	hidden        *slots.Set              // nil for none
-	expired       *roaring.Bitmap         // documents
-	expiredFields map[int]*roaring.Bitmap // by the position of the field
+	expired       *roaring.Bitmap         // the documents that have expired as a whole
+	expiredFields map[int]*roaring.Bitmap // by a field's position: the documents in which that field has expired
 	reduced       map[uint32]*record      // by id: records without their expired fields
 }
 
-// view looks up the documents whose deadline has passed. ctx.DB must be the database of the index.
+// view returns the view of the command that runs in ctx. To find out what has expired, it looks up the key of each document whose
+// deadline has passed. ctx.DB must be the database of the index.
 func (x *Index) view(ctx *call.Context) *view {
 	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
@@ -93,13 +94,13 @@ func (v *view) visible(docs *roaring.Bitmap) *roaring.Bitmap {
 	return v.filter(docs, func(_ uint32, rec *record) bool { return !v.hidden.Has(int(rec.slot)) })
 }
 
-// unexpired returns docs without those in which a field has expired.
+// unexpired returns docs without those in which field f has expired.
 func (v *view) unexpired(docs *roaring.Bitmap, f *schema.Field) *roaring.Bitmap {
 	return v.without(docs, v.expiredFields[f.Position])
 }
 
-// The methods below count the work on sets of documents. Except for add they do not change their arguments, but may return them.
-// For a parameter named within, nil stands for all documents.
+// The methods below operate on sets of documents, and count the work. Except for add and addBlocks, they do not change their arguments,
+// but may return them. For a parameter named within, nil stands for all documents.
 
 func (v *view) spendSets(a, b *roaring.Bitmap) {
 	const perSet, docsPerUnit = 10, 16

@@ -1,7 +1,7 @@
 // Package paged provides an array that can be copied in constant time. The copies are immutable.
 //
-// The elements are in pages, and a directory lists the pages. A copy shares both with the original. Making a copy starts a new
-// generation in the original. Before the original changes a page or the directory from an earlier generation, it clones it.
+// The elements are stored in pages, and a directory lists the pages. A copy shares both with the original. Making a copy starts a new
+// generation in the original. The original clones a page or the directory before changing it, if it dates from an earlier generation.
 // Once a copy is dropped, the garbage collector frees the pages that only that copy used.
 package paged
 

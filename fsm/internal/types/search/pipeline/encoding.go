@@ -11,7 +11,8 @@ import (
 // maxTotal is greater than the number of documents in any index. It keeps sums of totals from overflowing.
 const maxTotal = 1 << 40
 
-// AppendTable appends input rows of the plan, as docs/internals/formats/search-parts.md describes them.
+// AppendTable appends the encoding of t, whose rows must have the plan's input columns. docs/internals/formats/search-parts.md describes
+// the format.
 func (p *Plan) AppendTable(dst []byte, t Table) []byte {
 	dst = wire.AppendBytes(dst, p.signature())
 	dst = binary.AppendUvarint(dst, uint64(t.Total))
@@ -102,7 +103,7 @@ func (d *decoder) text() string {
 	return ""
 }
 
-// values reads n values. Only the values of a row may be lists.
+// values reads n values. allowLists is false for the elements of a list, because lists cannot be nested.
 func (d *decoder) values(n uint64, allowLists bool) []expr.Value {
 	if !d.check(n <= uint64(d.Len())) || !d.reserve(int(n)*expr.ValueSize) {
 		return nil

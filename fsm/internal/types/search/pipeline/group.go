@@ -10,9 +10,9 @@ const groupedRowSize = 48
 
 // A group is the stage of GROUPBY. Its rows are in the order of each group's first input row.
 type group struct {
-	by       []int // columns of the input
+	by       []int // the input columns to group by
 	reducers []reducer
-	output   *layout // the columns of by, then one per reducer, then those that later stages compute
+	output   *layout // the grouping columns, then one column per reducer, then the columns that later stages compute
 }
 
 func (g *group) run(t Table, b *Budget) (Table, error) {
@@ -42,14 +42,14 @@ type partition struct {
 	budget  *Budget
 	rows    []Row          // one for each group
 	inputs  [][]*Row       // the input rows of each group
-	numbers map[string]int // group numbers, by the identity of their values
+	numbers map[string]int // a group's position in rows, keyed by appendIdentity of its values
 
 	values   []expr.Value // values of the group that spread is choosing
 	identity []byte       // scratch
 }
 
-// spread fills p.values from position i on with r's values, and then adds r to the group for those values. If a value is a list,
-// r joins one group for each element.
+// spread fills p.values[i:] with r's values, and then adds r to the group for p.values. If a value is a list, r joins one group for each
+// element.
 func (p *partition) spread(r *Row, i int) error {
 	if i == len(p.by) {
 		return p.join(r)
@@ -89,11 +89,11 @@ func (p *partition) join(r *Row) error {
 	return p.budget.Reserve(size)
 }
 
-// appendIdentity appends bytes that are the same for equal values.
+// appendIdentity appends an encoding of values for use as a map key. Equal values have the same encoding.
 func appendIdentity(dst []byte, values ...expr.Value) []byte {
 	for _, v := range values {
 		if v.Kind() == expr.KindNumber && !v.IsTrue() {
-			v = expr.Number(0) // not -0
+			v = expr.Number(0) // 0 and -0 are equal, but would be encoded differently
 		}
 		dst = appendValue(dst, v)
 	}

@@ -3,12 +3,13 @@
 // A Plan is a list of stages, and the columns that they need. It depends only on the arguments of a command, so every node builds
 // the same plan. A plan runs in two phases:
 //
-//  1. Where the documents are, a Selection gets one row for each. It runs the leading stages that look at one row at a time. If a
-//     limit comes next, it keeps only the rows that can be within it.
+//  1. On each node that holds documents, a Selection gets one row per document. It runs the leading stages that look at one row at a
+//     time. If a limit comes next, the Selection keeps only the rows that can fall within that limit.
 //  2. Finish gets the rows of all selections, puts them in one order, and runs the other stages.
 //
-// That order, by rank and key, does not depend on how the documents were divided. Every stage preserves this order among rows that
-// it considers equal, and adds up numbers in this order. So the result is the same for every division, to the last bit.
+// That order, by rank and key, does not depend on how the documents were divided among selections. Every stage preserves this order among
+// rows that it considers equal, and adds up numbers in this order. So the result is identical, bit for bit, however the documents are
+// divided.
 package pipeline
 
 import (
@@ -27,11 +28,11 @@ const (
 // An Origin says where the values of a column come from. The caller of a Selection fills all columns that are not Computed.
 type Origin uint8
 
-// The origins. The numbers are sent between nodes.
+// The origins. Their numeric values are sent between nodes, so they must not change.
 const (
 	Computed  Origin = iota // a stage sets it
 	Loaded                  // LOAD or RETURN names its Path
-	Implied                 // a sort or a group names it, although it was not loaded
+	Implied                 // a sort or a GROUPBY names it, although it was not loaded
 	Operand                 // an expression names it, although it was not loaded
 	Content                 // all fields of the document: a list of alternating names and values
 	Distances               // all distances that the query yields, in the same form
@@ -41,7 +42,7 @@ const (
 
 // A Column describes one value of each row.
 type Column struct {
-	Name   string // empty if stages cannot name the column, and replies do not list it by a name
+	Name   string // empty for a column that stages cannot refer to, and that has no name in replies
 	Path   string // a field of the index, a field of a hash, or a JSON path
 	Origin Origin
 	Used   bool // a stage uses it; other columns need to be filled only in the rows that a Selection keeps
@@ -50,7 +51,7 @@ type Column struct {
 // Spreads reports whether each value of the column is a list of alternating names and values.
 func (c Column) Spreads() bool { return c.Origin == Content || c.Origin == Distances }
 
-// A layout is the columns of the rows before the first group, or after some group.
+// A layout lists the columns that rows have before the first GROUPBY stage, or after a particular one.
 type layout struct {
 	columns   []Column
 	positions map[string]int
@@ -58,12 +59,12 @@ type layout struct {
 
 func newLayout() *layout { return &layout{positions: map[string]int{}} }
 
-// A Plan is built by its methods, in the order of the stages. They record the first error, which Err returns.
-// A Plan serves one request, in one goroutine.
+// A Plan is built by calling its methods in the order of the stages. The methods record the first error, which Err returns. A Plan serves
+// one request, in one goroutine.
 type Plan struct {
-	input, output *layout // the same if there is no group
+	input, output *layout // the same if there is no GROUPBY
 	stages        []stage
-	window        *window           // the last window after the last group, or nil
+	window        *window           // the last sort or limit after the last GROUPBY, or nil
 	origins       [Payload + 1]bool // the origins that Add has seen
 	err           error
 }
@@ -98,10 +99,10 @@ func (p *Plan) HasInput(name string) bool {
 // Reads reports whether a column with that origin was added.
 func (p *Plan) Reads(o Origin) bool { return p.origins[o] }
 
-// Limited reports whether a sort or a limit follows the last group.
+// Limited reports whether a sort or a limit follows the last GROUPBY stage.
 func (p *Plan) Limited() bool { return p.window != nil }
 
-// Grouped reports whether the plan has a group.
+// Grouped reports whether the plan has a GROUPBY stage.
 func (p *Plan) Grouped() bool { return p.input != p.output }
 
 // Add adds an input column and returns its position. If the name already exists, the earlier column is kept. But if that
@@ -142,7 +143,8 @@ func (p *Plan) use(name string, origin Origin) int {
 	return i
 }
 
-// Property returns the position of a column by which the next stage sorts.
+// Property returns the position of a column that the next stage sorts by, groups by or reduces. Before the first GROUPBY, it adds the
+// column if necessary.
 func (p *Plan) Property(name string) int { return p.use(name, Implied) }
 
 func (p *Plan) push(s stage) {
@@ -185,7 +187,8 @@ func (p *Plan) Sort(keys ...SortKey) {
 	}
 }
 
-// Limit skips offset rows and keeps the next count. As in Redis, it becomes part of the last sort or limit, unless a group is in between.
+// Limit skips offset rows and keeps the next count rows. As in Redis, it becomes part of the last sort or limit, unless a GROUPBY stage
+// lies in between.
 func (p *Plan) Limit(offset, count int) {
 	if p.window == nil {
 		p.pushWindow()
@@ -202,8 +205,8 @@ func (p *Plan) pushWindow() {
 	p.push(w)
 }
 
-// Group adds a stage that makes one row for each combination of the values of some properties. The new rows have these properties, and
-// one for each reduction.
+// Group adds a stage that makes one row for each combination of values of the given properties. The new rows have a column for each of
+// these properties, and one for each reduction.
 func (p *Plan) Group(properties []string, reductions []Reduction) {
 	g := &group{output: newLayout()}
 	yield := func(name string) {

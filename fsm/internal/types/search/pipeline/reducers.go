@@ -87,7 +87,8 @@ func plainSummary(name string) summary {
 
 func (p *Plan) argument(property string) int { return p.Property(strings.TrimPrefix(property, "@")) }
 
-// ofColumn applies a summary to a column. It leaves out null and missing values, and replaces a list with its elements.
+// ofColumn returns a reducer that applies a summary to a column. It leaves out null and missing values, and replaces a list with its
+// elements.
 func (p *Plan) ofColumn(property string, s summary) reducer {
 	column := p.argument(property)
 	return func(rows []*Row, b *Budget) (expr.Value, error) {
@@ -112,7 +113,8 @@ func (p *Plan) ofColumn(property string, s summary) reducer {
 	}
 }
 
-// ofNumbers applies f to the values that are numbers or spell them. If there are none, the result is ifEmpty.
+// ofNumbers returns a summary that applies f to the values that are numbers, or can be parsed as numbers. If there are no such values,
+// the result is ifEmpty.
 func ofNumbers(ifEmpty float64, f func([]float64) float64) summary {
 	return func(values []expr.Value, b *Budget) expr.Value {
 		xs := make([]float64, 0, len(values))
@@ -151,8 +153,8 @@ func deviation(xs []float64) float64 {
 	return math.Sqrt(squares / float64(len(xs)-1))
 }
 
-// distinct returns the first of each set of equal values.
-func distinct(values []expr.Value, b *Budget) (first []expr.Value) {
+// distinct returns values without duplicates. It keeps the first occurrence of each value.
+func distinct(values []expr.Value, b *Budget) (unique []expr.Value) {
 	b.Spend(workFind * int64(len(values)))
 	seen := map[string]bool{}
 	var identity []byte
@@ -160,13 +162,13 @@ func distinct(values []expr.Value, b *Budget) (first []expr.Value) {
 		identity = appendIdentity(identity[:0], v)
 		if !seen[string(identity)] {
 			seen[string(identity)] = true
-			first = append(first, v)
+			unique = append(unique, v)
 		}
 	}
-	return first
+	return unique
 }
 
-// quantile finds the number with the nearest rank.
+// quantile returns the summary for QUANTILE, which uses the nearest-rank method. arg is the quantile, from 0 to 1.
 func (p *Plan) quantile(arg string) summary {
 	q, ok := text.ParseNumber(arg)
 	if !ok || q < 0 || q > 1 {
@@ -177,7 +179,7 @@ func (p *Plan) quantile(arg string) summary {
 		if x := xs[max(0, int(math.Ceil(q*float64(len(xs))))-1)]; x != 0 {
 			return x
 		}
-		return 0 // the sort leaves the order of 0 and -0 unspecified
+		return 0 // never -0, because the sort leaves the order of 0 and -0 unspecified
 	})
 	return func(values []expr.Value, b *Budget) expr.Value {
 		b.SpendSorting(len(values), 0)
@@ -185,7 +187,8 @@ func (p *Plan) quantile(arg string) summary {
 	}
 }
 
-// sample draws values without replacement. The seed is fixed, so the same data gives the same sample on every node.
+// sample returns the summary for RANDOM_SAMPLE, which draws values without replacement. arg is the size of the sample. The seed is fixed,
+// so the same data gives the same sample on every node.
 func (p *Plan) sample(arg string) summary {
 	size, err := strconv.Atoi(arg)
 	if err != nil || size < 0 {

@@ -18,7 +18,7 @@ const (
 // A Row is a document, or a group of rows.
 type Row struct {
 	Key    string       // empty for a group
-	Rank   float64      // rows enter the stages in ascending order of this, and then of their keys
+	Rank   float64      // rows enter the stages in ascending order of Rank, and then of Key
 	Values []expr.Value // one for each column
 }
 
@@ -43,7 +43,7 @@ func compareRanks(a, b Row) int {
 // A Table is the input or the result of a stage.
 type Table struct {
 	Rows  []Row
-	Total int // the number of rows, including those that limits have dropped since the last group
+	Total int // the number of rows, including those that limits have dropped since the last GROUPBY
 }
 
 // A Budget counts the work of one request, and limits its memory.
@@ -51,11 +51,11 @@ type Budget struct {
 	meter  module.Meter
 	spent  int64
 	bytes  int
-	peak   int           // the most bytes that Room was asked for
+	peak   int           // the highest total that Room has requested from the memory limiter
 	memory memoryLimiter // meter, if it implements the interface
 }
 
-// A memoryLimiter is a meter that may also stop a request for lack of memory, as the functions of package call do.
+// A memoryLimiter is a meter that may also stop a request for lack of memory. Its methods behave like those of call.Context.
 type memoryLimiter interface {
 	GrowWorkingMemory(from, to int64)
 	KeepReply(bytes int64)
@@ -105,7 +105,8 @@ func (b *Budget) KeepReply(bytes int) {
 	}
 }
 
-// Set reserves the memory for v, and stores it in a row. The slot must have been reserved.
+// Set replaces *slot, one of a row's values, with v. It releases the memory of the old value, which must have been reserved, and reserves
+// the memory for v.
 func (b *Budget) Set(slot *expr.Value, v expr.Value) error {
 	b.bytes -= slot.Size()
 	*slot = v

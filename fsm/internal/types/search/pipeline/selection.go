@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// A Selection is the first phase of a plan. To find the best n rows, it collects up to 2n, sorts them and drops the worse half. A later
-// row that is worse than all that were kept costs one comparison, and no memory.
+// A Selection is the first phase of a plan. To find the best n rows, it collects up to 2n, sorts them and drops the worse half. After
+// that, a row that is worse than the n rows that were kept costs one comparison, and no memory.
 type Selection struct {
 	budget   *Budget
 	formulas []*formula
 	keys     []SortKey
-	needed   int  // rows that can be within the limit
-	trimmed  bool // rows have been dropped, and the first needed rows are sorted
+	needed   int  // how many rows to keep: the limit's offset plus its count
+	trimmed  bool // rows have been dropped, and table.Rows[:needed] is sorted
 	table    Table
 }
 

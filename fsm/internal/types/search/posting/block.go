@@ -13,14 +13,14 @@ import (
 // maxFew is the number of documents that a block stores without a bitmap. Most terms, and nearly all numbers, fit.
 const maxFew = 6
 
-// A Block holds those documents of a term whose numbers agree in the upper 16 bits.
+// A Block holds the documents that have a given term and whose ids share the same upper 16 bits.
 type Block struct {
 	Term  string
 	head  uint64  // the first bytes of Term. Most comparisons need no more, which saves cache misses (BenchmarkBuild of index)
-	many  *bitmap // if there are more than maxFew documents
+	many  *bitmap // the documents, if there are more than maxFew; otherwise nil
 	high  uint16
 	count uint16         // elements of few that are in use
-	few   [maxFew]uint16 // the lower 16 bits
+	few   [maxFew]uint16 // the lower 16 bits of each id
 }
 
 type bitmap struct {
@@ -28,7 +28,7 @@ type bitmap struct {
 	generation uint64 // the table's generation when it created the bitmap
 }
 
-// emptyBlock returns the block in which a document with a term belongs.
+// emptyBlock returns an empty block for term and the upper 16 bits of doc. It also serves as a search key in the tree.
 func emptyBlock(term string, doc uint32) Block {
 	var head [8]byte
 	copy(head[:], term)
@@ -92,8 +92,8 @@ func (b *Block) remove(doc uint32, generation uint64) {
 	if b.Len() == maxFew {
 		b.many = nil
 		b.count = 0
-		for _, left := range docs.ToArray() {
-			b.add(left, generation)
+		for _, remaining := range docs.ToArray() {
+			b.add(remaining, generation)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (b *Block) writable(generation uint64) *roaring.Bitmap {
 	return &b.many.docs
 }
 
-// bytes estimates the memory of the block, with the unused room of tree nodes and arrays.
+// bytes estimates the memory of the block, including the unused capacity of tree nodes and arrays.
 func (b *Block) bytes() int64 {
 	const inTree, emptyBitmap, fullBitmap = 88, 150, 8192
 	n := b.Len()

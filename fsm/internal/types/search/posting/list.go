@@ -12,7 +12,7 @@ import (
 //
 // It is one string, so it is small, immutable, and has no pointers for the garbage collector to follow. The string begins with the
 // offset of each term's data, in 4 bytes. That data consists of the length of the term, the term, the number of positions, and the
-// distance of each position from the one before. The numbers are varints.
+// distance of each position from the one before. These numbers are varints.
 type List string
 
 const offsetSize = 4
@@ -25,25 +25,25 @@ func (l List) Len() int {
 	return l.offset(0) / offsetSize
 }
 
-// Term returns term number i.
+// Term returns the term at index i.
 func (l List) Term(i int) string {
 	term, _ := l.at(i)
 	return term
 }
 
-// Find returns the number of the first term that is not less than term, and whether it is equal.
+// Find returns the index of the first term that is not less than term, and whether the two are equal.
 func (l List) Find(term string) (i int, found bool) {
 	return sort.Find(l.Len(), func(i int) int { return strings.Compare(term, l.Term(i)) })
 }
 
-// Count returns the number of positions of term number i.
+// Count returns the number of positions of the term at index i.
 func (l List) Count(i int) int {
 	_, rest := l.at(i)
 	n, _ := cutVarint(rest)
 	return n
 }
 
-// AppendPositions appends the positions of term number i, each plus base.
+// AppendPositions appends the positions of the term at index i, adding base to each.
 func (l List) AppendPositions(dst []int, i, base int) []int {
 	_, rest := l.at(i)
 	n, rest := cutVarint(rest)

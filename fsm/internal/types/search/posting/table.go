@@ -22,11 +22,11 @@ const (
 
 // A Table maps terms to sets of documents. It is a B-tree of blocks, ordered by term and then by document.
 //
-// A frozen copy shares nodes and bitmaps with its original. The original copies each of them before its first change. A block has
-// at most 8 KB, so the cost of that does not grow with the number of documents that have the term.
+// A frozen copy shares tree nodes and bitmaps with its original. The original clones each of them before changing it for the first time.
+// A block holds at most 8 KB, so the cost of cloning does not grow with the number of documents that have the term.
 type Table struct {
 	blocks     *btree.BTreeG[Block]
-	generation uint64 // bitmaps of earlier generations may be shared
+	generation uint64 // incremented by Freeze; bitmaps of earlier generations may be shared with a frozen copy
 	size       Size
 }
 
@@ -112,15 +112,15 @@ func (t *Table) Replace(doc uint32, from, to List) (work int64) {
 	return work
 }
 
-// From returns the blocks of all terms that are not less than first, in order.
-func (t *Table) From(first string) iter.Seq[Block] {
-	return func(yield func(Block) bool) { t.blocks.Ascend(emptyBlock(first, 0), yield) }
+// From returns the blocks of all terms that are not less than minTerm, in order.
+func (t *Table) From(minTerm string) iter.Seq[Block] {
+	return func(yield func(Block) bool) { t.blocks.Ascend(emptyBlock(minTerm, 0), yield) }
 }
 
-// Between returns the blocks of the terms from first to last, both included.
-func (t *Table) Between(first, last string) iter.Seq[Block] {
+// Between returns the blocks of the terms from minTerm to maxTerm, inclusive.
+func (t *Table) Between(minTerm, maxTerm string) iter.Seq[Block] {
 	return func(yield func(Block) bool) {
-		t.blocks.Ascend(emptyBlock(first, 0), func(b Block) bool { return b.Term <= last && yield(b) })
+		t.blocks.Ascend(emptyBlock(minTerm, 0), func(b Block) bool { return b.Term <= maxTerm && yield(b) })
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// condition reads what begins with "@field".
+// condition reads a condition that begins with "@field".
 func (p *parser) condition() *Node {
 	name := p.advance()
 	if p.token.kind == comparison {
@@ -78,7 +78,7 @@ func (p *parser) missing() *Node {
 	return fieldNode(Missing, f)
 }
 
-// tags reads the text between braces.
+// tags reads the alternatives between the braces of "@field:{a | b}".
 func (p *parser) tags(name token) *Node {
 	f := p.field(name, schema.Tag)
 	n := fieldNode(Tags, f)
@@ -106,7 +106,7 @@ func (p *parser) tags(name token) *Node {
 	return n
 }
 
-// bracketed reads the text between square brackets.
+// bracketed reads what is between the square brackets of "@field:[...]": a numeric range, a circle or a VECTOR_RANGE.
 func (p *parser) bracketed(name token) *Node {
 	switch t := p.token; {
 	case t.is("VECTOR_RANGE") && !p.dialect1:

@@ -25,7 +25,7 @@ const operators = `"|(){}[]:;-~*%`
 // A token is a word or an operator.
 type token struct {
 	kind   kind
-	text   string // with its escapes, but without quotes, stars, "$" and "@"
+	text   string // with its escapes, but without the surrounding quotes or stars, or a leading "$" or "@"
 	offset int
 
 	starBefore, starAfter bool
@@ -64,7 +64,7 @@ func (l *lexer) next() token {
 	return token{kind: end, offset: l.offset}
 }
 
-// scan returns the token at the start of s, and its size. The size is 0 if there is none.
+// scan returns the token at the start of s, and its size. The size is 0 if no token starts there.
 func (l *lexer) scan(s string) (token, int) {
 	if !l.dialect1 && s[0] == 'w' {
 		if n := l.quotedSize(s[1:]); n > len(`""`) {

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// A parser descends through this grammar:
+// A parser parses this grammar by recursive descent:
 //
 //	               dialect 2                              dialect 1
 //	query        = ("*" | expression) ["=>" knn]          "*" | expression
@@ -24,7 +24,7 @@ import (
 //	             | fields ":" factor                      fields ":" union
 //	             | phrase | pattern | word                phrase | pattern | word {word}
 //
-// A method returns a nil node for a subquery that has only stop words. After an error the nodes mean nothing.
+// A method returns a nil node for a subquery that has only stop words. After an error, the returned nodes are meaningless.
 type parser struct {
 	tokens
 	query   *Query
@@ -37,7 +37,7 @@ type parser struct {
 type scope struct {
 	fields  []*schema.Field
 	stemmed []*schema.Field // the fields in which a word also matches by its stem
-	bytes   int             // total size of the field names, if they were chosen; Explain repeats them for each word
+	bytes   int             // total size of the field names if narrow has set the scope; Explain repeats them for each word
 	named   bool            // the parser is inside "@field:"
 }
 
@@ -114,12 +114,12 @@ func (p *parser) union(operand func() *Node) *Node {
 	return p.combine(Or, children)
 }
 
-// intersection reads an intersection. Besides the usual terminators, it stops at any of the operators in until.
-func (p *parser) intersection(until string) *Node {
+// intersection reads an intersection. Besides the usual terminators, it stops at any of the operators in stopAt.
+func (p *parser) intersection(stopAt string) *Node {
 	var children []*Node
 	for {
 		children = append(children, p.operand())
-		if k := p.token.kind; k == end || k == arrow || k == ')' || k == '|' || strings.IndexByte(until, byte(k)) >= 0 {
+		if k := p.token.kind; k == end || k == arrow || k == ')' || k == '|' || strings.IndexByte(stopAt, byte(k)) >= 0 {
 			return p.combine(And, children)
 		}
 	}
@@ -153,11 +153,11 @@ func (p *parser) factor() *Node {
 	return n
 }
 
-// unary reads what follows "-" or "~". In dialect 1 the operand extends up to the next of the operators in until.
-func (p *parser) unary(op Op, until string) *Node {
+// unary reads what follows "-" or "~". In dialect 1 the operand extends up to the next of the operators in stopAt.
+func (p *parser) unary(op Op, stopAt string) *Node {
 	var child *Node
 	if p.dialect1 {
-		child = p.intersection(until)
+		child = p.intersection(stopAt)
 	} else {
 		child = p.factor()
 	}
@@ -212,7 +212,7 @@ func (p *parser) combine(op Op, children []*Node) *Node {
 	if p.options.Slop != nil {
 		n.Proximity.Slop = max(*p.options.Slop, AnySlop)
 	}
-	// For the slop, "(a b) c" is the same as "a b c".
+	// Flatten "(a b) c" into "a b c", so that the slop applies to both in the same way.
 	if first := children[0]; first.Op == And && first.Weight == 1 && first.Proximity == n.Proximity {
 		n.Children = append(first.Children, children[1:]...)
 	}

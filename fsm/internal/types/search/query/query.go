@@ -2,8 +2,8 @@
 //
 //	(@title:(red shoe*) -@brand:{acme} @price:[10 (50])=>[KNN 5 @picture $blob]
 //
-// [Parse] returns a tree of nodes, which package index evaluates. The tree needs nothing else: fields are resolved, parameters are filled
-// in, stop words are gone, terms have the form in which they are indexed, and a word has become the union of itself and its stem.
+// [Parse] returns a tree of nodes, which package index evaluates. The tree is self-contained: fields are resolved, parameters are filled
+// in, stop words are removed, terms have the form in which they are indexed, and each word has become the union of itself and its stem.
 //
 // The dialects differ in precedence (parser.go), and dialect 1 lacks parameters, vectors and a few operators.
 package query
@@ -40,7 +40,7 @@ type Options struct {
 // A Query is a parsed query. It is immutable, and belongs to the definition with which it was parsed.
 type Query struct {
 	Root    *Node       // chooses the documents
-	Nearest *Similarity // the KNN clause, which keeps the nearest of them; nil for none
+	Nearest *Similarity // the KNN clause, which keeps the nearest of those documents; may be nil
 
 	def       *schema.Definition
 	language  text.Language
@@ -93,7 +93,7 @@ type Node struct {
 	Similarity *Similarity
 }
 
-// AnySlop is the Slop without a limit.
+// AnySlop is the value of Slop that means no limit.
 const AnySlop = -1
 
 // Proximity restricts the positions of the words of an intersection.
@@ -125,11 +125,11 @@ func (r Range) Contains(x float64) bool {
 // A Similarity is a search for vectors: KNN or VECTOR_RANGE.
 type Similarity struct {
 	Field    *schema.Field
-	Query    vector.Query // without Filter and Compare
+	Query    vector.Query // Filter and Compare are left for package index to set
 	K        int          // for KNN
 	Radius   float64      // for VECTOR_RANGE
-	Distance int          // the position in Query.Distances, or -1
+	Distance int          // the position in Query.Distances, or -1 if the distance has no name
 
-	parameter string // the name of the vector
+	parameter string // the name of the parameter that holds the vector
 	knn       bool
 }

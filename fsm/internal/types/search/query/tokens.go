@@ -16,7 +16,7 @@ const workToken = 20
 // tokens reads the tokens of a query and their values. It keeps the first error, and stays at the end of the input after that.
 type tokens struct {
 	lexer
-	token, following token  // the next two
+	token, following token  // the next two tokens
 	lastText         string // text of the latest token that had any, for error messages
 	count, bytes     int    // counted against MaxTokens and MaxBytes
 	params           map[string][]byte
@@ -90,7 +90,7 @@ func (s *tokens) accept(k kind) bool {
 	return true
 }
 
-// require calls advance if ok is true, and reports a syntax error otherwise.
+// require consumes and returns the next token. If ok is false, it first records a syntax error at that token.
 func (s *tokens) require(ok bool) token {
 	if !ok {
 		s.failAt(s.token, errSyntax)
@@ -141,7 +141,7 @@ func (s *tokens) pattern() text.Pattern {
 	}
 }
 
-// bound reads an end of a range. The "(" of an exclusive bound may also be part of a parameter.
+// bound reads the lower or upper bound of a range. The "(" of an exclusive bound may also be part of a parameter's value.
 func (s *tokens) bound() Bound {
 	exclusive := s.accept('(')
 	sign := 1.0
@@ -165,7 +165,7 @@ func (s *tokens) parseBound(written string) (b Bound, ok bool) {
 	return b, ok
 }
 
-// parseNumber counts the work of parsing, which for some numbers is far more than their length suggests.
+// parseNumber parses a number, and counts the work of doing so. Some numbers take far more work than their length suggests.
 func (s *tokens) parseNumber(written string) (float64, bool) {
 	s.meter.Spend(expr.String(written).WorkFloat())
 	return text.ParseNumber(written)

@@ -52,7 +52,7 @@ func (p *parser) vectorRange(name token) *Node {
 	return n
 }
 
-// similarity reads the parameter that holds the vector to compare with a field.
+// similarity reads the parameter that holds the query vector, and returns a search for that vector in the named field.
 func (p *parser) similarity(name token) *Similarity {
 	t := p.expect(parameter)
 	s := &Similarity{Field: p.field(name, schema.Vector), Distance: -1, parameter: t.text}
@@ -71,7 +71,8 @@ func (p *parser) similarity(name token) *Similarity {
 	return s
 }
 
-// setVectorOption applies an option. BATCH_SIZE and the options after it tune Redis' internals, and are only checked.
+// setVectorOption applies an option to s. BATCH_SIZE, SEARCH_BUFFER_CAPACITY, SHARD_K_RATIO and USE_SEARCH_HISTORY tune Redis' internals,
+// so they are validated but have no effect.
 func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	x, ok := p.parseNumber(value)
 	ok = ok && x > 0 && !math.IsInf(x, 0)
@@ -105,7 +106,7 @@ func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	}
 }
 
-// yieldDistance gives the distance of a search a name.
+// yieldDistance makes the query yield the distances that s computes, under the given name.
 func (p *parser) yieldDistance(s *Similarity, name string) {
 	q := p.query
 	_, isField := q.def.Field(name)

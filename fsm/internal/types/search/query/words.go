@@ -21,7 +21,7 @@ func (p *parser) inFields(modifiers []token) *Node {
 	n := p.operand()
 	p.scope = outer
 	for _, t := range modifiers {
-		p.field(t, schema.Text) // only now, because Redis reports an error in the operand first
+		p.field(t, schema.Text) // check the field's kind last, because Redis reports an error in the operand first
 	}
 	return n
 }
@@ -54,7 +54,7 @@ func (p *parser) wordsNode() *Node {
 	return n
 }
 
-// word reads a word. It matches itself, the words with the same stem, and the stem as a word.
+// word reads a word. The node matches the word itself, the words with the same stem, and the stem where it occurs as a word.
 func (p *parser) word() *Node {
 	term := text.Lower(p.term())
 	n := p.termNode(term)

@@ -10,14 +10,14 @@ import "fmt"
 type Quota struct {
 	Used, Limit int64
 	Exceeded    string // the text of the error, with %d for the limit
-	Reached     bool   // Spend has ended the task
+	Reached     bool   // set when Spend aborts the task
 
 	// OnPeak, unless it is nil, is called when Used passes its highest value so far. It may panic.
 	OnPeak func(from, to int64)
 	peak   int64
 }
 
-// Spend counts n more, or ends the task if that exceeds the limit.
+// Spend adds n to Used, or aborts the task if that would exceed Limit.
 func (q *Quota) Spend(n int64) {
 	if n > q.Limit-q.Used {
 		q.Reached = true
@@ -32,7 +32,7 @@ func (q *Quota) Spend(n int64) {
 
 type failure struct{ reason error }
 
-// Fail ends the task.
+// Fail aborts the task, and makes Run return reason.
 func Fail(reason error) { panic(failure{reason}) }
 
 // Run calls task, and returns the reason if it fails. Other panics propagate.

@@ -20,7 +20,7 @@ type arguments struct {
 	all              [][]byte
 	position         int
 	err              error
-	skipsExpressions bool // set when the plan will not run, and nothing limits the work of parsing
+	skipsExpressions bool // don't parse expressions: the plan will not run, and no budget limits the work of parsing them
 	budget           *pipeline.Budget
 
 	timeoutMS int // the option TIMEOUT; 0 for no limit
@@ -69,7 +69,7 @@ func (a *arguments) expect(keyword string) {
 // failUnknown rejects the argument that was read last.
 func (a *arguments) failUnknown() { a.fail(errUnknown.With(a.all[a.position-1], a.position-1)) }
 
-// several reads n arguments, or returns nil.
+// several reads n arguments. If fewer are left, it records an error and returns nil.
 func (a *arguments) several(option string, n int) [][]byte {
 	if a.err != nil || n > len(a.all)-a.position {
 		a.fail(errMissing.With(option))
@@ -87,7 +87,7 @@ func (a *arguments) bytes(option string) []byte {
 	return nil
 }
 
-// next reads a short argument.
+// next reads an argument of at most schema.MaxArgument bytes as a string.
 func (a *arguments) next(option string) string { return a.short(a.bytes(option)) }
 
 // short converts an argument to a string and reserves its memory. It fails if the argument is longer than schema.MaxArgument.
@@ -110,7 +110,8 @@ func (a *arguments) integer(option string, minValue, maxValue int) int {
 	return max(minValue, min(n, maxValue))
 }
 
-// rows reads a number of rows. Clients pass huge numbers to get all rows.
+// rows reads a number of rows. It caps the number at pipeline.MaxLimit instead of rejecting it, because clients pass huge numbers to get
+// all rows.
 func (a *arguments) rows(option string) int {
 	return min(a.integer(option, 0, math.MaxInt), pipeline.MaxLimit)
 }
@@ -131,7 +132,7 @@ func (a *arguments) number(option string) float64 {
 // counted reads a count, and that many arguments.
 func (a *arguments) counted(option string) [][]byte { return a.several(option, a.rows(option)) }
 
-// names is like counted, but for short arguments.
+// names is like counted, but converts each argument to a string as short does.
 func (a *arguments) names(option string) (names []string) {
 	for _, arg := range a.counted(option) {
 		names = append(names, a.short(arg))

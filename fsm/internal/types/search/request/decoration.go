@@ -17,7 +17,7 @@ type decoration struct {
 	summary           highlight.Summary
 }
 
-// A fieldSet is the fields to which one of the options applies.
+// A fieldSet holds the fields to which HIGHLIGHT or SUMMARIZE applies.
 type fieldSet struct {
 	given bool
 	names []string // sorted; empty for all TEXT fields

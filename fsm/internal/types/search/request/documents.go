@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// documents is the job of FT.MGET: a search for all documents among some keys.
+// documents is the job of FT.MGET: a search for "*" that is restricted to the given keys.
 type documents struct{ retrieval }
 
 func parseDocuments(a *arguments) *documents {
@@ -40,7 +40,7 @@ func (d *documents) answer(out reply.Sink) error {
 		all = append(all, content)
 		size += content.Size()
 	}
-	for _, row := range r.Rows { // finish has counted each document once
+	for _, row := range r.Rows { // finish has counted each document once, so only the repeats are left to count
 		size -= row.Values[0].Size()
 	}
 	d.budget.KeepReply(max(0, size))

@@ -17,14 +17,14 @@ import (
 // A hybrid is the job of FT.HYBRID. It ranks documents twice, by the score of a query and by the distance from a vector. The best
 // of both rankings get a fused score, and enter the plan in the order of that score.
 //
-// A document's position in a ranking is known only when the rows of all groups are together. So a group runs no stage: it gathers
-// its best documents for each ranking, and answer ranks them again.
+// In a sharded cluster, a document's position in a ranking is known only when the rows of all groups are together. So a group runs no
+// stage of the plan: it gathers its best documents for each ranking, and the answer method ranks the combined rows again.
 type hybrid struct {
 	retrieval
 	vector vectorClause
 	fusion fusion
 
-	textName, vectorName, fusedName string // names of the properties with the scores; the first two may be empty
+	textName, vectorName, fusedName string // the properties that hold the scores; textName and vectorName may be empty
 }
 
 // These are the first columns of the plan. Their values are missing for a document that is not in the ranking.
@@ -43,7 +43,7 @@ type fusion struct {
 	constant    float64 // added to each rank
 }
 
-// A ranking is one of the two orders.
+// A ranking is one of the two orders of documents: by text score, or by vector distance.
 type ranking struct {
 	key    pipeline.SortKey
 	score  int // the column that holds the score
@@ -60,8 +60,9 @@ func (h *hybrid) rankings() (byText, byVector ranking) {
 	return byText, byVector
 }
 
-// queries parses the two queries. The filter is first parsed alone, so that it cannot break out of the parentheses around it.
-func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
+// queries parses the text query and the vector query. The FILTER of VSIM is first parsed on its own, so that it cannot break out of the
+// parentheses that vectorClause.query puts around it.
+func (h *hybrid) queries(t Target) (textQuery, vectorQuery *query.Query, err error) {
 	plain := func(source []byte) (*query.Query, error) {
 		q, err := h.parseQuery(source, t)
 		if err == nil && len(q.Distances()) > 0 {
@@ -69,7 +70,7 @@ func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
 		}
 		return q, err
 	}
-	text, err = plain(h.text)
+	textQuery, err = plain(h.text)
 	if err == nil && h.vector.filter != nil {
 		_, err = plain(h.vector.filter)
 	}
@@ -79,29 +80,29 @@ func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
 	if f, ok := t.Index.Definition().Field(h.vector.field); !ok || f.Kind != schema.Vector {
 		return nil, nil, errNotVector.With(h.vector.field)
 	}
-	similar, err = h.parseQuery(h.vector.query(), t)
-	if err == nil && len(similar.Distances()) != 1 {
+	vectorQuery, err = h.parseQuery(h.vector.query(), t)
+	if err == nil && len(vectorQuery.Distances()) != 1 {
 		err = errHybridVector
 	}
-	return text, similar, err
+	return textQuery, vectorQuery, err
 }
 
 func (h *hybrid) gather(ctx *call.Context, t Target, _ bool) error {
-	text, similar, err := h.queries(t)
+	textQuery, vectorQuery, err := h.queries(t)
 	if err != nil {
 		return err
 	}
 	names := slices.DeleteFunc([]string{h.textName, h.vectorName, h.fusedName}, func(name string) bool { return name == "" })
-	l, err := h.newLoader(ctx, t, text, style{supplied: names})
+	l, err := h.newLoader(ctx, t, textQuery, style{supplied: names})
 	if err != nil {
 		return err
 	}
 	byText, byVector := h.rankings()
 	u := union{ctx: ctx, loader: l, numbers: map[string]int{}}
-	if err := u.addBest(text, index.SearchOptions{Scores: true, Scorer: h.matching.Scorer}, byText); err != nil {
+	if err := u.addBest(textQuery, index.SearchOptions{Scores: true, Scorer: h.matching.Scorer}, byText); err != nil {
 		return err
 	}
-	if err := u.addBest(similar, index.SearchOptions{}, byVector); err != nil {
+	if err := u.addBest(vectorQuery, index.SearchOptions{}, byVector); err != nil {
 		return err
 	}
 	field, _ := l.def.Field(h.vector.field)
@@ -114,7 +115,7 @@ func (h *hybrid) gather(ctx *call.Context, t Target, _ bool) error {
 	return l.complete(u.rows)
 }
 
-// similarity turns a distance into a score, which is 1 for the distance 0 and falls from there.
+// similarity turns a distance into a score, which is 1 at distance 0 and decreases as the distance grows.
 func similarity(metric vector.Metric, distance float64) float64 {
 	if metric == vector.L2 {
 		return 1 / (1 + distance)

@@ -16,7 +16,7 @@ type vectorClause struct {
 	filter           []byte // a query; nil for none
 	k                int    // 0 for RANGE
 	radius           float64
-	attributes       string // EF_RUNTIME or EPSILON in the syntax of queries, after a semicolon
+	attributes       string // EF_RUNTIME or EPSILON as a query attribute, with a leading semicolon
 }
 
 // query translates the clause into the query language.

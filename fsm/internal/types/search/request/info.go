@@ -17,12 +17,12 @@ import (
 )
 
 // info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out most
-// figures about structures that do not exist here.
+// figures about structures that redraft does not have.
 type info struct {
 	budget   *pipeline.Budget
 	def      *schema.Definition
 	stats    index.Stats
-	progress float64 // progress of the group that is furthest behind
+	progress float64 // indexing progress, from 0 to 1, of the group that is furthest behind
 }
 
 // counters returns the figures that add up over groups, in the order in which a partial result encodes them.
@@ -62,15 +62,15 @@ func (n *info) readPartial(r *wire.Reader) error {
 	if n.def == nil || progress < n.progress {
 		n.progress = progress
 	}
-	if n.def == nil || len(def.Fields) < len(n.def.Fields) { // an FT.ALTER has not reached all groups
+	if n.def == nil || len(def.Fields) < len(n.def.Fields) { // if an FT.ALTER has not reached all groups, report the older definition
 		n.def = def
 	}
 	for _, counter := range n.counters() {
-		more := r.Uvarint()
-		if more > uint64(math.MaxInt64-*counter) {
+		addend := r.Uvarint()
+		if addend > uint64(math.MaxInt64-*counter) {
 			return pipeline.ErrDamaged
 		}
-		*counter += int64(more)
+		*counter += int64(addend)
 	}
 	// Failures in different groups cannot be ordered by time, so the one with the greatest key counts as the last.
 	problem := string(r.Bytes())
@@ -166,7 +166,7 @@ func (n *info) writeDefinition(out reply.Sink) {
 	r.write(out)
 }
 
-// writeField describes a field. In RESP2 its flags follow the pairs in the same array.
+// writeField describes a field. In RESP2, the field's flags follow the name-value pairs in the same array.
 func writeField(out reply.Sink, f *schema.Field) {
 	var r report
 	r.word("identifier", f.Identifier)

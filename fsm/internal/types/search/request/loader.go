@@ -28,7 +28,7 @@ type style struct {
 }
 
 // A loader fills the input columns of a plan. It does so in two steps, so that content is copied only for the rows that can be in the
-// reply: begin fills what stages need and what only the hit has, and complete fills the rest.
+// reply. The begin method fills the columns that stages need, and those that come from the index.Hit. The complete method fills the rest.
 type loader struct {
 	style
 	index  *index.Index
@@ -51,7 +51,7 @@ type filler struct {
 	get    getter
 }
 
-// newLoader decides how each column is filled. It returns an error if the plan names a property that it cannot have.
+// newLoader decides how each column is filled. It returns an error if the plan names a property that is not available.
 func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s style) (*loader, error) {
 	def := t.Index.Definition()
 	l := &loader{style: s, index: t.Index, def: def, query: q, plan: r.plan, budget: r.budget, arrays: def.OnJSON && r.syntax.Dialect >= 3,
@@ -70,7 +70,7 @@ func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s sty
 			return nil, err
 		case c.Used:
 			l.early = append(l.early, filler{i, get})
-		case !r.plan.Grouped(): // a group drops the columns that no stage uses
+		case !r.plan.Grouped(): // with GROUPBY, the columns that no stage uses are dropped, and need no filler
 			l.late = append(l.late, filler{i, get})
 		}
 	}
@@ -160,8 +160,8 @@ func workFindField(def *schema.Definition, name string) int64 {
 	return int64(len(def.Fields) * (8 + len(name)) / call.BytesPerUnit)
 }
 
-// fromDocument returns the getter of a column that fromHit does not handle. As in Redis, without LOAD a sort or a group may name any
-// field of the index, but an expression may name only a SORTABLE field. After LOAD *, all of them may name any field of a hash.
+// fromDocument returns the getter of a column that fromHit does not handle. As in Redis, without LOAD, SORTBY and GROUPBY may name any
+// field of the index, but an expression may name only a SORTABLE field. After LOAD *, all three may name any field of a hash.
 func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 	l.budget.Spend(workFindField(l.def, c.Path))
 	f, indexed := l.def.Field(c.Path)
@@ -251,8 +251,8 @@ func (l *loader) hashContent() expr.Value {
 	return expr.List(pairs)
 }
 
-// omits reports whether the content leaves out a field of a hash. It does so if the row already has that name and, as in Redis,
-// for the language, score and payload fields.
+// omits reports whether a field of a hash is left out of the Content column. That is the case if a column or a distance has the same name
+// and, as in Redis, for the language, score and payload fields.
 func (l *loader) omits(name string) bool {
 	if l.plan.HasInput(name) || slices.Contains(l.query.Distances(), name) {
 		return true

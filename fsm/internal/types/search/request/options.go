@@ -91,7 +91,7 @@ func parseLimit(a *arguments) (offset, count int) {
 	return offset, count
 }
 
-// parseColumns reads the list of LOAD or RETURN: paths, each with an optional AS and name. It removes a prefix from the paths.
+// parseColumns reads the list of LOAD or RETURN: paths, each with an optional AS and name. It strips prefix from each path.
 func (r *retrieval) parseColumns(option, prefix string, a *arguments) {
 	a.within(option, func(a *arguments) {
 		path := strings.TrimPrefix(a.next(option), prefix)
