@@ -45,7 +45,7 @@ func dumpCommand(ctx *call.Context) {
 		ctx.Out.Null()
 		return
 	}
-	const checksumFactor = 5 // more expensive than a copy, because of the checksum
+	const checksumFactor = 5 // the checksum makes a dump more expensive than a copy
 	spendCopy(ctx, ref)
 	ctx.Spend(checksumFactor * ctx.DB.Size(ref) / call.BytesPerUnit)
 	deadlines := ctx.DB.FieldDeadlines(ref)
@@ -71,18 +71,18 @@ type restoreOptions struct {
 func (o *restoreOptions) parse(args [][]byte) (problem string) {
 	o.idle, o.freq = -1, -1
 	for i := 0; i < len(args); i++ {
-		switch word, more := args[i], i+1 < len(args); {
+		switch word, hasValue := args[i], i+1 < len(args); {
 		case command.IsWord(word, "REPLACE"):
 			o.replace = true
 		case command.IsWord(word, "ABSTTL"):
 			o.absolute = true
-		case command.IsWord(word, "IDLETIME") && more && o.freq < 0:
+		case command.IsWord(word, "IDLETIME") && hasValue && o.freq < 0:
 			i++
 			if problem := checkBetween(args[i], -1, errIdleTime); problem != "" {
 				return problem
 			}
 			o.idle, _ = number.ParseInt(args[i])
-		case command.IsWord(word, "FREQ") && more && o.idle < 0:
+		case command.IsWord(word, "FREQ") && hasValue && o.idle < 0:
 			i++
 			if problem := checkBetween(args[i], 255, errFreq); problem != "" {
 				return problem
@@ -137,13 +137,13 @@ func restoreCommand(ctx *call.Context) {
 		ctx.Out.Error(problem)
 		return
 	}
-	at, _ := number.ParseInt(ctx.Args[2])
-	if at != 0 && !o.absolute {
-		at += ctx.Now // an overflow makes it negative, so it has passed, as in Redis
+	deadline, _ := number.ParseInt(ctx.Args[2])
+	if deadline != 0 && !o.absolute {
+		deadline += ctx.Now // an overflow makes the time negative, so the key counts as expired, as in Redis
 	}
 	ctx.Host.CountPayloadCheck()
 	problem := readPayload(ctx, ctx.Args[3], func(scratch *keyspace.Database, ref keyspace.Ref) {
-		restore(ctx, key, scratch, ref, at, o)
+		restore(ctx, key, scratch, ref, deadline, o)
 	})
 	if problem != "" {
 		ctx.Out.Error(problem)
@@ -152,15 +152,15 @@ func restoreCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// restore copies the value at ref from a scratch database to key. The key expires at the given time in ms since the epoch, or
-// never if that is 0. If the time has passed, restore deletes the key.
-func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
+// restore copies the value at ref from a scratch database to key. The key expires at deadline, in ms since the epoch, or never if deadline
+// is 0. If deadline has already passed, restore only deletes the existing key.
+func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, deadline int64, o restoreOptions) {
 	target, found := ctx.DB.Find(key)
 	old := ctx.OldValueAt(ctx.DB, target)
 	if found {
 		ctx.DB.Delete(target)
 	}
-	if at != 0 && ctx.HasPassed(at) {
+	if deadline != 0 && ctx.HasPassed(deadline) {
 		if found {
 			ctx.Touched(key)
 			ctx.Event(call.EventGeneric, "del", key)
@@ -171,9 +171,9 @@ func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keys
 		return
 	}
 	ctx.DB.PutCopy(key, scratch, ref)
-	if at != 0 {
+	if deadline != 0 {
 		ref, _ := ctx.DB.Find(key)
-		ctx.DB.SetDeadline(ref, at)
+		ctx.DB.SetDeadline(ref, deadline)
 	}
 	ctx.Touched(key)
 	setAccessInfo(ctx, key, o)
@@ -201,38 +201,38 @@ func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
 // maxScratchDB is the maximum memory in bytes that a scratch database keeps between two payloads.
 const maxScratchDB = 1 << 20
 
-// readPayload reads the payload of a RESTORE into a scratch database, and calls use, if it is not nil, with a reference to the
-// value. The value gets the encoding that Redis would give it, like a value from another server's RDB file. If the payload is
-// damaged, problem is the error to reply with, and nothing outside the scratch database has changed.
-func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
+// readPayload reads the payload of a RESTORE into a scratch database, and calls onValue, if it is not nil, with a reference to the value.
+// The value gets the encoding that Redis would give it, like a value from another server's RDB file. If the payload is damaged, problem is
+// the error to reply with, and nothing outside the scratch database has changed.
+func readPayload(ctx *call.Context, payload []byte, onValue func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
 	const bytesSummed = 16 // bytes checksummed per unit of work
 	ctx.Spend(int64(len(payload) / bytesSummed))
-	in, t, ok := openPayload(ctx, payload)
+	reader, t, ok := openPayload(ctx, payload)
 	if !ok || !ctx.AcceptsVersion(payload) {
 		return errPayload
 	}
-	if ctx.State.Level >= call.LevelSizes { // only a compressed string can exceed this
-		in.AllowStrings(uint64(max(int64(len(payload)), ctx.Parameters.ProtoMaxBulk, listpack.MaxSize)))
+	if ctx.State.Level >= call.LevelSizes { // the limit is at least len(payload), so only a compressed string can exceed it
+		reader.AllowStrings(uint64(max(int64(len(payload)), ctx.Parameters.ProtoMaxBulk, listpack.MaxSize)))
 	}
 	const bytesParsed = 8 // bytes per unit of work
-	in.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
-	in.CountModuleWork(ctx.Spend)
+	reader.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
+	reader.CountModuleWork(ctx.Spend)
 	if ctx.ScratchDB == nil || ctx.ScratchDB.Memory().Seed != ctx.State.Seed {
 		ctx.ScratchDB = keyspace.New(ctx.State.Seed)
 	}
 	scratch := ctx.ScratchDB
-	ctx.ScratchDB = nil // a database with a partly read value is not used again
+	ctx.ScratchDB = nil // put back only on success, so that a database with a partly read value is never reused
 	e := snapshot.Entry{Op: snapshot.OpKey, Type: t}
 	options := keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true, StreamExtras: ctx.HasRedis8(), Modules: ctx.Host.Codecs()}
-	if err := scratch.ReadKey(in, e, options); err != nil {
+	if err := scratch.ReadKey(reader, e, options); err != nil {
 		return payloadProblem(ctx, err)
 	}
 	ref, ok := scratch.Find(e.Key)
 	if !ok {
 		return errBadData
 	}
-	if use != nil {
-		use(scratch, ref)
+	if onValue != nil {
+		onValue(scratch, ref)
 	}
 	scratch.Delete(ref)
 	scratch.FreeAll()
@@ -242,7 +242,8 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	return ""
 }
 
-// openPayload checks the version and the checksum of a payload. A payload that another server has accepted needs no checksum.
+// openPayload checks the version and the checksum of a payload. It accepts a checksum of 0, which means that there is none, if the dialect
+// allows that, or if another server has already accepted the payload and ctx.HasRedis8 is true.
 func openPayload(ctx *call.Context, payload []byte) (*snapshot.Reader, snapshot.Type, bool) {
 	if ctx.Dialect().Keys.OptionalChecksum || ctx.State.Foreign && ctx.HasRedis8() {
 		return snapshot.OpenPayloadOptionalSum(payload)

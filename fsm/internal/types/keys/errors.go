@@ -2,10 +2,10 @@ package keys
 
 import "fmt"
 
-// errSameObject is the error of COPY and MOVE to the same key.
+// errSameObject is the error for a COPY or MOVE whose destination is the same as its source.
 const errSameObject = "ERR source and destination objects are the same"
 
-// errSortScore is the error of a numeric SORT by something that is not a number.
+// errSortScore is the error for a numeric SORT that encounters a value that is not a number.
 const errSortScore = "ERR One or more scores can't be converted into double"
 
 // Errors of OBJECT FREQ and OBJECT IDLETIME.
@@ -25,7 +25,7 @@ const (
 	errBadData  = "ERR Bad data format"
 )
 
-// errSortElements is the error for a result of n elements. Redis has no such error.
+// errSortElements returns the error for a SORT whose result of n elements would exceed maxSortElements. Redis has no such error.
 func errSortElements(n int) string {
 	return fmt.Sprintf("ERR the result of SORT with several GET patterns would have %d elements, and the limit is %d", n, maxSortElements)
 }

@@ -112,11 +112,11 @@ func pexpiretimeCommand(ctx *call.Context) {
 	answerDeadline(ctx, func(at int64) int64 { return at })
 }
 
-// seconds rounds ms to seconds without an overflow.
+// seconds converts milliseconds to seconds, rounding to the nearest second. It cannot overflow.
 func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 
-// answerDeadline replies with show(deadline), with -1 for a key without a deadline, and with -2 if there is no key.
-func answerDeadline(ctx *call.Context, show func(at int64) int64) {
+// answerDeadline replies with convert applied to the key's deadline, with -1 if the key has no deadline, or with -2 if it does not exist.
+func answerDeadline(ctx *call.Context, convert func(at int64) int64) {
 	ref, found := ctx.LookupNoTouch(ctx.Args[1])
 	switch {
 	case !found:
@@ -124,6 +124,6 @@ func answerDeadline(ctx *call.Context, show func(at int64) int64) {
 	case ref.Deadline() == 0:
 		ctx.Out.Int(-1)
 	default:
-		ctx.Out.Int(show(ref.Deadline()))
+		ctx.Out.Int(convert(ref.Deadline()))
 	}
 }

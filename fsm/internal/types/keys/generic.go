@@ -139,8 +139,8 @@ func renamenxCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// rename renames the command's first key to its second one, and reports whether it did. If not, it has already replied with an
-// error or another result.
+// rename renames the command's first key to its second, and reports whether it succeeded. If not, it has already replied, either with an
+// error or with 0 for a RENAMENX whose destination exists.
 func rename(ctx *call.Context, replace bool) bool {
 	from, to := ctx.Args[1], ctx.Args[2]
 	ref, found := ctx.LookupWrite(from)
@@ -176,7 +176,8 @@ func rename(ctx *call.Context, replace bool) bool {
 	return true
 }
 
-// keepRaw sets the encoding of a string that was just stored to raw. As in Redis, a shorter key does not make it embstr again.
+// keepRaw marks the string that was just stored at key as raw. It is for a string that was reported as raw only because of the length of
+// its old key (call.Parameters.RawByKey). As in Redis, moving it to a shorter key does not make it embstr again.
 func keepRaw(db *keyspace.Database, key []byte) {
 	ref, _ := db.Find(key)
 	ref.SetRaw()
@@ -337,9 +338,9 @@ func spendCopy(ctx *call.Context, ref keyspace.Ref) {
 	ctx.Spend(int64(ctx.DB.LargeLen(ref)) * call.WorkCopy)
 }
 
-// crossesDatabase0 reports whether exactly one of two databases is database 0.
-func crossesDatabase0(db int, other []byte) bool {
-	n, ok := number.ParseInt(other)
+// crossesDatabase0 reports whether exactly one of db and otherDB is database 0. otherDB is a command argument that has not been parsed.
+func crossesDatabase0(db int, otherDB []byte) bool {
+	n, ok := number.ParseInt(otherDB)
 	return ok && (n == 0) != (db == 0)
 }
 
@@ -349,7 +350,7 @@ func copyCrosses(db int, args [][]byte) (crosses bool) {
 	for i := 3; i+1 < len(args); i++ {
 		if command.IsWord(args[i], "DB") {
 			i++
-			crosses = crossesDatabase0(db, args[i]) // if there are several, the last one wins
+			crosses = crossesDatabase0(db, args[i]) // if DB is given several times, the last one wins
 		}
 	}
 	return crosses

@@ -51,7 +51,7 @@ func scanCommand(ctx *call.Context) {
 	}
 	var keys, expired [][]byte
 	typ := string(o.Type)       // converted once, because it may be long
-	scan := ctx.DB.ScanToHidden // the server continues at the group that owns the next slot
+	scan := ctx.DB.ScanToHidden // stops at a hidden slot, so that the server can continue in the group that owns it
 	if ctx.Scripted {
 		scan = ctx.DB.Scan
 	}
@@ -83,8 +83,8 @@ func scanCommand(ctx *call.Context) {
 	}
 }
 
-// expireUnnamed deletes an expired key that the command has encountered but does not name, unless lazyexpire-nested-arbitrary-keys
-// forbids that.
+// expireUnnamed deletes an expired key that the command came across but that is not among its arguments. In a transaction or a script, it
+// does so only if lazyexpire-nested-arbitrary-keys is set.
 func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
 	nested := ctx.Access.Nested || ctx.Scripted
 	if nested && !ctx.Parameters.NestedExpire {
@@ -96,8 +96,8 @@ func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
 	}
 }
 
-// spendKeys counts the bytes of keys before they are returned. The command that added a long key counted them once, but the
-// key may be returned any number of times.
+// spendKeys counts the work of returning keys, based on their length. The command that added a long key paid for its bytes only once, but
+// the key may be returned any number of times.
 func spendKeys(ctx *call.Context, keys ...[]byte) {
 	if !ctx.CountsAllWork() {
 		return
@@ -119,29 +119,29 @@ func bulks(ctx *call.Context, all [][]byte) {
 
 func keysCommand(ctx *call.Context) {
 	pattern := ctx.Args[1]
-	all := string(pattern) == "*"
+	matchAll := string(pattern) == "*"
 	const workAllSlots = 1000 // work of looking at every slot
 	ctx.Spend(workAllSlots + int64(ctx.DB.Len())*call.WorkKey)
-	const blockLen = 4096 // one growing slice would take several times the memory
+	const blockLen = 4096 // collect the keys in blocks, because a single growing slice would take several times the memory
 	var full [][][]byte   // the blocks of keys that are full
-	var last [][]byte     // the block being filled
+	var current [][]byte  // the block being filled
 	size := 0
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
-		if (all || ctx.Matches(pattern, key)) && !ctx.HasExpired(ref) {
-			last = append(last, key)
+		if (matchAll || ctx.Matches(pattern, key)) && !ctx.HasExpired(ref) {
+			current = append(current, key)
 			size += len(key)
-			if len(last) == blockLen {
-				full = append(full, last)
-				last = make([][]byte, 0, blockLen)
+			if len(current) == blockLen {
+				full = append(full, current)
+				current = make([][]byte, 0, blockLen)
 			}
 		}
 	})
 	if ctx.CountsAllWork() {
 		ctx.SpendBytes(size)
 	}
-	ctx.Out.Array(len(full)*blockLen + len(last))
-	for _, block := range append(full, last) {
+	ctx.Out.Array(len(full)*blockLen + len(current))
+	for _, block := range append(full, current) {
 		for _, key := range block {
 			ctx.Out.Bulk(key)
 		}

@@ -52,7 +52,7 @@ func parseSort(ctx *call.Context, args [][]byte, allowStore bool) (o sortOptions
 	o.count = -1
 	for len(args) > 0 {
 		used := 2
-		switch word, more := args[0], len(args)-1; {
+		switch word, remaining := args[0], len(args)-1; {
 		case command.IsWord(word, "ASC"):
 			o.desc = false
 			used = 1
@@ -62,7 +62,7 @@ func parseSort(ctx *call.Context, args [][]byte, allowStore bool) (o sortOptions
 		case command.IsWord(word, "ALPHA"):
 			o.alpha = true
 			used = 1
-		case command.IsWord(word, "LIMIT") && more >= 2:
+		case command.IsWord(word, "LIMIT") && remaining >= 2:
 			o.offset, ok = ctx.Integer(args[1])
 			if !ok {
 				return o, false
@@ -72,13 +72,13 @@ func parseSort(ctx *call.Context, args [][]byte, allowStore bool) (o sortOptions
 				return o, false
 			}
 			used = 3
-		case command.IsWord(word, "STORE") && more >= 1 && allowStore:
+		case command.IsWord(word, "STORE") && remaining >= 1 && allowStore:
 			o.store = args[1]
-		case command.IsWord(word, "BY") && more >= 1:
+		case command.IsWord(word, "BY") && remaining >= 1:
 			p := parseSortPattern(args[1])
 			o.by = &p
 			o.constant = o.constant || !p.star
-		case command.IsWord(word, "GET") && more >= 1:
+		case command.IsWord(word, "GET") && remaining >= 1:
 			o.get = append(o.get, parseSortPattern(args[1]))
 		default:
 			ctx.Out.Error(call.ErrSyntax)
@@ -89,7 +89,7 @@ func parseSort(ctx *call.Context, args [][]byte, allowStore bool) (o sortOptions
 	return o, true
 }
 
-// window returns the range of n elements that LIMIT selects. to is excluded.
+// window returns the range [from, to) that LIMIT selects out of n elements.
 func (o *sortOptions) window(n int) (from, to int) {
 	from = int(min(max(o.offset, 0), int64(n)))
 	if o.count < 0 {
@@ -110,7 +110,7 @@ func runSort(ctx *call.Context, allowStore bool) {
 	}
 	needsOrder := o.store != nil || ctx.Scripted
 	if o.constant && !elements.ordered && needsOrder {
-		// Sort by name, so that the order depends only on the members.
+		// A set has no order of its own. Sort it alphabetically, so that the result depends only on its members.
 		o.constant = false
 		o.alpha = true
 		o.by = nil
@@ -190,7 +190,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 			continue
 		}
 		if ctx.CountsAllWork() {
-			ctx.Spend(int64(len(text) / call.DigitsPerUnit)) // BY may lead from many elements to the same long text
+			ctx.Spend(int64(len(text) / call.DigitsPerUnit)) // BY may resolve to the same long string for many elements
 		}
 		var ok bool
 		it.score, ok = sortScore(ctx, text)
@@ -201,7 +201,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 	}
 	ctx.SpendSorting(len(items), size)
 	from, to := o.window(len(items))
-	if o.store != nil && ctx.HasLevelSizes() { // reject before sorting, not after
+	if o.store != nil && ctx.HasLevelSizes() { // if storing would exceed the work limit, fail before sorting rather than after
 		ctx.Afford(int64(to-from) * (call.WorkVisit + call.WorkFind))
 	}
 	orderElements(items, o)
@@ -233,7 +233,7 @@ func orderElements(items []sortItem, o *sortOptions) {
 		}
 		return cmp.Or(sign*compare(&items[a.index], &items[b.index]), a.index-b.index)
 	})
-	// Permute the elements, using the field by as temporary space.
+	// Permute the elements, using sortItem.by as temporary space.
 	for i, p := range order {
 		items[i].by = items[p.index].element
 	}
@@ -262,7 +262,7 @@ func buildSortResult(ctx *call.Context, items []sortItem, o *sortOptions) {
 	}
 }
 
-// storeSorted stores the items of the reply as a list. An item that does not exist becomes an empty string.
+// storeSorted stores ctx.Elements as a list at key. An element for which a GET pattern found nothing becomes an empty string.
 func storeSorted(ctx *call.Context, key []byte) {
 	n := len(ctx.Elements)
 	size := 0
@@ -271,7 +271,7 @@ func storeSorted(ctx *call.Context, key []byte) {
 	}
 	ctx.Spend(int64(n)*call.WorkFind + int64(size/call.BytesPerUnit))
 	if ctx.CountsAllWork() {
-		ctx.SpendGrowth(0, size) // a text is stored once for each element that leads to it
+		ctx.SpendGrowth(0, size) // a string is stored once for each element whose GET pattern resolves to it
 	}
 	ctx.Out.Int(int64(n))
 	if n == 0 {
@@ -369,7 +369,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 		ctx.SpendBytes(len(p.before) + len(element) + len(p.after) + len(p.field))
 	}
 	ctx.Scratch = bigcopy.Append(bigcopy.Append(bigcopy.Append(ctx.Scratch[:0], p.before), element), p.after)
-	ref, found := ctx.Peek(ctx.DB, ctx.Scratch) // peek does not delete expired keys, so the result stays valid
+	ref, found := ctx.Peek(ctx.DB, ctx.Scratch) // Peek does not delete expired keys, so the result stays valid
 	ctx.CountLookup(ctx.Scratch, found)
 	switch {
 	case !found:
@@ -391,7 +391,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 	return nil, false
 }
 
-// textAt returns the string at ref. Many elements may lead to the same long string, so its segments are joined only once.
+// textAt returns the string at ref. Many elements may resolve to the same long string, so its segments are joined only once.
 func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
 	s := ctx.DB.TextAt(ref, nil)
 	if s.Len() < value.LongString {

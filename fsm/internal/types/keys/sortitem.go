@@ -14,9 +14,9 @@ import (
 // sortItem is an element with the value by which it is sorted.
 type sortItem struct {
 	element []byte
-	score   float64 // for a numeric sort; 0 if BY leads to no key
+	score   float64 // for a numeric sort; 0 if the BY pattern yields no value
 	by      []byte  // for an alphabetic sort with BY
-	found   bool    // whether BY leads to a key
+	found   bool    // false if the BY pattern yields no value
 }
 
 // sortScore parses a number like C's strtod, or as a decimal number if the dialect requires that. Nothing may follow the number.
@@ -41,7 +41,7 @@ func decimalScore(text []byte) (score float64, ok bool) {
 	return score, !math.IsNaN(score) && (err == nil || errors.Is(err, strconv.ErrRange))
 }
 
-// compareBy is the order of an alphabetic sort with BY. Elements for which BY leads to no key come first.
+// compareBy compares items for an alphabetic sort with BY. Elements for which the BY pattern yields no value come first.
 func compareBy(a, b *sortItem) int {
 	if a.found && b.found {
 		return bytes.Compare(a.by, b.by)
@@ -49,7 +49,7 @@ func compareBy(a, b *sortItem) int {
 	return cmp.Compare(boolInt(a.found), boolInt(b.found))
 }
 
-// compareElements is the order of an alphabetic sort without BY, and of equal scores.
+// compareElements compares items for an alphabetic sort without BY. It also breaks ties between equal scores.
 func compareElements(a, b *sortItem) int { return bytes.Compare(a.element, b.element) }
 
 func boolInt(b bool) int {

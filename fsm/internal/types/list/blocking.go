@@ -96,8 +96,8 @@ func blockingMove(ctx *call.Context, fromFront, toFront bool, timeoutArg []byte)
 		}})
 }
 
-// withoutTimeout returns a replicator for a blocking command whose last argument is the timeout. It sends the command with the given
-// name and the other arguments.
+// withoutTimeout returns a replicator for a blocking command whose last argument is the timeout. The replicator sends the
+// non-blocking command with the given name instead, and leaves out the timeout.
 func withoutTimeout(name string) call.Replicator {
 	return func(ctx *call.Context) { ctx.Send(name, ctx.Args[1:len(ctx.Args)-1]...) }
 }

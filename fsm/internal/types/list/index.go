@@ -134,7 +134,8 @@ func lsetCommand(ctx *call.Context) {
 	}
 }
 
-// lsetIndex returns the index of an LSET. Redis 8.6 and Valkey 9.1 use only its lower 32 bits, and pass the command on unchanged.
+// lsetIndex returns the index argument of an LSET. Redis 8.6 and Valkey 9.1 use only the lower 32 bits of the index, but replicate the
+// command unchanged. So the index of a command from another server is truncated in the same way.
 func lsetIndex(ctx *call.Context) []byte {
 	if n, ok := number.ParseInt(ctx.Args[2]); ok && ctx.State.Foreign && ctx.HasRedis8() {
 		return call.Decimal(int(int32(n)))
@@ -191,7 +192,7 @@ func findElement(ctx *call.Context, l *value.List, v []byte) int {
 	return -1
 }
 
-// parseDirected parses a number whose sign says from which end of a list it counts, or replies with an error.
+// parseDirected parses a number whose sign selects the end of the list to count from, or replies with an error.
 func parseDirected(ctx *call.Context, arg []byte) (int64, bool) {
 	n, ok := ctx.Integer(arg)
 	if ok && n == math.MinInt64 && ctx.Dialect().Collections.SymmetricCounts {
@@ -347,7 +348,7 @@ func lposCommand(ctx *call.Context) {
 	}
 }
 
-// find returns the indexes of the elements that equal v, as the options select them.
+// find returns the indexes of the elements that equal v, limited by the options in p.
 func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
 	skip := p.rank - 1
 	at := 0

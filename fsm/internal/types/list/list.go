@@ -189,7 +189,7 @@ func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 	}
 }
 
-// popFirst calls popList for the first key that holds a list. The reply begins with the key.
+// popFirst pops from the first of p.keys that exists, as popList does. The reply begins with that key.
 func popFirst(ctx *call.Context, p multiPop) (popped, ok bool) {
 	for _, key := range p.keys {
 		popped, ok = popList(ctx, key, p.front, p.count, func(n int) {
@@ -327,9 +327,10 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	v, _ := l.At(at)
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
-	// When a blocked client is being served, the memory limit belongs to the command that has just stored the element.
+	// Skip the memory check when a blocked client is being served: the memory limit in force then belongs to the command that has just
+	// stored the element.
 	if ctx.Waiting.Ready == nil {
-		ctx.GrowWorkingMemory(0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
+		ctx.GrowWorkingMemory(0, 2*int64(v.Len())) // v is copied to ctx.Scratch and to the reply, and twice by Push
 	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])
 	ctx.Out.Bulk(ctx.Scratch)
@@ -362,7 +363,9 @@ func moveEffects(ctx *call.Context, source *value.List, from, to []byte, fromFro
 	if string(from) != string(to) {
 		return
 	}
-	// On its own, the pop may delete the key with its deadline, or leave one node and convert it to a listpack.
+	// The source and the destination are the same list. Replayed as a separate command, the pop could delete the key and so lose its
+	// deadline, or leave a single quicklist node and so convert the list to a listpack. In those cases the two effects do not reproduce the
+	// move.
 	q, large := source.Large().(*value.Quicklist)
 	mayConvert := large && ctx.Parameters.Limits.List.Listpack && q.Nodes() <= 2
 	if !large || q.Len() <= 1 || mayConvert {

@@ -7,10 +7,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// By the time a write's keys are indexed, it is too late to undo the write. So the machine first calls the functions in this file,
-// which stop the command if its estimated cost is too high. catalog.Catalog.Update handles what the estimates miss.
+// By the time a write's keys are indexed, it is too late to undo the write. So the machine first calls the functions in this file, which
+// stop the command if its estimated cost is too high. If an estimate turns out to be too low, catalog.Catalog.Update enforces the limits.
 
-// affordWork stops a write that names so many indexed keys that updating the indexes would probably exceed the limit of work.
+// affordWork stops a write that names so many indexed keys that updating the indexes would probably exceed the work limit.
 func affordWork(ctx *call.Context) {
 	if ctx.Spec.LastKey() > 0 { // the command has a fixed number of keys
 		return
@@ -29,7 +29,7 @@ func spendMatching(ctx *call.Context, key []byte) {
 	}
 }
 
-// The groups of the commands that write documents.
+// The values of command.Spec.Group for the commands that write documents.
 const (
 	groupHash = "hash"
 	groupJSON = "json"
@@ -104,7 +104,8 @@ func affordMemory(ctx *call.Context, room int64) {
 	}
 }
 
-// estimateGrowth returns the bytes that one index needs for a key with the given arguments. It may stop counting beyond room.
+// estimateGrowth estimates by how many bytes the index x grows when the command writes a key. args are the arguments that follow that key.
+// estimateGrowth may stop counting once the estimate exceeds room.
 func estimateGrowth(ctx *call.Context, x *catalog.Index, args [][]byte, room int64) int64 {
 	onJSON := x.Definition().OnJSON
 	switch {

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 )
 
-// maxAliasLen limits an alias, in bytes, because each change of the shared state copies all aliases to all groups.
+// maxAliasLen limits the length of an alias, in bytes, because each change to the shared state copies all aliases to all groups.
 const maxAliasLen = 4096
 
 func aliasCommands() []*command.Spec {

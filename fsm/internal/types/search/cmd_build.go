@@ -25,14 +25,16 @@ func indexCommands() []*command.Spec {
 	}
 }
 
-// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (headroom.Limited).
+// BuildIndexes returns the log item that spends about 2 ms indexing existing keys. The item replies OK, or with an OOM error if a key does
+// not fit within the leader's memory limit (see headroom.Limited).
 func BuildIndexes() []byte { return machine.Item(nameBuildIndexes) }
 
-// errStalled is followed by the quoted name of an index.
+// errStalled is the start of the error for a build that has run out of memory. The quoted name of the index follows it.
 const errStalled = headroom.ErrOOM + " Reason: the index "
 
-// BuildOtherIndexes is like BuildIndexes, but without the indexes that have stalled. stalls are the errors of earlier steps. The item
-// answers null if only those indexes are incomplete. No index stalls below call.LevelProduction, so earlier versions can apply the item.
+// BuildOtherIndexes is like BuildIndexes, but skips the indexes that have stalled for lack of memory. stalls are the error replies to
+// earlier steps, which name those indexes. The item replies with null if the skipped indexes are the only incomplete ones. Below
+// call.LevelProduction no index stalls, so the item has no arguments, and earlier versions can apply it.
 func BuildOtherIndexes(stalls []string) []byte {
 	words := []string{nameBuildIndexes}
 	for _, problem := range stalls {

@@ -19,7 +19,7 @@ const (
 	fieldContent = "redraft-index-content" // a piece of catalog.Catalog.SaveContents
 )
 
-// Component declares search. It has no keys of its own.
+// Component returns the declaration of the search component. The component has no keys of its own.
 //
 // It must be the last component that adds to the shared state, because its definitions extend to the end of the encoded shared state.
 func Component() machine.Component {
@@ -49,8 +49,8 @@ func Component() machine.Component {
 
 // store is the replicated state of the component.
 type store struct {
-	indexes  catalog.Catalog // of database 0
-	contents [][]byte        // only while a snapshot is read
+	indexes  catalog.Catalog // the indexes over database 0
+	contents [][]byte        // pieces of saved index contents; set only while a snapshot is being read
 }
 
 func indexesOf(st *state.State) *catalog.Catalog { return &state.Of[store](st).indexes }
@@ -58,7 +58,7 @@ func indexesOf(st *state.State) *catalog.Catalog { return &state.Of[store](st).i
 // HasIndexes reports whether a state has search indexes.
 func HasIndexes(st *state.State) bool { return len(indexesOf(st).All()) > 0 }
 
-// Definitions returns the value of the field FieldIndexes, or nil if there are no indexes.
+// Definitions returns the value of the auxiliary snapshot field FieldIndexes, or nil if there are no indexes.
 func Definitions(st *state.State) []byte {
 	if !HasIndexes(st) {
 		return nil
@@ -108,7 +108,7 @@ func fillIndexes(st *state.State) error {
 
 func allBytes(st *state.State) int64 { return indexesOf(st).Bytes() + indexesOf(st).DefinitionBytes() }
 
-// countedBytes returns the size that counts toward the leader's limit. The definitions count only from call.LevelProduction on.
+// countedBytes returns the size that counts toward the leader's memory limit. Definitions count only from call.LevelProduction on.
 func countedBytes(st *state.State) int64 {
 	if st.Level < call.LevelProduction {
 		return indexesOf(st).Bytes()

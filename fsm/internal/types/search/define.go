@@ -35,16 +35,16 @@ func defineCommands() []*command.Spec {
 	}
 }
 
-// redefining returns the handler of a command that changes the catalog. The handler counts the work, and fails in any group
+// redefining wraps the handler of a command that changes the catalog. The wrapper counts the work, and replies with an error in any group
 // but group 0. The command can reach another group as part of a transaction or a script.
-func redefining(do call.Handler) call.Handler {
+func redefining(handler call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if machine.ContextOf(ctx).State.Ownership.Group != 0 {
 			ctx.Out.Error(errIndexChangeWithKeys)
 			return
 		}
 		ctx.Spend(int64(len(indexesFor(ctx).All()) + len(indexesFor(ctx).Aliases())))
-		do(ctx)
+		handler(ctx)
 	}
 }
 
@@ -57,7 +57,7 @@ func redefined(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// spendParsing counts the work of making an index from arguments.
+// spendParsing counts the work of parsing args as an index definition and creating the index.
 func spendParsing(ctx *call.Context, args [][]byte) {
 	for _, arg := range args {
 		ctx.Spend(call.WorkStore + int64(len(arg)))

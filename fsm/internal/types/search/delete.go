@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
-// deleteCommands declares FT.DEL. As for DEL, its key determines routing and permissions. The index only has to exist.
+// deleteCommands declares FT.DEL. As with DEL, the key determines routing and permissions. The named index only has to exist.
 func deleteCommands() []*command.Spec {
 	return []*command.Spec{{Name: "ft.del", Usage: "index:string key [DD]", Since: "8.0.0", Complexity: "O(N) for N elements of the key",
 		Summary: "Delete a key, and so remove it from all search indexes", Flags: command.Write,

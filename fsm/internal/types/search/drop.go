@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// deleteWork is the work after which deleteInSlots starts no further slot, in units: about 20 ms.
+// deleteWork is the number of units of work after which deleteInSlots does not start another slot: about 20 ms.
 const deleteWork = 1_000_000
 
 func deletesKeys(args [][]byte) bool { return len(args) == 3 && command.IsWord(args[2], "DD") }
@@ -37,7 +37,8 @@ func drop(ctx *call.Context) {
 		ctx.Out.Error(errNestedDelete)
 	case ctx.State.Guarded:
 		ctx.Out.Error(ErrChanging)
-	case ctx.State.Foreign && x.Building(): // the other server has deleted the keys, and its stream cannot wait
+	case ctx.State.Foreign && x.Building():
+		// The other server has already deleted the keys, and its replication stream cannot wait for the build to finish.
 		deleteKeys(ctx, keysWhenBuilt(ctx, x))
 		remove(ctx, x)
 	case mayDeleteKeys(ctx, x):
@@ -46,15 +47,15 @@ func drop(ctx *call.Context) {
 	}
 }
 
-// remove drops an index. Replicas get the command without DD, and then DEL for each key that it has deleted.
+// remove drops an index. Redis replicas get the command without DD, followed by a DEL for each key that the command has deleted.
 func remove(ctx *call.Context, x *catalog.Index) {
 	indexesFor(ctx).Drop(x)
 	send(ctx, []byte(x.Name()))
 	redefined(ctx)
 }
 
-// keysWhenBuilt returns the keys that an index will have when it is complete. It tries them in small scratch indexes, because a large
-// graph of vectors takes minutes to build.
+// keysWhenBuilt returns the keys that x will contain when it is complete. It tests each key by adding it to a scratch index. The scratch
+// index is replaced every few keys, because a large vector graph takes minutes to build.
 func keysWhenBuilt(ctx *call.Context, x *catalog.Index) (keys []string) {
 	const scratchKeys = 16
 	scratch := index.New(x.Definition())

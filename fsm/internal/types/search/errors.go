@@ -12,7 +12,7 @@ import (
 const (
 	errExists            = "Index already exists"
 	errUnknownIndex      = "Unknown index name"
-	errDropUnknownIndex  = "Unknown Index name" // the capital I is RediSearch's
+	errDropUnknownIndex  = "Unknown Index name" // RediSearch capitalizes "Index" here
 	errAliasUnknownIndex = "Unknown index name (or name is an alias itself)"
 	errAliasExists       = "Alias already exists"
 	errAliasIsIndex      = "Alias conflicts with an existing index name"

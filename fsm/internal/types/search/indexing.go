@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 )
 
-// roomWithoutLimit is the number of bytes by which the indexes may grow where no limit of the leader applies: when keys and fields expire,
-// and when an index is defined. A key that needs more is left to BuildIndexes.
+// roomWithoutLimit is the number of bytes by which the indexes may grow when the leader has set no memory limit on the operation: when keys
+// and fields expire, and when an index is defined. A key that needs more is left for BuildIndexes to index.
 const roomWithoutLimit = 4 << 20
 
-// limits returns the limits of the feature level, for indexes that may grow by room bytes.
+// limits returns the limits that apply at st's feature level, given that the indexes may grow by room bytes.
 func limits(st *state.State, room int64) catalog.Limits {
 	if st.Level < call.LevelProduction {
 		return catalog.Limits{Room: headroom.UnlimitedRoom}
@@ -21,14 +21,15 @@ func limits(st *state.State, room int64) catalog.Limits {
 	return catalog.Limits{Room: room, CountsOverhead: true}
 }
 
-// roomOfItem returns by how many bytes the running item may let the indexes grow. It may be negative. The limit also applies to
-// a slot move or a migration, whose commands must not be rejected: a key that does not fit is stored, and leaves the index incomplete.
+// roomOfItem returns the number of bytes by which the running log item may grow the indexes. The result may be negative. The limit also
+// applies to a slot move or a migration, whose commands must not be rejected: a key that does not fit in an index is still stored, and the
+// index becomes incomplete.
 func roomOfItem(ctx *machine.Context) int64 {
 	entry := ctx.Machine.Entry()
 	return entry.FirstGrowth.Room(ctx.State) - entry.Growth.Upload
 }
 
-// update indexes the keys that have changed, and returns its work.
+// update indexes the keys that have changed, and returns the work done.
 func update(st *state.State, room int64) int64 {
 	return indexesOf(st).Update(st.Databases[0], limits(st, room))
 }
@@ -46,7 +47,7 @@ func finishCommand(ctx *machine.Context) {
 }
 
 // advance indexes the keys that have changed, and then takes a step in building the incomplete indexes that skip does not name. It
-// returns a Stall if that step meets a key that needs more than room bytes, and nil otherwise.
+// returns a Stall if that step reaches a key that needs more than room bytes, and nil otherwise.
 func advance(ctx *machine.Context, room int64, skip ...string) *catalog.Stall {
 	st := ctx.State
 	if !HasIndexes(st) {

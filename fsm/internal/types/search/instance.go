@@ -71,7 +71,7 @@ func (s *Search) MayGrow(spec *command.Spec) bool {
 	case spec.Is(command.Internal):
 		return machine.ItemHooksOf(spec).BringsKeys // an index may be defined before the item is applied, or by it
 	case s.building.Load() && writesAnyKey(spec):
-		return true // even a new TTL makes an incomplete index try a key that it has left out
+		return true // even a new TTL makes an incomplete index try again to add a key that it has left out
 	}
 	return s.indexed.Load() && writesDocuments(spec)
 }
@@ -109,7 +109,7 @@ func readShared(ctx *machine.Context, r *wire.Reader, level uint64) (adopt func(
 	}, nil
 }
 
-// fork gives a view the indexes, if one of the calls may search them.
+// fork adds a frozen copy of the indexes to a view (a copy of the state for long reads), if any of the calls may search them.
 func (s *Search) fork(fork *state.State, calls []machine.Call) {
 	maySearch := func(c machine.Call) bool { return c.Spec.Script != 0 || c.Spec.InModule() && !c.Spec.HasKeys() }
 	if slices.ContainsFunc(calls, maySearch) {

@@ -59,10 +59,10 @@ type reader struct {
 	request.Command
 	missing       func(name []byte) string // returns the error for an unknown index
 	cursor        call.CursorOption        // nil if the command has no cursor option
-	whileBuilding bool                     // it does not need a complete index
+	whileBuilding bool                     // the command may run while the index is still being built
 }
 
-// declare completes the declaration of the command.
+// declare returns s with the fields filled in that all reader commands have in common.
 func (r reader) declare(s command.Spec) *command.Spec {
 	s.Since = cmp.Or(s.Since, "8.0.0")
 	s.Flags = command.ReadOnly
@@ -111,7 +111,7 @@ type revisionSink struct {
 	revision uint64
 }
 
-// Bulk writes the partial result.
+// Bulk writes the revision and the partial result as one bulk string.
 func (s revisionSink) Bulk(result []byte) {
 	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), result...))
 }
@@ -119,10 +119,10 @@ func (s revisionSink) Bulk(result []byte) {
 // merge combines the groups' partial results into one reply, provided that all have the same revision. It is the command's
 // call.IndexHooks.Merge.
 func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
-	first, _ := binary.Uvarint(results[0])
+	firstRevision, _ := binary.Uvarint(results[0])
 	for i, result := range results {
 		revision, n := binary.Uvarint(result)
-		if n <= 0 || revision != first {
+		if n <= 0 || revision != firstRevision {
 			out.Error(ErrChanging)
 			return
 		}

@@ -7,9 +7,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// This file has what a node needs in order to run commands on indexes in a sharded cluster.
+// This file contains what a node needs in order to run commands on indexes in a sharded cluster.
 
-// HooksOf returns the hooks of a command, or nil if it names no search index. The items of such a command need logitem.Header.User.
+// HooksOf returns the index hooks of a command, or nil if the command does not name a search index. The log items of a command that has
+// these hooks must set logitem.Header.User, because the handler checks the user's permissions.
 func HooksOf(spec *command.Spec) *call.IndexHooks {
 	h, _ := spec.Hooks.(*call.IndexHooks)
 	return h
@@ -18,8 +19,8 @@ func HooksOf(spec *command.Spec) *call.IndexHooks {
 // IsBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
 func IsBusy(problem string) bool { return problem == ErrBuilding || problem == ErrChanging }
 
-// Merge writes the reply to a command with command.JoinByCommand. results are the groups' replies to it as a Partial call. There is
-// at least one, and together they cover each slot once. Merge takes no lock.
+// Merge writes the reply to a command that has command.JoinByCommand. results are the replies of the groups, each of which ran the command
+// as a Partial call. There is at least one result, and together they cover each slot exactly once. Merge takes no lock.
 func Merge(m *machine.Machine, spec *command.Spec, args, results [][]byte, out reply.Sink) {
 	work := m.Settings().CommandWork
 	for _, result := range results {

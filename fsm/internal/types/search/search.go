@@ -1,16 +1,16 @@
-// Package search has the FT commands: secondary indexes over hashes and JSON documents.
+// Package search implements the FT commands: secondary indexes over hashes and JSON documents.
 //
 // An index is part of the replicated state. The entry that changes a key also updates the indexes, so a search is a read like any other.
-// The packages below this one are, from the bottom up:
+// The main packages below this one are, from the bottom up:
 //
 //	paged, text, vector   copy-on-write arrays; words and stems; nearest neighbors
 //	expr, schema, query   the languages of APPLY, FT.CREATE and queries
-//	index                 one index: follows a key, and finds the documents that match a query
-//	pipeline, highlight   the stages of aggregations; marks and summaries in texts
+//	index                 one index: tracks changes to keys, and finds the documents that match a query
+//	pipeline, highlight   the stages of aggregations; highlighting and summarizing of text fields
 //	request               sorts, loads and aggregates the documents, and writes the replies
 //	catalog               all indexes of a machine
 //
-// docs/internals/decisions/search.md gives the reasons.
+// docs/internals/decisions/search.md explains the reasons for this design.
 package search
 
 import (
@@ -23,7 +23,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// replicated declares that the writes among specs are sent to replicas with their own arguments. FT.DROPINDEX is sent by its handler.
+// replicated arranges for the writes among specs to be sent to Redis replicas with their original arguments, and returns specs. It skips
+// FT.DROPINDEX, whose handler sends the command itself.
 func replicated(specs []*command.Spec) []*command.Spec {
 	for _, s := range specs {
 		if s.IsWrite() && s.Hooks.(*call.IndexHooks).DeletesKeys == nil {
@@ -33,7 +34,7 @@ func replicated(specs []*command.Spec) []*command.Spec {
 	return specs
 }
 
-// send sends the current command to the replicas, in a form that Redis ignores.
+// send sends the current command with args to the Redis replicas. It wraps the command in a PING, which Redis ignores and redraft unwraps.
 func send(ctx *call.Context, args ...[]byte) {
 	ctx.Send("PING", foreign.Wrap(ctx.Spec.Name, args...))
 }
@@ -47,13 +48,13 @@ func isPartial(ctx *call.Context) bool { return machine.ContextOf(ctx).Partial }
 // isNested reports whether the command is part of a transaction or a script.
 func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested }
 
-// lookup returns the index with a name or an alias. It replies with an error and returns nil if the index does not exist
-// (the error is then missing), if the database is not 0, or if the user may not read the index's keys.
-func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
+// lookup returns the index that has the given name or alias. It replies with an error and returns nil if the index does not exist (the
+// error is then errNotFound), if the database is not 0, or if the user may not read the index's keys.
+func lookup(ctx *call.Context, name []byte, errNotFound string) *catalog.Index {
 	x := indexesFor(ctx).Find(string(name))
 	switch {
 	case x == nil:
-		conflict(ctx, missing)
+		conflict(ctx, errNotFound)
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errDatabase)
 	case permitted(ctx, x.Definition(), command.Access):
@@ -62,13 +63,13 @@ func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
 	return nil
 }
 
-// permitted reports whether the user may use all keys that an index can have. If not, it answers with an error.
-func permitted(ctx *call.Context, def *schema.Definition, use command.KeyFlags) bool {
+// permitted reports whether the user has the given access to every key that the index could contain. If not, it replies with an error.
+func permitted(ctx *call.Context, def *schema.Definition, access command.KeyFlags) bool {
 	prefixes := def.Prefixes
 	if len(prefixes) == 0 {
 		prefixes = []string{""}
 	}
-	ok := allowsPrefixes(machine.ContextOf(ctx), prefixes, use)
+	ok := allowsPrefixes(machine.ContextOf(ctx), prefixes, access)
 	if !ok {
 		ctx.Out.Error(errRights)
 	}
@@ -86,9 +87,9 @@ func conflict(ctx *call.Context, problem string) {
 	}
 }
 
-// allowsPrefixes reports whether the user may run the command on all keys with these prefixes. An item that names no user comes from a node
-// or from another server.
-func allowsPrefixes(ctx *machine.Context, prefixes []string, use command.KeyFlags) bool {
+// allowsPrefixes reports whether the user may run the command on all keys with these prefixes. A log item that names no user is always
+// allowed, because it comes from a node or from another server.
+func allowsPrefixes(ctx *machine.Context, prefixes []string, access command.KeyFlags) bool {
 	if ctx.State.Foreign {
 		return true
 	}
@@ -97,7 +98,7 @@ func allowsPrefixes(ctx *machine.Context, prefixes []string, use command.KeyFlag
 		return ctx.User == ""
 	}
 	left := acl.Budget(ctx.Budget)
-	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, use, &left)
+	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, access, &left)
 	ctx.Spend(ctx.Budget - int64(left))
 	return allowed
 }

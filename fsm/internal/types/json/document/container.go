@@ -22,7 +22,7 @@ func (n Node) layout() layout {
 
 // resolve converts a negative index in s to one that counts from the start. It also reports whether s applies to n:
 // a name needs an object, and an index needs an array.
-func (n Node) resolve(s Step) (_ Step, suits bool) {
+func (n Node) resolve(s Step) (_ Step, applies bool) {
 	if s.Name != nil {
 		return s, n.tag() == tagObject
 	}
@@ -32,7 +32,7 @@ func (n Node) resolve(s Step) (_ Step, suits bool) {
 	return s, n.tag() == tagArray
 }
 
-// advance skips the entries before the one that a resolved step names, and reports whether that entry exists.
+// advance skips to the entry that s names, and reports whether that entry exists. s must be a result of Node.resolve.
 func (r *run) advance(l layout, s Step) bool {
 	if l == elements {
 		r.skip(l, s.Index)
@@ -43,8 +43,8 @@ func (r *run) advance(l layout, s Step) bool {
 }
 
 func (n Node) find(s Step) (_ entry, found bool) {
-	s, suits := n.resolve(s)
-	if !suits {
+	s, applies := n.resolve(s)
+	if !applies {
 		return entry{}, false
 	}
 	var r run
@@ -63,7 +63,7 @@ func (n Node) find(s Step) (_ entry, found bool) {
 	return entry{}, false
 }
 
-// position returns where the child for a step is stored, or would be.
+// position returns the stored position of the child that s names or, if there is no such child, the position at which to insert it.
 func (n Node) position(s Step) int {
 	s, _ = n.resolve(s)
 	switch n.layout() {
@@ -100,10 +100,10 @@ func (n Node) ordered(yield func(entry) bool) {
 	}
 }
 
-// bookmarks returns the members of a large object in the order that clients see.
+// bookmarks returns a bookmark for each member of a large object, in the order that clients see.
 func (n Node) bookmarks() []bookmark {
 	marks := n.tree.root.appendBookmarks(make([]bookmark, 0, n.Len()))
-	if n.tree.nextOrder == uint64(len(marks)) { // no member was removed, so each order is an index
+	if n.tree.nextOrder == uint64(len(marks)) { // the order numbers have no gaps, so each is its member's index
 		for i := range marks {
 			for j := marks[i].order; j != uint64(i); j = marks[i].order {
 				marks[i], marks[j] = marks[j], marks[i]
@@ -115,7 +115,7 @@ func (n Node) bookmarks() []bookmark {
 	return marks
 }
 
-// A bookmark says where a member of a tree begins.
+// A bookmark records where a member of a large object begins: its leaf, and its offsets in the data and large slices of that leaf.
 type bookmark struct {
 	order       uint64
 	leaf        *page
@@ -167,5 +167,5 @@ func (n Node) spliced(s splice, m Meter) Node {
 	return small
 }
 
-// fitsPacked reports whether a tag and the entries after it fit in a packed container.
+// fitsPacked reports whether r, which holds a tag followed by entries, is small enough to be a packed container.
 func (r run) fitsPacked() bool { return len(r.data) <= maxPacked && len(r.large) == 0 }

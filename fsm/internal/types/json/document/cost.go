@@ -10,7 +10,7 @@ import (
 // A Meter counts work.
 type Meter = module.Meter
 
-// Work, in the units of package call.
+// The costs of operations, in the units of work that package call defines.
 const (
 	workValue     = 3    // reading or writing one value
 	workMember    = 20   // sorting a member by its name
@@ -18,6 +18,7 @@ const (
 	workSlowFloat = 2000 // the same, when strconv may need long arithmetic
 	workPages     = 100  // copying the pages on the way to a leaf
 
+	// The number of bytes that cost one unit of work.
 	scannedPerUnit = 32 // bytes that are compared, or skipped in a run
 	writtenPerUnit = 8  // bytes of new memory
 	visitedPerUnit = 4  // bytes of a container, whose values may be as small as two bytes
@@ -30,7 +31,7 @@ const (
 	stringOverhead = 48
 )
 
-// Bytes estimates the memory of the value. A quarter is added for the headers of pages, and for the rounding of the allocator.
+// Bytes estimates the memory that the value uses. It adds a quarter to Size for page headers and for rounding by the allocator.
 func (n Node) Bytes() int64 { return int64(n.Size()) + int64(n.Size()/4) + n.overhead() }
 
 func (n Node) overhead() int64 {
@@ -51,16 +52,16 @@ func (n Node) Work() int64 {
 	return workValue + int64(n.Size()/writtenPerUnit)
 }
 
-// StringCost returns the Size and the Work of a String with length bytes.
+// StringCost returns the Size and the Work of a String that is length bytes long.
 func StringCost(length int) (size int, work int64) {
 	size = 1 + length
 	return size, workValue + int64(size/writtenPerUnit)
 }
 
-// WorkLen returns the work of Len.
+// WorkLen returns the work of a call to Len.
 func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked)/scannedPerUnit) }
 
-// WorkChild returns the work of Child.
+// WorkChild returns the work of a call to Child.
 func (n Node) WorkChild(s Step) int64 { return n.WorkLen() + int64(len(s.Name)/scannedPerUnit) }
 
 // WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. WorkDecoding
@@ -81,5 +82,5 @@ func (n Node) WorkDecoding() int64 {
 	return work
 }
 
-// isTiny reports whether f is zero or subnormal. strconv has no fast path for such a result.
+// isTiny reports whether f is zero, subnormal, or the smallest normal number. strconv has no fast path for parsing a subnormal number.
 func isTiny(f float64) bool { return math.Abs(f) <= 0x1p-1022 }

@@ -11,12 +11,13 @@ import (
 // A Document is the value of a key.
 type Document struct {
 	module.Heap
-	root       Node // the document's own memory, unless it is large
+	root       Node // if small, a private copy; if large, it may share memory with other Nodes
 	generation generation
 }
 
 // A generation counts the forks of a document, starting at 1. A page or tree whose owner is the document's generation was copied by
-// Overwrite since the last fork. So no view sees it, and it occurs only once in the document. All other pages may be shared.
+// Overwrite since the last fork. So it is safe to change in place: no view (a copy of the state for long reads) sees it, and it occurs only
+// once in the document. All other pages may be shared.
 type generation uint32
 
 // New returns a document. root must not be part of another document.
@@ -42,9 +43,9 @@ func (d *Document) SetRoot(root Node) {
 	}
 }
 
-// Overwrite replaces the value at a location in place, and reports whether it could. That requires a small scalar of the same Size
-// as the old value, so that no length and no total changes. It allocates only to copy a page that the document does not own yet;
-// BenchmarkSet shows what that saves. It counts all work before the change.
+// Overwrite replaces the value at a location with v in place, and reports whether it could. v must be a small scalar of the same Size as
+// the old value, so that no length prefix or total size changes. Overwrite allocates only to copy a page that the document does not own
+// yet; BenchmarkSet shows what that saves. It counts all work before it changes anything, because m may panic.
 func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
 	if v.isLarge() || v.IsContainer() {
 		return false

@@ -3,7 +3,8 @@ package document
 // An Editor makes modified copies of values, and counts the work. It does not check MaxNesting and MaxSize.
 type Editor struct{ Meter Meter }
 
-// Set returns root with v at a location. The location must exist, except that its last step may name a new member of an object.
+// Set returns a copy of root with v stored at a location. The location must exist, except that its last step may name a new member of an
+// object.
 func (ed Editor) Set(root Node, at Location, v Node) Node {
 	if len(at) == 0 {
 		return v
@@ -24,7 +25,7 @@ func (ed Editor) Set(root Node, at Location, v Node) Node {
 	return root.spliced(s, ed.Meter)
 }
 
-// Remove returns a container without the child that a step names, if it has one.
+// Remove returns a copy of container without the child that s names. If there is no such child, it returns container unchanged.
 func (ed Editor) Remove(container Node, s Step) Node {
 	ed.Meter.Spend(container.WorkChild(s))
 	old, found := container.find(s)
@@ -34,7 +35,7 @@ func (ed Editor) Remove(container Node, s Step) Node {
 	return container.spliced(splice{position: container.position(s), removed: &old}, ed.Meter)
 }
 
-// Insert returns an array with v at an index from 0 to its length.
+// Insert returns a copy of array with v inserted at index, which must be between 0 and the array's length, inclusive.
 func (ed Editor) Insert(array Node, index int, v Node) Node {
 	return array.spliced(splice{position: index, added: &entry{value: v}}, ed.Meter)
 }

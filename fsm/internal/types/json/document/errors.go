@@ -10,10 +10,10 @@ func (e Error) Error() string { return string(e) }
 // ErrNotUTF8 is the error for text or a path that is not valid UTF-8.
 const ErrNotUTF8 Error = "Couldn't parse as UTF-8 string"
 
-// errFloatRange is the error of Editor.Round. The name of the format follows.
+// errFloatRange is the start of Editor.Round's error message. The name of the format is appended to it.
 const errFloatRange = "value out of range for "
 
-// Errors in JSON text, with Redis' wording. The line and the column follow.
+// Errors in JSON text, with Redis' wording. parser.fail appends the line and the column.
 const (
 	errEndInValue      = "EOF while parsing a value"
 	errEndInString     = "EOF while parsing a string"

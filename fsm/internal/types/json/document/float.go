@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// A FloatFormat is a binary format of floating-point numbers, defined by the widths of its fields.
+// A FloatFormat is a binary floating-point format, defined by the widths of its exponent and fraction fields in bits.
 type FloatFormat struct{ exponent, fraction int }
 
 // ParseFloatFormat returns the format that the option FPHA names: BF16, FP16, FP32 or FP64.
@@ -19,8 +19,8 @@ func ParseFloatFormat(name []byte) (_ FloatFormat, ok bool) {
 	return FloatFormat{}, false
 }
 
-// name returns the name of the format. It needs the prefix for IEEE 754 formats, because Redis uses different ones in
-// options and in errors.
+// name returns the name of the format, such as FP32. The caller supplies the prefix for IEEE 754 formats, because Redis uses "FP" in
+// options but "F" in errors.
 func (ff FloatFormat) name(prefix string) string {
 	if ff == bfloat16() {
 		prefix = "BF"
@@ -41,7 +41,7 @@ func ieeeFormat(width int) FloatFormat {
 	return FloatFormat{11, 52}
 }
 
-// value returns the number with the given bits, or NaN if that is not finite.
+// value returns the number that bits encodes in this format, or NaN if that number is not finite.
 func (ff FloatFormat) value(bits uint64) float64 {
 	infinite := 1<<ff.exponent - 1 // the exponent field of infinity and NaN; half of it is the bias
 	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
@@ -58,14 +58,15 @@ func (ff FloatFormat) value(bits uint64) float64 {
 	return f
 }
 
-// shortest is like value, but for an element of a typed array. Redis shows such an element with the fewest digits that distinguish it
-// from its neighbours in the format: 0.3, not 0.30000001192092896. Clients should see the same here.
+// shortest is like value, but for an element of a typed array, which is an array whose numbers Redis stores in one fixed format. Redis
+// shows such an element with the fewest digits that distinguish it from its neighbours in the format: 0.3, not 0.30000001192092896. Clients
+// should see the same here.
 func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 	f := ff.value(bits)
 	rounded := func(decimals int) float64 {
 		m.Spend(2 * workFloat)
 		var digits [32]byte
-		r, _ := strconv.ParseFloat(string(strconv.AppendFloat(digits[:0], f, 'e', decimals, 32)), 64) // the digits are our own
+		r, _ := strconv.ParseFloat(string(strconv.AppendFloat(digits[:0], f, 'e', decimals, 32)), 64) // our own digits always parse
 		return r
 	}
 	switch {
@@ -82,7 +83,7 @@ func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 	return f
 }
 
-// nearest returns the bits of the number that is nearest to f. It returns the bits of infinity if f is too large.
+// nearest returns the bits of the number in this format that is nearest to f. It returns the bits of infinity if f is too large.
 func (ff FloatFormat) nearest(f float64) uint64 {
 	sign := math.Float64bits(f) >> 63 << (ff.exponent + ff.fraction)
 	infinite := 1<<ff.exponent - 1
@@ -95,7 +96,8 @@ func (ff FloatFormat) nearest(f float64) uint64 {
 	return sign | min(magnitude, uint64(infinite)<<ff.fraction)
 }
 
-// Round returns n with some numbers rounded to a format: the leading numbers of each array, which Redis would store in a typed array.
+// Round returns a copy of n in which the leading numbers of each array are rounded to the format ff. Those are the numbers that Redis would
+// store in a typed array.
 func (ed Editor) Round(n Node, ff FloatFormat) (Node, error) {
 	b := builder{meter: ed.Meter}
 	if !b.rounded(n, ff) {

@@ -7,9 +7,11 @@ import (
 
 // Limits of a document.
 const (
-	// MaxNesting is the number of arrays and objects that may enclose a value, which makes 128 levels. Redis loads no deeper document.
+	// MaxNesting is the number of arrays and objects that may enclose a value. Counting the value itself, that makes 128 levels. Redis
+	// cannot load a deeper document.
 	MaxNesting = 127
-	// MaxSize is the largest Size. Escapes can make the text six times as long, which still fits a string of 512 MB in an RDB file.
+	// MaxSize is the largest Size of a document. Escapes can make its JSON text six times as long, which is still within the 512 MB limit
+	// on a string in an RDB file.
 	MaxSize = 80 << 20
 )
 
@@ -49,7 +51,7 @@ type Node struct {
 	tree   *tree
 }
 
-// NewBool returns true or false.
+// NewBool returns the JSON value true or false.
 func NewBool(b bool) Node { return Node{packed: []byte{boolTag(b)}} }
 
 func boolTag(b bool) byte {
@@ -62,10 +64,10 @@ func boolTag(b bool) byte {
 // NewInt returns an integer.
 func NewInt(i int64) Node { return Node{packed: strconv.AppendInt(nil, i, 10)} }
 
-// NewFloat returns a number, which must be finite.
+// NewFloat returns a Float with the value f, which must be finite.
 func NewFloat(f float64) Node { return Node{packed: appendFloat([]byte{tagFloat}, f)} }
 
-// NewString returns the concatenation of texts, which must be valid UTF-8.
+// NewString returns a String that holds the concatenation of texts, which must be valid UTF-8.
 func NewString(texts ...[]byte) Node {
 	size := 1
 	for _, text := range texts {
@@ -133,7 +135,7 @@ func (n Node) Bool() bool { return n.tag() == tagTrue }
 // Int returns the value of an Int, and 0 for other kinds.
 func (n Node) Int() (i int64) {
 	if n.Kind() == Int {
-		i, _ = strconv.ParseInt(string(n.packed), 10, 64) // the digits are our own
+		i, _ = strconv.ParseInt(string(n.packed), 10, 64) // cannot fail: this package wrote the digits
 	}
 	return i
 }
@@ -143,7 +145,7 @@ func (n Node) Float() float64 {
 	if n.Kind() != Float {
 		return float64(n.Int())
 	}
-	f, _ := strconv.ParseFloat(string(n.packed[1:]), 64) // the digits are our own
+	f, _ := strconv.ParseFloat(string(n.packed[1:]), 64) // cannot fail: this package wrote the digits
 	return f
 }
 
@@ -190,7 +192,7 @@ func (n Node) Nesting() (deepest int) {
 // A Step leads from a container to one of its children.
 type Step struct {
 	Name  []byte // the name of an object's member; nil for an array
-	Index int    // the index of an array's element; a negative index counts from the end, and stops at the first element
+	Index int    // the index of an array's element; a negative index counts from the end, and is clamped to the first element
 }
 
 // A Location leads from the root to a value.
@@ -230,7 +232,7 @@ func (n Node) Elements() iter.Seq[Node] {
 	return func(yield func(Node) bool) { n.ordered(func(e entry) bool { return yield(e.value) }) }
 }
 
-// Range iterates over the elements of an array, beginning at from and ending before to.
+// Range iterates over the elements of an array whose indexes are in [from, to).
 func (n Node) Range(from, to int) iter.Seq2[int, Node] {
 	return func(yield func(int, Node) bool) {
 		i := from - 1

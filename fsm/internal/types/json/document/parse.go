@@ -39,10 +39,10 @@ func ParseInto(scratch *[]byte, text []byte, m Meter) (Node, error) {
 type parser struct {
 	builder
 	text []byte
-	at   int // the next byte
+	at   int // offset in text of the next byte to read
 }
 
-// peek returns the next byte, and 0 at the end.
+// peek returns the next byte, or 0 at the end of the text.
 func (p *parser) peek() byte {
 	if p.at < len(p.text) {
 		return p.text[p.at]
@@ -70,7 +70,7 @@ func (p *parser) fail(problem string) error {
 	return fmt.Errorf("%s at line %d column %d", problem, 1+bytes.Count(read, []byte("\n")), p.at-1-bytes.LastIndexByte(read, '\n'))
 }
 
-// unexpected returns an error about the next byte, or about the end of the text.
+// unexpected consumes the next byte and returns an error with the message problem. At the end of the text, the message is atEnd instead.
 func (p *parser) unexpected(problem, atEnd string) error {
 	if p.at == len(p.text) {
 		return p.fail(atEnd)
@@ -264,7 +264,8 @@ func (p *parser) number() error {
 	return p.decimal(p.text[from:p.at])
 }
 
-// integer adds the number if it fits int64 or uint64, and reports whether it did. It rejects -0, which is stored as a float.
+// integer appends the number to the builder if it fits int64 or uint64, and reports whether it did. It returns false for -0, which must be
+// stored as a float.
 func (p *parser) integer(digits []byte) bool {
 	if digits[0] != '-' {
 		u, err := strconv.ParseUint(string(digits), 10, 64)
@@ -295,14 +296,14 @@ func (p *parser) decimal(digits []byte) error {
 	return nil
 }
 
-// parseFloat returns the same result as strconv.ParseFloat, but is fast for subnormal numbers as appendFloat writes them
-// (BenchmarkText). A short command can store millions of these, and no work limit protects the loading of a snapshot.
+// parseFloat returns the same result as strconv.ParseFloat, but is fast for subnormal numbers in the form that appendFloat writes (see
+// BenchmarkText). That matters because a short command can store millions of them, and no work limit applies while a snapshot loads.
 //
-// It reads a number that is 1e300 times as large, and scales that down. This guess is off by at most two units in the last place,
-// so it tries the neighbours until one of them prints as the given digits.
+// It parses a number that is 1e300 times as large, and scales the result down. This guess is off by at most two units in the last place, so
+// parseFloat tries the guess and its neighbours until one of them prints as the given digits.
 func parseFloat(digits []byte) (float64, error) {
 	if at := len(digits) - len("e-308"); at > 0 && bytes.HasPrefix(digits[at:], []byte("e-3")) {
-		large, _ := strconv.ParseFloat(string(digits[:at])+"e-"+string(digits[at+len("e-3"):]), 64) // a wrong guess does no harm
+		large, _ := strconv.ParseFloat(string(digits[:at])+"e-"+string(digits[at+len("e-3"):]), 64) // the loop rejects a wrong guess
 		var text [32]byte
 		for _, steps := range [...]float64{0, -1, 1, -2, 2} {
 			f := float64(large*1e-300) + float64(steps*math.SmallestNonzeroFloat64)

@@ -8,15 +8,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A piece is the tag of the root, followed by operations that extend the document in document order. Each piece starts at
-// the root, so the target needs nothing but the document. In an array, the names are empty.
+// A large document moves to another group in pieces (see module.Cutter). A piece is the tag of the root, followed by operations that extend
+// the document in document order. Each piece starts at the root, so the receiving group needs no state besides the document. Within an
+// array, the names are empty.
 const (
-	opAdd   = '+' // followed by a name and a text: appends a child
-	opEnter = '>' // followed by a name: continues in that member, or in the last element
-	opLeave = '<' // continues in the parent
+	opAdd   = '+' // followed by a name and JSON text: appends a child
+	opEnter = '>' // followed by a name: descends into that member, or into an array's last element
+	opLeave = '<' // returns to the parent
 )
 
-// A cutter makes the pieces of a document. A child that does not fit into the piece is added empty, and entered.
+// A cutter divides a document into pieces. If a child is a tree that does not fit in the current piece, the cutter adds it as an empty
+// container and then enters it.
 type cutter struct {
 	root Node
 	path []cursor // the containers that were entered, starting at the root; nil before the first piece
@@ -57,7 +59,7 @@ func (d *Document) Cut() module.Cutter {
 }
 
 // Next implements module.Cutter.
-func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) {
+func (c *cutter) Next(dst []byte, maxCost int64) (_ []byte, work int64, more bool) {
 	if c.path == nil {
 		c.path = []cursor{cursorIn(entry{value: c.root})}
 	}
@@ -65,22 +67,22 @@ func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) 
 	for _, entered := range c.path[1:] {
 		w.operation(opEnter, entered.name)
 	}
-	room = max(room, 2*w.cost()) // however long the path is, repeating it at most doubles the cost
+	maxCost = max(maxCost, 2*w.cost()) // however long the path is, repeating it at most doubles the cost
 	for len(c.path) > 0 {
-		switch last := &c.path[len(c.path)-1]; {
-		case last.done():
+		switch innermost := &c.path[len(c.path)-1]; {
+		case innermost.done():
 			w.data = append(w.data, opLeave)
 			c.path = c.path[:len(c.path)-1]
-		case w.cost() >= room:
+		case w.cost() >= maxCost:
 			return w.data, w.work, true
 		default:
-			c.write(&w, last.take(), room-w.cost())
+			c.write(&w, innermost.take(), maxCost-w.cost())
 		}
 	}
 	return w.data, w.work, false
 }
 
-// write adds a child whole, or enters it.
+// write adds child to the piece. If child is a tree that costs more than room, write adds an empty container instead, and enters it.
 func (c *cutter) write(w *pieceWriter, child entry, room int64) {
 	v := child.value
 	room -= int64(v.Size())
@@ -96,12 +98,12 @@ func (c *cutter) write(w *pieceWriter, child entry, room int64) {
 // workOfLoading estimates the work of parsing and checking the text of n. It visits all values.
 func (n Node) workOfLoading() int64 { return 2*n.Work() + n.WorkDecoding() }
 
-// A pieceWriter appends operations to data, and estimates their work at the target.
+// A pieceWriter appends operations to data, and estimates the work of applying them in the receiving group.
 type pieceWriter struct {
 	data  []byte
-	start int // where the piece starts
+	start int // offset in data at which the piece starts
 	work  int64
-	text  []byte // a buffer
+	text  []byte // scratch space for the JSON text of a value
 }
 
 func (w *pieceWriter) cost() int64 { return int64(len(w.data)-w.start) + w.work }
@@ -161,7 +163,7 @@ func (r *pieceReader) fill(container Node, nesting int) (_ Node, ok bool) {
 	return container, ok
 }
 
-// location reads a name, and returns the step to that member or to the last element.
+// location reads a name, and returns the one-step location of that member in an object, or of the last element in an array.
 func (r *pieceReader) location(container Node) (_ Location, ok bool) {
 	name := r.Bytes()
 	if container.Kind() == Array {

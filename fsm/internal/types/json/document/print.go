@@ -67,7 +67,7 @@ func (n Node) containerLen() int {
 	return max(length, len("[]"))
 }
 
-// The bytes that have a short escape, and what follows the backslash for each.
+// escapedBytes lists the bytes that have a short escape. escapeLetters lists, in the same order, the character after the backslash.
 const (
 	escapedBytes  = "\"\\/\b\f\n\r\t"
 	escapeLetters = `"\/bfnrt`
@@ -116,7 +116,8 @@ func quotedLen(s []byte) int {
 	return length
 }
 
-// appendFloat appends the shortest digits that parse back to f, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
+// appendFloat appends the shortest digits that parse back to f, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. The result never looks like an
+// integer.
 func appendFloat(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
 		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
@@ -141,17 +142,18 @@ type Style struct {
 	Space   []byte // after a colon
 }
 
-// A Printer appends values to a text, and counts the work. Open, Next and Close put values into an array or object that is not a Node.
+// A Printer appends JSON values to Text, and counts the work. To print an array or object that does not exist as a Node, call Open, then
+// Next before each child, and finally Close.
 type Printer struct {
 	Text  []byte
 	Style Style
 	Meter Meter
-	Limit int // see Overflowed
-	Keep  int // approximate length beyond which the text is only measured, for the same work; 0 means no limit
+	Limit int // length beyond which printing stops; see Overflowed
+	Keep  int // approximate length beyond which text is measured but not stored, which is charged the same work; 0 for no limit
 
 	omitted int // bytes that were only measured
 	level   int
-	empty   bool // nothing follows the last opening bracket
+	empty   bool // the innermost open array or object has no children yet
 }
 
 // Len returns the length of the text, including what was only measured.
@@ -160,7 +162,7 @@ func (p *Printer) Len() int { return len(p.Text) + p.omitted }
 // Measuring reports whether the text has exceeded Keep. If so, Text is incomplete.
 func (p *Printer) Measuring() bool { return p.omitted > 0 }
 
-// Overflowed reports whether the text is longer than Limit. If so, it is incomplete.
+// Overflowed reports whether the text is longer than Limit. If so, the text is incomplete.
 func (p *Printer) Overflowed() bool { return p.Len() > p.Limit }
 
 // keeps reports whether the next size bytes should be stored in Text, rather than only measured. size may be an estimate.

@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// A run is a sequence of entries: the contents of a packed container, or of a leaf.
+// A run is a sequence of entries: the contents of a packed container, or of a leaf of a tree.
 //
-// Each name and each value is a field: its length as a uvarint, and its packed bytes. A large field has length 0 instead, and is
-// the next Node of large. The methods that read a run consume it, so callers use a copy.
+// Each name and each value is stored as a field: its length as a uvarint, followed by its packed bytes. For a large name or value, data
+// holds only a length of 0, and the Node itself is the next element of the slice large. The methods that read a run consume it, so callers
+// use a copy.
 type run struct {
 	data  []byte
 	large []Node
@@ -21,7 +22,7 @@ type layout uint8
 const (
 	elements      layout = iota // a value
 	members                     // a name and a value
-	sortedMembers               // a name, a value and the order as a uvarint; sorted by name
+	sortedMembers               // a name, a value and entry.order as a uvarint; sorted by name
 )
 
 // An entry is an element of an array, or a member of an object.
@@ -38,7 +39,7 @@ func fieldSize(size int) int { return (bits.Len(uint(size))+6)/7 + size }
 
 func (r *run) more() bool { return len(r.data) > 0 }
 
-// fieldAt returns where the packed bytes of the field at an offset begin and end. The length prefix has at most two bytes.
+// fieldAt returns the bounds of the packed bytes of the field that starts at offset. The length prefix has at most two bytes.
 func fieldAt(data []byte, offset int) (from, to int) {
 	size := int(data[offset])
 	if size >= 0x80 {
@@ -48,7 +49,7 @@ func fieldAt(data []byte, offset int) (from, to int) {
 	return offset + 1, offset + 1 + size
 }
 
-// skipUvarint returns the offset after the number at an offset.
+// skipUvarint returns the offset just past the uvarint that starts at offset.
 func skipUvarint(data []byte, offset int) int {
 	for data[offset] >= 0x80 {
 		offset++
@@ -105,7 +106,7 @@ func (r *run) skip(l layout, n int) (skipped int) {
 }
 
 // seek skips the members before the one with the given name, or all members if there is no such name, and returns how many it
-// skipped. It is the inner loop of most commands, and so uses offsets instead of next.
+// skipped. It is the inner loop of most commands, so for speed it works with offsets instead of calling next.
 func (r *run) seek(l layout, name []byte) (skipped int) {
 	data := r.data
 	offset := 0
@@ -153,7 +154,7 @@ func (r run) each(l layout, from int, yield func(entry) bool) bool {
 	return true
 }
 
-// before returns the part of r that was consumed to get rest.
+// before returns the part of r that precedes rest, which must be a suffix of r.
 func (r run) before(rest run) run {
 	return run{r.data[:len(r.data)-len(rest.data)], r.large[:len(r.large)-len(rest.large)]}
 }
@@ -179,7 +180,7 @@ func (r run) append(l layout, e entry) run {
 // clone returns a copy that does not keep r's backing arrays alive.
 func (r run) clone() run { return run{slices.Concat(r.data), slices.Concat(r.large)} }
 
-// A splice removes the entry at a position, inserts one there, or both.
+// A splice is an edit that removes the entry at a position, inserts an entry there, or does both.
 type splice struct {
 	position       int
 	removed, added *entry // nil for none
@@ -196,7 +197,7 @@ func (s splice) growth() (n int32) {
 	return n
 }
 
-// spliced returns a modified copy of the run, whose data begins with prefix.
+// spliced returns a copy of the run with s applied, and with prefix in front of its data.
 func (r run) spliced(prefix []byte, l layout, s splice) run {
 	tail := r
 	tail.skip(l, s.position)

@@ -2,14 +2,14 @@ package document
 
 import "slices"
 
-// streamJSON passes the text of AppendJSON to emit in short pieces. Each piece is valid only until emit returns.
+// streamJSON passes the text that AppendJSON would produce to emit, in short pieces. Each piece is valid only until emit returns.
 func (n Node) streamJSON(emit func([]byte)) {
 	s := textStream{emit: emit}
 	s.value(n)
 	s.flush()
 }
 
-// A textStream writes the text of a large value with a small buffer.
+// A textStream writes the text of a large value, using only a small buffer.
 type textStream struct {
 	emit func([]byte)
 	text []byte // not emitted yet

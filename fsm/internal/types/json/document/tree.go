@@ -8,14 +8,14 @@ import (
 
 // A tree is a large array or object: a B-tree in which each page knows its number of entries, so that a position can be found.
 //
-// The members of an object are sorted by name, and each has a number that says where it belongs in the object's order. That takes
-// about three bytes, whereas an index from names to positions would take more space than most members do. In exchange, iteration
-// has to put them in order.
+// The members of an object are sorted by name, and each has a number (entry.order) that gives its place in the order that clients see. That
+// number takes about three bytes, whereas an index from names to positions would take more space than most members do. The price is that
+// iteration has to sort the members by that number.
 type tree struct {
 	root      *page
-	size      int    // Node.Size
-	overhead  int64  // Node.overhead
-	nextOrder uint64 // for the next member that is added
+	size      int    // the result of Node.Size
+	overhead  int64  // the result of Node.overhead
+	nextOrder uint64 // the entry.order of the next member that is added
 	owner     generation
 	tag       byte
 }
@@ -29,18 +29,18 @@ type page struct {
 	owner    generation
 }
 
-// The weight of a page is about the work of searching or copying it, in bytes.
+// The weight of a page approximates the work of searching or copying it, expressed in bytes.
 const (
 	minWeight    = 256
 	usualWeight  = 512
 	maxWeight    = 1024
-	weightOfLink = 32 // of a child or a large value
+	weightOfLink = 32 // the weight of a reference to a child page or a large value
 )
 
 func (r run) weight() int   { return len(r.data) + weightOfLink*len(r.large) }
 func (p *page) weight() int { return p.run.weight() + weightOfLink*len(p.children) }
 
-// newTree returns a tree with a copy of a run, which has the layout of its leaves.
+// newTree returns a tree that holds a copy of the entries in r. r must already have the layout of the tree's leaves.
 func newTree(tag byte, r run) Node {
 	n := Node{tree: &tree{tag: tag, size: 1, overhead: treeOverhead}}
 	for rest, l := r, n.layout(); rest.more(); {
@@ -110,8 +110,8 @@ func redistribute(l layout, pages ...*page) []*page {
 	return leaves(l, all.run)
 }
 
-// childAt returns the child that contains a position, and the position within that child. The position after all entries belongs
-// to the last child.
+// childAt returns the index of the child that contains position, and the position within that child. The position just past the last entry
+// belongs to the last child.
 func (p *page) childAt(position int) (i, within int) {
 	for ; i < len(p.children)-1 && position >= int(p.children[i].count); i++ {
 		position -= int(p.children[i].count)
@@ -119,7 +119,7 @@ func (p *page) childAt(position int) (i, within int) {
 	return i, position
 }
 
-// childFor returns the child in which a name belongs.
+// childFor returns the index of the child in which name belongs.
 func (p *page) childFor(name []byte) int {
 	return sort.Search(len(p.children)-1, func(i int) bool { return bytes.Compare(p.children[i+1].firstName(), name) > 0 })
 }
@@ -132,7 +132,7 @@ func (p *page) firstName() []byte {
 	return r.field().packed[1:]
 }
 
-// descend returns the child to which a step leads, and the step from there. s.Index must not be negative.
+// descend returns the index of the child page to which s leads, and the step relative to that child. s.Index must not be negative.
 func (p *page) descend(s Step) (i int, next Step) {
 	if s.Name != nil {
 		return p.childFor(s.Name), s

@@ -1,6 +1,6 @@
 package jsonpath
 
-// The errors for invalid paths. Redis, too, names the position twice.
+// The errors for invalid paths. errAtPosition gives the position twice because Redis' message does.
 const (
 	errAtPosition = "Error occurred at position %[1]d, Error at position %[1]d: %[2]s"
 	errExpected   = "expected one of the following: "
@@ -11,7 +11,7 @@ const (
 	errPatternFolding = `(?i) is not supported together with \x{...}, octal escapes, or characters beyond U+017F`
 )
 
-// What follows errExpected.
+// The lists of expected tokens that are appended to errExpected.
 const (
 	wantSegment = "EOI, '..'"
 	wantName    = "<string>, '*'"

@@ -44,7 +44,8 @@ func (t *term) holds(w *walker, current document.Node) bool {
 	return t.contains(w, current, func(document.Node) bool { return true })
 }
 
-// contains reports whether one of the term's values passes a test. As in Redis, $ in a filter within the term is the term's origin.
+// contains reports whether any of the term's values passes test. If the term's segments contain a nested filter, $ in that filter refers to
+// the term's origin, as in Redis.
 func (t *term) contains(w *walker, current document.Node, test func(document.Node) bool) bool {
 	w.meter.Spend(workTerm)
 	switch t.origin {
@@ -60,12 +61,12 @@ func (t *term) contains(w *walker, current document.Node, test func(document.Nod
 // An operator is a comparison operator, as it is written.
 type operator string
 
-// A comparison holds if it is true for some value of each term. The exception is !=, which holds if == does not, and
-// therefore even if a term has no value.
+// A comparison holds if the operator is true for some pair of values, one from each term. The exception is !=, which holds whenever == does
+// not, and therefore also holds if a term has no value.
 type comparison struct {
 	left, right *term
 	operator    operator
-	pattern     *pattern // for =~ with a constant
+	pattern     *pattern // compiled in advance if the operator is =~ and right is a constant string
 }
 
 func (c *comparison) holds(w *walker, current document.Node) bool {

@@ -11,7 +11,8 @@ import (
 // maxNesting limits how deeply filters and parentheses may be nested.
 const maxNesting = 128
 
-// A parser has a method for each rule of the grammar. After the first error it jumps to the end of the text, so all methods return.
+// A parser has a method for each rule of the grammar. After the first error it jumps to the end of the text, which makes all active methods
+// return without checking for errors.
 type parser struct {
 	scanner
 	meter   module.Meter

@@ -1,7 +1,8 @@
 // Package jsonpath selects values in a document, using the path syntax of Redis 8.6.
 //
-// A JSONPath begins with $. Any other path is a legacy path, which is read as if it followed "$." or, if it begins with a dot, "$".
-// Both select the same values, but commands reply differently. Spaces may appear between any two tokens.
+// A JSONPath is "$", or begins with "$." or "$[". Any other path is a legacy path, which is read as if it were prefixed with "$.", or with
+// "$" if it begins with a dot. Both forms select the same values, but commands reply differently to them. Spaces may appear between any two
+// tokens.
 //
 //	path       = "$" segments
 //	segments   = [ name | "*" ] { "." ( name | "*" ) | ".." ( name | "*" | bracket ) | [ "." ] bracket }
@@ -23,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// Work, in the units of package call.
+// The costs of operations, in the units of work that package call defines.
 const (
 	workByte  = 8 // compiling a byte of a path
 	workVisit = 3 // passing a value to the next segment, or to a condition
@@ -35,7 +36,7 @@ type Path struct{ segments []segment }
 // A segment selects children of the values that the segments before it have selected.
 type segment struct {
 	selector  selector
-	recursive bool // also selects the children of their descendants
+	recursive bool // the segment begins with "..", so it also applies to all descendants of those values
 }
 
 // IsLegacy reports whether a path is a legacy path.
@@ -51,7 +52,7 @@ func IsRoot(text []byte) bool { return string(text) == "$" || string(text) == ".
 
 // HasFilter reports whether a path has a filter, without compiling it. For an invalid path the result is meaningless.
 func HasFilter(text []byte) bool {
-	var quote byte // the quote of the string being read
+	var quote byte // the quote character that opened the current string; 0 outside a string
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case quote == 0 && c == '?':
@@ -138,7 +139,7 @@ func (p *Path) Select(root document.Node, m module.Meter, visit func(document.No
 }
 
 // Locate is like Select, but also passes the location of each value, and stops when visit returns false. A location has no negative
-// index. It is valid until visit returns.
+// index. It is valid only until visit returns.
 func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) {
 	w := walker{root: root, meter: m, visit: visit}
 	w.walk(root, p.segments)

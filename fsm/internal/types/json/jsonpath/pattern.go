@@ -10,13 +10,13 @@ import (
 const (
 	maxPatternSize = 100_000 // in instructions; far below the limits of package regexp
 	maxRepeats     = 1000    // the limit of package regexp on repeating a subexpression
-	workCompiling  = 50      // per instruction
+	workCompiling  = 50      // units of work per instruction
 )
 
-// A pattern is a regular expression. A match takes at most one step for each instruction and byte.
+// A pattern is a compiled regular expression. Matching takes at most one step per instruction for each byte of the input.
 //
-// Nodes may be built with different versions of Go. So the number of instructions is estimated from the text, and expressions whose
-// meaning depends on the version of Unicode are rejected.
+// Cluster nodes may be built with different versions of Go, but must compute the same results and work. So the number of instructions is
+// estimated from the text, and expressions whose meaning depends on the Unicode version are rejected.
 type pattern struct {
 	expression *regexp.Regexp
 	size       int64
@@ -47,8 +47,8 @@ func (p *pattern) matches(text []byte, m module.Meter) bool {
 	return p.expression.Match(text)
 }
 
-// patternSize estimates the instructions of an expression. It assumes that a repeated group consists of everything
-// before the count.
+// patternSize estimates the number of instructions in a compiled expression. For a group with a repeat count, such as (ab){3}, it
+// pessimistically assumes that the group spans everything before the count.
 func patternSize(text []byte) int64 {
 	size := int64(2)
 	for i, c := range text {
@@ -71,7 +71,7 @@ func patternSize(text []byte) int64 {
 
 // unsupportedIn returns an error text if the meaning of an expression may depend on the version of Unicode, and "" otherwise.
 func unsupportedIn(text []byte) string {
-	const beyondLatin = 0xc6 // the first byte of U+0180; Unicode still adds cases to letters from that point on
+	const beyondLatin = 0xc6 // first UTF-8 byte of U+0180; from there on, Unicode versions may add case mappings
 	ignoresCase, mayBeWide := false, false
 	for i := 0; i < len(text); i++ {
 		rest := text[i+1:]

@@ -9,13 +9,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// A scanner reads the tokens of a path. Its methods skip the spaces before a token, and read nothing more if the token is not there.
+// A scanner reads the tokens of a path. Its methods skip the spaces before a token. If the token is not there, they consume only those
+// spaces.
 type scanner struct {
 	text []byte
 	at   int
 }
 
-// peek returns the next byte, and 0 at the end.
+// peek returns the next byte, or 0 at the end of the text.
 func (s *scanner) peek() byte {
 	if s.at < len(s.text) {
 		return s.text[s.at]
@@ -65,7 +66,7 @@ func (s *scanner) quoted() []byte {
 	if quote != '"' && quote != '\'' {
 		return nil
 	}
-	var unescaped []byte // the part of the string before index from, once an escape has been seen
+	var unescaped []byte // the decoded string up to text[from]; nil until an escape is seen
 	for from, i := s.at+1, s.at+1; i < len(s.text); i++ {
 		switch s.text[i] {
 		case quote:
@@ -86,7 +87,7 @@ func (s *scanner) quoted() []byte {
 	return nil
 }
 
-// integer reads an integer without leading zeros. It limits the value to 32 bits, which is beyond the end of every array.
+// integer reads an integer without leading zeros. It caps the magnitude at math.MaxInt32, which is beyond the end of any array.
 func (s *scanner) integer() (_ int, ok bool) {
 	s.skipSpace()
 	from := s.at
@@ -106,7 +107,7 @@ func (s *scanner) integer() (_ int, ok bool) {
 	return sign * int(n), true
 }
 
-// number reads an integer that may have a fraction, or returns nil.
+// number reads an integer and an optional fraction, and returns their text, or nil if there is no number.
 func (s *scanner) number() []byte {
 	s.skipSpace()
 	from := s.at
@@ -131,7 +132,7 @@ func (s *scanner) step() (step document.Step, ok bool) {
 	return step, ok
 }
 
-// simpleStep reads .name, ["name"] or [index], without a space before it.
+// simpleStep reads .name, ["name"] or [index]. No space may precede the dot or the opening bracket.
 func (s *scanner) simpleStep() (step document.Step, ok bool) {
 	first := s.peek()
 	s.at++

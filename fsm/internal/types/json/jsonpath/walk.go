@@ -5,8 +5,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// A walker applies segments to a document, depth first. Each segment goes down a level, so the document bounds the recursion. The methods
-// report whether visit wants more values.
+// A walker applies segments to a document, depth first. Each segment goes down a level, so the document's depth bounds the recursion. The
+// methods report whether visit wants more values.
 type walker struct {
 	root  document.Node
 	meter module.Meter
@@ -62,7 +62,7 @@ func clamp(index, length int) int {
 	return min(index, length)
 }
 
-// children selects the children that pass a filter, or all if there is none.
+// children selects the children that pass a filter, or all children if filter is nil.
 type children struct{ filter filter }
 
 func (c children) apply(w *walker, container document.Node, rest []segment) bool {

@@ -1,12 +1,14 @@
-// Package catalog has the search indexes of a machine: their names and aliases, and the work that keeps them in sync with database 0.
+// Package catalog manages the search indexes of a machine: it holds their names and aliases, and keeps them in sync with database 0.
 //
 // An index is replicated state, and changes only while an entry is applied:
 //
 //  1. The machine reports each key that changes (KeyChanged), and calls Update before the next command runs.
 //  2. A new or altered index scans the existing keys. The leader proposes one Build after another. Rule 1 holds meanwhile,
 //     and it does no harm to index a key twice. So the index is complete when the scan ends.
-//  3. Indexes also contain the keys of hidden slots, which searches skip. So handing over slots requires no indexing.
-//  4. A key for which there is no memory stays out of an index. The scan begins again, and does not pass the key until it fits.
+//  3. Indexes also contain the keys of hidden slots (those that this group stores but does not serve), and searches skip those keys.
+//     So handing over slots requires no indexing.
+//  4. If there is no memory to index a key, the key is left out. The scan restarts unless it has yet to reach that key, and does
+//     not advance past the key until it fits.
 //
 // In a sharded cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
 package catalog
@@ -26,13 +28,13 @@ const MaxIndexes = 1000
 type Catalog struct {
 	indexes  []*Index // sorted by name
 	aliases  []Alias  // sorted by name
-	revision uint64   // counts the definitions and alterations
-	changed  [][]byte // keys that wait for Update
+	revision uint64   // incremented whenever an index is created or altered
+	changed  [][]byte // changed keys that Update has yet to index
 	overhead int64    // units of work that the next Update reports; see Limits.CountsOverhead
 	total    sizes    // of all indexes and aliases
 }
 
-// An Index is an index with its place in the catalog.
+// An Index is an index.Index together with the catalog's bookkeeping for it.
 type Index struct {
 	*index.Index
 	revisions
@@ -44,7 +46,7 @@ type Index struct {
 type revisions struct {
 	created uint64
 	altered uint64 // equal to created if the index was never altered
-	scanned uint64 // of the last change that has asked for a scan; 0 if none has
+	scanned uint64 // revision of the last change that required a scan; 0 if there was no such change
 }
 
 // An Alias is another name for an index.
@@ -53,7 +55,7 @@ type Alias struct{ Name, Index string }
 // Name returns the name of the index.
 func (x *Index) Name() string { return x.Definition().Name }
 
-// Revision identifies the definition among all that the cluster has had.
+// Revision returns a number that distinguishes the index's current definition from every other definition that the cluster has had.
 func (x *Index) Revision() uint64 { return x.altered }
 
 // All returns the indexes, sorted by name. The caller must not change the result.
@@ -70,7 +72,7 @@ func (c *Catalog) findAlias(name string) (int, bool) {
 	return slices.BinarySearchFunc(c.aliases, name, func(a Alias, name string) int { return strings.Compare(a.Name, name) })
 }
 
-// Named returns the index with a name, or nil.
+// Named returns the index with the given name, or nil.
 func (c *Catalog) Named(name string) *Index {
 	if i, found := c.findIndex(name); found {
 		return c.indexes[i]
@@ -78,7 +80,7 @@ func (c *Catalog) Named(name string) *Index {
 	return nil
 }
 
-// Aliased returns the index with an alias, or nil.
+// Aliased returns the index that alias refers to, or nil.
 func (c *Catalog) Aliased(alias string) *Index {
 	if i, found := c.findAlias(alias); found {
 		return c.Named(c.aliases[i].Index)
@@ -86,7 +88,7 @@ func (c *Catalog) Aliased(alias string) *Index {
 	return nil
 }
 
-// Find returns the index with a name or an alias, or nil.
+// Find returns the index with the given name or alias, or nil.
 func (c *Catalog) Find(name string) *Index {
 	if x := c.Named(name); x != nil {
 		return x
@@ -94,7 +96,7 @@ func (c *Catalog) Find(name string) *Index {
 	return c.Aliased(name)
 }
 
-// Create adds an index whose name is not in use.
+// Create adds an index. Its name must not be in use.
 func (c *Catalog) Create(def *schema.Definition) {
 	x := &Index{Index: index.New(def)}
 	c.revise(x, !def.SkipInitialScan)
@@ -132,7 +134,7 @@ func (c *Catalog) Drop(x *Index) {
 // DropAll removes all indexes and aliases.
 func (c *Catalog) DropAll() { *c = Catalog{revision: c.revision} }
 
-// SetAlias adds an alias, or gives it to another index.
+// SetAlias makes alias refer to x. If the alias already exists, it is reassigned.
 func (c *Catalog) SetAlias(alias string, x *Index) {
 	c.DeleteAlias(alias)
 	i, _ := c.findAlias(alias)
@@ -146,7 +148,7 @@ func (c *Catalog) DeleteAlias(alias string) {
 	c.addUp()
 }
 
-// Freeze returns a copy that may be read while c changes. Others may read c during the call, but not freeze it.
+// Freeze returns a copy that may be read while c changes. Other goroutines may read c during the call, but must not call Freeze.
 func (c *Catalog) Freeze() Catalog {
 	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision, total: c.total}
 	for _, x := range c.indexes {

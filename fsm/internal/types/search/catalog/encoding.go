@@ -42,7 +42,7 @@ func (c *Catalog) Encode() []byte {
 	return b
 }
 
-// Decode reads a result of Encode. The indexes are empty, and their scans are about to begin.
+// Decode parses the output of Encode. The returned indexes are empty. Those that have ever required a scan are set to scan from the start.
 func Decode(b []byte) (c Catalog, err error) {
 	if len(b) == 0 {
 		return c, nil
@@ -91,7 +91,8 @@ func decodeIndex(r *wire.Reader) (*Index, error) {
 	return x, nil
 }
 
-// Adopt replaces the definitions and aliases with those of next, a result of Decode. An index that is in both keeps its contents.
+// Adopt replaces the definitions and aliases with those of next, which must come from Decode. An index that is in both catalogs keeps its
+// contents.
 func (c *Catalog) Adopt(next Catalog) {
 	for _, x := range next.indexes {
 		old := c.Named(x.Name())
@@ -110,8 +111,9 @@ func (c *Catalog) Adopt(next Catalog) {
 	*c = next
 }
 
-// SaveContents calls emit with the pieces from which LoadContents restores the indexes. A piece is valid during the call. It begins with the
-// position of its index. An index's first piece holds the state of its scan, and the others come from index.Index.Save.
+// SaveContents calls emit with the pieces from which LoadContents restores the indexes. A piece is valid only until emit returns. Each
+// piece begins with the position of its index in the catalog. An index's first piece holds the state of its scan, and the others come from
+// index.Index.Save.
 func (c *Catalog) SaveContents(emit func(piece []byte)) {
 	var b []byte
 	for i, x := range c.indexes {
@@ -127,7 +129,8 @@ func (c *Catalog) SaveContents(emit func(piece []byte)) {
 	}
 }
 
-// LoadContents fills a result of Decode. db must have the keys that it had at SaveContents.
+// LoadContents loads the pieces from SaveContents into c, which must come from Decode. db must hold the same keys as when the pieces were
+// saved.
 func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 	byIndex := make([][][]byte, len(c.indexes))
 	for _, piece := range pieces {

@@ -5,7 +5,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 )
 
-// sizes describes an index, or the whole catalog. Commands need the totals, and must not pay for a visit to every field of every index.
+// sizes holds cached totals for an index, or for the whole catalog. Commands need these totals, and must not have to visit every field of
+// every index to get them.
 type sizes struct {
 	contents, definitions int64 // bytes
 	fields                int64
@@ -37,7 +38,7 @@ func (c *Catalog) addUp() {
 	}
 }
 
-// resized updates the sizes after a change of the contents of x, and returns by how many bytes they have grown.
+// resized updates the sizes after the contents of x have changed, and returns the number of bytes by which the contents grew.
 func (c *Catalog) resized(x *Index) (growth int64) {
 	growth = x.Bytes() - x.sizes.contents
 	x.sizes.contents += growth
@@ -45,13 +46,14 @@ func (c *Catalog) resized(x *Index) (growth int64) {
 	return growth
 }
 
-// Bytes returns the memory of the contents of all indexes. It is the same on all nodes.
+// Bytes returns the memory used by the contents of all indexes. It is the same on all nodes.
 func (c *Catalog) Bytes() int64 { return c.total.contents }
 
-// DefinitionBytes returns the memory of all definitions and aliases. It is the same on all nodes.
+// DefinitionBytes returns the memory used by all definitions and aliases. It is the same on all nodes.
 func (c *Catalog) DefinitionBytes() int64 { return c.total.definitions }
 
-// WorstGrowth returns the memory for indexing documents of size bytes in total, if they are the worst case for every field of every index.
+// WorstGrowth returns the memory needed to index the given number of documents, which total size bytes. It assumes the worst case for every
+// field of every index.
 func (c *Catalog) WorstGrowth(documents int, size int64) int64 {
 	return min(size, int64(documents)*index.MaxBytes) * index.WorstGrowth * c.total.fields
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// buildWork is the work after which Build stops, in units: about 2 ms. All clients wait meanwhile.
+// buildWork is the number of units of work after which Build stops: about 2 ms. All clients wait while Build runs.
 const buildWork = 100_000
 
-// updateWork is the work after which Update gives up, in units: about 10 s.
+// updateWork is the number of units of work after which Update gives up: about 10 s.
 const updateWork = 500_000_000
 
 // A scan visits the keys of the database in their canonical order.
@@ -34,11 +34,13 @@ func (s scan) willVisit(db *keyspace.Database, key []byte) bool {
 // Limits are the rules for a call of Update or Build. They must be the same on all nodes.
 type Limits struct {
 	Room int64 // bytes by which the indexes may grow
-	// CountsOverhead adds the work of comparing keys with prefixes, and of emptying indexes. Earlier feature levels count only some of it.
+	// CountsOverhead makes the reported work include comparing keys with prefixes, and emptying indexes. It is false at earlier feature
+	// levels, which count only some of that work.
 	CountsOverhead bool
 }
 
-// BeginEntry forgets work that no Update has reported, because a node that has just loaded a snapshot does not know of it.
+// BeginEntry discards work that no Update has reported yet. A node that has just loaded a snapshot does not know of that work, and all
+// nodes must count the same.
 func (c *Catalog) BeginEntry() { c.overhead = 0 }
 
 // KeyChanged notes that a key has changed, or is about to. Update must follow before the indexes are read or saved.
@@ -59,7 +61,7 @@ func (c *Catalog) note(key []byte) {
 // Outdated reports whether Update has something to do.
 func (c *Catalog) Outdated() bool { return len(c.changed) > 0 || c.overhead > 0 }
 
-// Update indexes the keys that have changed, and returns its work.
+// Update indexes the keys that have changed, and returns the work done.
 //
 // The changes cannot be undone, and one command can change many large keys that are in many indexes. So once the work exceeds
 // updateWork, each index that is still out of date is emptied and rebuilt in steps. Searches on it wait, but other commands do not.
@@ -135,7 +137,8 @@ func (c *Catalog) Estimate(key []byte) (work int64) {
 	return work
 }
 
-// Building reports whether the index still lacks keys that existed before it was defined or altered.
+// Building reports whether the index is incomplete, that is, whether its scan is running. A scan starts when the index is created, altered
+// or rebuilt, or when a key has been left out for lack of memory.
 func (x *Index) Building() bool { return x.scan.running }
 
 // Progress returns what fraction of the scan is done. It is 1 only if the index is complete.
@@ -152,18 +155,19 @@ func (c *Catalog) Building() bool { return slices.ContainsFunc(c.indexes, (*Inde
 // A Stall names an index whose scan cannot advance, and the key for which there is no room.
 type Stall struct{ Index, Key string }
 
-// Build advances the scans by a bounded step, and returns its work. The scans share it, so a small index need not wait for a large one.
-// It leaves out the indexes named in skip. If scans meet keys for which there is no room, it returns the first such Stall.
-func (c *Catalog) Build(db *keyspace.Database, l Limits, skip ...string) (work int64, first *Stall) {
+// Build advances the scans by a bounded step, and returns the work done. The step is divided among the scans, so a small index need not
+// wait for a large one. Build skips the indexes named in skip. If any scan reaches a key for which there is no room, Build also returns the
+// first such Stall.
+func (c *Catalog) Build(db *keyspace.Database, l Limits, skip ...string) (work int64, firstStall *Stall) {
 	p := pass{catalog: c, db: db, Limits: l}
 	running := c.Incomplete(skip)
 	for _, x := range running {
-		if p.work < 2*buildWork { // one key may take more than a share
+		if p.work < 2*buildWork { // a single key may exceed an index's share, so bound the total too
 			stall := p.build(x, buildWork/int64(len(running)))
-			first = cmp.Or(first, stall)
+			firstStall = cmp.Or(firstStall, stall)
 		}
 	}
-	return p.work, first
+	return p.work, firstStall
 }
 
 // Incomplete returns the indexes that are being built, except those named in skip.
@@ -194,7 +198,7 @@ func (p *pass) build(x *Index, share int64) (stall *Stall) {
 	return stall
 }
 
-// Rebuild empties all indexes, because db has replaced their database. If it has keys, the scans begin again.
+// Rebuild empties all indexes. It is called when db has replaced the database that they covered. If db has keys, the scans restart.
 func (c *Catalog) Rebuild(db *keyspace.Database) {
 	c.changed = nil
 	for _, x := range c.indexes {

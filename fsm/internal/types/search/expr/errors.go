@@ -17,7 +17,7 @@ const (
 	errTooManyBytes    replyError = "ERR the strings of the expression are too long"
 )
 
-// A missingError is the name of a property that was used, but has no value.
+// A missingError reports that an expression used a property that has no value. The string is the name of the property.
 type missingError string
 
 func (name missingError) Error() string {

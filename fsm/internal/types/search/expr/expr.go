@@ -3,7 +3,7 @@
 //	@price * 1.19 > 100 && startswith(lower(@name), "a")
 //
 // Parse turns the text into a tree, and lists the properties that it names. The caller finds their values in its row or document,
-// and passes them to Eval or Matches. So this package knows neither rows nor keys.
+// and passes them to Eval or Matches. So this package knows nothing about rows or keys.
 //
 // Results are the same on all CPUs and with all versions of Go: math functions come from package elementary, times are in UTC,
 // and only ASCII letters count as letters.
@@ -38,7 +38,7 @@ type Expr struct {
 // Properties returns the distinct names of the properties that e uses, without the @. The caller must not change them.
 func (e *Expr) Properties() []string { return e.properties }
 
-// Eval calculates e. values has one element for each of Properties. It is an error to use a missing value, except as the argument of
+// Eval evaluates e. values has one element for each of Properties. It is an error to use a missing value, except as the argument of
 // exists(). An error's text is the complete reply to the client.
 func (e *Expr) Eval(values []Value, m module.Meter) (Value, error) {
 	ev := evaluation{values: values, meter: m}
@@ -78,7 +78,7 @@ func (ev *evaluation) eval(n node) (Value, error) {
 	return v, ev.count(v.Size() - ValueSize)
 }
 
-// count counts n bytes that are about to be read or produced.
+// count charges for n bytes that are about to be read or produced. It returns an error once the total exceeds maxBytes.
 func (ev *evaluation) count(n int) error {
 	ev.bytes += n
 	if ev.bytes > maxBytes {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/elementary"
 )
 
-// workCall is the work of a function apart from the bytes of its arguments and result, in units.
+// workCall is the fixed cost of a function call, in units of work. The bytes of its arguments and result are charged separately.
 const workCall = 16
 
 type function struct {
@@ -17,7 +17,7 @@ type function struct {
 	run              body
 }
 
-// A body calculates a function. The number and the kinds of the arguments have been checked.
+// A body is the implementation of a function. The number and the kinds of the arguments have already been checked.
 type body func(ev *evaluation, args []Value) (Value, error)
 
 var functions = [...]function{
@@ -89,7 +89,8 @@ func toNumber(_ *evaluation, args []Value) (Value, error) {
 	return Number(f), nil
 }
 
-// matchedTerms receives the property MatchedTerms, and then the optional limit.
+// matchedTerms implements matched_terms. args[0] is the value of the property MatchedTerms, which the parser inserts. It may be followed by
+// a limit on the number of terms.
 func matchedTerms(_ *evaluation, args []Value) (Value, error) {
 	terms := args[0].Elements()
 	limit := 100.0

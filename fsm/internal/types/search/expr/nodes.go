@@ -44,7 +44,7 @@ func (n logical) eval(ev *evaluation) (Value, error) {
 	return Bool(v.IsTrue()), err
 }
 
-// choice is the function case, which evaluates only one of its branches.
+// choice is a call to the function case(), which evaluates only one of its branches.
 type choice struct{ condition, then, otherwise node }
 
 func (n choice) eval(ev *evaluation) (Value, error) {

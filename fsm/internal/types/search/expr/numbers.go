@@ -20,9 +20,9 @@ func (ev *evaluation) calculate(operator byte, x, y float64) float64 {
 	case '/':
 		return x / y
 	case '%':
-		_, high := math.Frexp(x)
-		_, low := math.Frexp(y)
-		ev.meter.Spend(int64(max(0, high-low))) // Mod takes a step for each bit of the quotient
+		_, xExponent := math.Frexp(x)
+		_, yExponent := math.Frexp(y)
+		ev.meter.Spend(int64(max(0, xExponent-yExponent))) // Mod takes a step for each bit of the quotient
 		return math.Mod(x, y)
 	}
 	ev.meter.Spend(workCall)
@@ -47,7 +47,7 @@ func log2(x float64) float64 {
 	return elementary.Log(x) / math.Ln2
 }
 
-// geoDistance returns the distance between two points in metres, rounded to centimetres, or NaN.
+// geoDistance returns the distance between two points in metres, rounded to centimetres, or NaN if args are not two valid points.
 func geoDistance(ev *evaluation, args []Value) (Value, error) {
 	a, rest, okA := ev.cutPoint(args)
 	b, rest, okB := ev.cutPoint(rest)

@@ -57,7 +57,7 @@ type parser struct {
 	next          token
 	tokens, depth int
 	properties    []string
-	positions     map[string]int // in properties
+	positions     map[string]int // the index of each name in properties
 	err           error
 }
 
@@ -70,7 +70,7 @@ func (p *parser) fail(err error) node {
 	return nil
 }
 
-// advance consumes a token.
+// advance consumes the next token and returns it.
 func (p *parser) advance() token {
 	p.meter.Spend(workToken)
 	t := p.next
@@ -187,7 +187,7 @@ func (p *parser) invocation(name string) node {
 	return invocation{f, args}
 }
 
-// optional allows n to be missing, if it is a property.
+// optional returns n. If n is a property, the result is marked so that a missing value is not an error.
 func optional(n node) node {
 	if p, ok := n.(property); ok {
 		p.optional = true

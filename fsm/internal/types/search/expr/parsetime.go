@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// parseTime is strptime followed by timegm. It returns null if the text does not start with a match for the format.
+// parseTime works like C's strptime followed by timegm. It returns null if the text does not start with a match for the format.
 func parseTime(ev *evaluation, args []Value) (Value, error) {
 	r := timeReader{rest: args[0].text, year: 1900, month: 1}
 	if err := ev.walkFormat(args[1].text, r.plain, r.verb); err != nil || r.failed {
@@ -17,8 +17,8 @@ func parseTime(ev *evaluation, args []Value) (Value, error) {
 	return Number(float64(time.Date(r.year, time.Month(r.month), r.day, r.hour, r.minute, r.second, 0, time.UTC).Unix())), nil
 }
 
-// A timeReader collects the parts of a time. As in C, the day is 0 unless the text specifies it, which means the last day of
-// the previous month.
+// A timeReader collects the parts of a time. As in C, the day is 0 unless the text specifies it. Day 0 means the last day of the previous
+// month.
 type timeReader struct {
 	rest                   string
 	failed                 bool
@@ -29,7 +29,7 @@ type timeReader struct {
 
 func (r *timeReader) skip(class func(byte) bool) { r.rest = r.rest[skip(r.rest, 0, class):] }
 
-// plain reads a byte of the format that is not a verb. White space matches any amount of white space.
+// plain matches the input against c, a byte of the format that is not a verb. White space matches any amount of white space.
 func (r *timeReader) plain(c byte) {
 	switch {
 	case isSpace(c):
@@ -110,7 +110,7 @@ func (r *timeReader) number(minValue, maxValue int) int {
 	return n
 }
 
-// name reads one of n names, or its first three letters, and returns its number.
+// name reads one of n names, in full or as its first three letters, and returns the name's index.
 func (r *timeReader) name(n int, nameOf func(int) string) int {
 	for i := range n {
 		full := nameOf(i)
