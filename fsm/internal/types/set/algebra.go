@@ -100,8 +100,8 @@ func unite(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool)
 	}
 }
 
-// subtract is the operation that visits the members of the first set which are in no other. It looks up the members of the
-// first set in the others, or those of the others in the first, whichever is less work.
+// subtract is the operation that visits the members of the first set that are in no other set. It either looks up the first set's members
+// in the other sets, or the other sets' members in the first set, whichever is less work.
 func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool) {
 	first := sets[0]
 	if first == nil {
@@ -126,7 +126,8 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 	})
 }
 
-// othersAreCheaper reports whether a difference takes less work by going through the other sets than through the first, which must exist.
+// othersAreCheaper reports whether it takes less work to compute a difference by iterating over the other sets than over the first set. The
+// first set must exist.
 func othersAreCheaper(sets []*value.Set) bool {
 	lookups, members := 0, 0
 	for _, s := range sets {
@@ -160,19 +161,18 @@ func sinterCommand(ctx *call.Context) { showResult(ctx, intersect, false) }
 func sunionCommand(ctx *call.Context) { showResult(ctx, unite, true) }
 func sdiffCommand(ctx *call.Context)  { showResult(ctx, subtract, false) }
 
-// showResult replies with the result of an operation on the command's sets. repeats says that the operation may visit a
-// member more than once.
-func showResult(ctx *call.Context, do operation, repeats bool) {
+// showResult replies with the result of op on the command's sets. mayRepeat says that op may visit a member more than once.
+func showResult(ctx *call.Context, op operation, mayRepeat bool) {
 	sets, ok := lookupOperands(ctx, ctx.Args[1:])
 	if !ok {
 		return
 	}
-	repeats = repeats && len(sets) > 1
+	mayRepeat = mayRepeat && len(sets) > 1
 	var members []value.Value
 	seen := map[string]bool{}
-	do(ctx, sets, func(v value.Value) bool {
+	op(ctx, sets, func(v value.Value) bool {
 		ctx.Spend(call.WorkFind)
-		if repeats {
+		if mayRepeat {
 			b := v.Bytes(ctx.Digits[:])
 			if seen[string(b)] {
 				return true
@@ -191,7 +191,7 @@ func showResult(ctx *call.Context, do operation, repeats bool) {
 	}
 }
 
-// sortIntegers sorts members numerically if they would fit into an intset, which keeps them in that order.
+// sortIntegers sorts members numerically if they would fit into an intset, because an intset would list them in that order.
 func sortIntegers(ctx *call.Context, members []value.Value) {
 	if len(members) > ctx.Parameters.Limits.Intset {
 		return

@@ -42,8 +42,8 @@ func popMember(ctx *call.Context) {
 	finishPop(ctx, key, s, ref, 1)
 }
 
-// stableMember returns a member of s in a form that survives removals, which may overwrite the bytes of any member. It copies the
-// member, unless that is a long member of a hash table.
+// stableMember returns the member v in a form that stays valid when members are removed from s, which may overwrite the bytes of any
+// member. It copies v, unless v is a long member of a hash table.
 func stableMember(s *value.Set, v value.Value) value.Value {
 	if s.Large() != nil && v.Len() >= call.LongWord {
 		return v
@@ -87,7 +87,7 @@ func popMembers(ctx *call.Context) {
 	fewRemain := (s.Len()-n)*spopRebuildRatio <= n
 	renews := fewRemain && (s.Large() != nil || ctx.Parameters.Limits.Set.Listpack)
 	if renews {
-		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
+		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // the work of renewSet
 	}
 	copied := min(ctx.DB.Size(ref)/int64(s.Len()), call.LongWord) // bytes of an average member; see stableMember
 	ctx.GrowWorkingMemory(0, int64(n)*(pickedBytes+copied))
@@ -193,7 +193,8 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	}
 }
 
-// sendRemoved sends SREM for members of the set at key, to all receivers and as an effect. emptied says that no member is left.
+// sendRemoved sends SREM for members of the set at key to the Redis replicas and the change feed, and records it as the command's effect
+// (call.Effects). emptied says that no member is left.
 func sendRemoved(ctx *call.Context, key []byte, emptied bool, members ...value.Value) {
 	for version := range ctx.Receivers() {
 		if version != call.ChangeFeed || !emptied { // the feed records DEL for a key that is gone

@@ -178,7 +178,8 @@ func scardCommand(ctx *call.Context) {
 func sismemberCommand(ctx *call.Context)  { areMembers(ctx, func(int) {}) }
 func smismemberCommand(ctx *call.Context) { areMembers(ctx, ctx.Out.Array) }
 
-// areMembers replies, for each member, whether it is in the set. First it calls announce with the number of members.
+// areMembers replies, for each member in the arguments, whether it is in the set. First it calls announce with the number of these members,
+// so that SMISMEMBER can begin its array.
 func areMembers(ctx *call.Context, announce func(n int)) {
 	s, ref, ok := lookupSet(ctx, ctx.Args[1])
 	if !ok {
@@ -230,7 +231,7 @@ func sscanCommand(ctx *call.Context) {
 func lookupSet(ctx *call.Context, key []byte) (s value.Set, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
 	s, ref, ok = setAt(ctx, ref, found, ok)
-	if !s.IsListpack() { // see spendSearches
+	if !s.IsListpack() { // for a listpack, spendSearches counts the work
 		ctx.SpendLookups(s.Small())
 	}
 	return s, ref, ok
@@ -255,9 +256,9 @@ func setAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.Set, keys
 	return s, ref, ok
 }
 
-// spendSearches counts the work of finding, adding or removing n members of a listpack, each of which reads the whole listpack. It
-// counts nothing for the other forms. A command may call it between its changes: changes to a listpack have no effect until the set
-// is stored.
+// spendSearches counts the work of finding, adding or removing n members of a listpack. Each such operation reads the whole listpack. It
+// counts nothing for the other encodings. Although it may stop the command, it is safe to call between changes, because changes to a
+// listpack have no effect until the set is stored.
 func spendSearches(ctx *call.Context, s *value.Set, n int) {
 	const membersPerUnit = 3
 	if s.IsListpack() {

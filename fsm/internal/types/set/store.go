@@ -42,7 +42,7 @@ func buildDifference(ctx *call.Context, sets []*value.Set, result *value.Set) {
 	})
 }
 
-// addTo returns a visitor for an operation that adds the members to a set, and counts the work.
+// addTo returns a visit function for an operation. The function adds each member to result, and counts the work.
 func addTo(ctx *call.Context, result *value.Set) func(v value.Value) bool {
 	const memberOverhead = 24 // approximate, in bytes
 	return func(v value.Value) bool {

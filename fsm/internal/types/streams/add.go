@@ -13,8 +13,8 @@ import (
 // addOptions holds the options of XADD, which include those of XTRIM.
 type addOptions struct {
 	id       stream.ID
-	given    bool // the id is not "*"
-	auto     bool // the second number of the id is "*"
+	given    bool // an ID other than "*" was given
+	auto     bool // the ID has the form "ms-*", so its sequence number is generated
 	existing bool // NOMKSTREAM: do not create the stream
 	trims    bool
 	trim     stream.TrimOptions
@@ -28,7 +28,7 @@ func xaddCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	pairs := ctx.Args[min(at+1, len(ctx.Args)):] // they follow the id
+	pairs := ctx.Args[min(at+1, len(ctx.Args)):] // the fields and values follow the ID
 	if len(pairs) < 2 || len(pairs)%2 != 0 {
 		ctx.Out.Error(call.ErrArity(ctx.Name()))
 		return
@@ -108,13 +108,13 @@ func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool)
 	return o.id, true
 }
 
-// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get a single command
-// where that suffices.
+// finishAdd records the new entry's message if it comes from an idempotent producer, trims the stream, and sends the changes to the Redis
+// replicas. They get a single XADD if that can express all of the changes.
 func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pairs [][]byte, created bool) {
 	key := ctx.Args[1]
 	hasNewRetention := created && !s.Producers.IsZero()
-	inSteps := o.policy.looksAtGroups() || o.message.producer != "" || hasNewRetention
-	if inSteps {
+	sendInSteps := o.policy.looksAtGroups() || o.message.producer != "" || hasNewRetention
+	if sendInSteps {
 		sendAdded(ctx, key, s, pairs, false)
 		if created {
 			sendRetention(ctx, key, s.Producers.Retention())
@@ -127,27 +127,27 @@ func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pair
 	if trimmed {
 		ctx.Event(call.EventStream, "xtrim", key)
 	}
-	if !inSteps {
+	if !sendInSteps {
 		sendAdded(ctx, key, s, pairs, trimmed)
 	} else if trimmed {
 		sendTrim(ctx, s, t.removed)
 	}
 }
 
-// parseAdd parses the options of XADD if add is set, and those of XTRIM otherwise. For XADD it stops at the ID, and returns the
-// ID's index. If the options are invalid, it replies with an error.
-func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
+// parseAdd parses the options of XADD if isXadd is set, and those of XTRIM otherwise. For XADD it stops at the ID, and returns the ID's
+// index in ctx.Args. If the options are invalid, it replies with an error.
+func parseAdd(ctx *call.Context, isXadd bool) (o addOptions, at int, ok bool) {
 	for at, ok = 2, true; ok && at < len(ctx.Args); at++ {
 		switch arg, rest := ctx.Args[at], ctx.Args[at+1:]; {
-		case add && string(arg) == "*":
-			return o, at, finishTrim(ctx, &o, add)
+		case isXadd && string(arg) == "*":
+			return o, at, finishTrim(ctx, &o, isXadd)
 		case len(rest) > 0 && (command.IsWord(arg, "MAXLEN") || command.IsWord(arg, "MINID")):
 			at, ok = parseThreshold(ctx, &o, at)
 		case len(rest) > 0 && command.IsWord(arg, "LIMIT"):
 			at++
 			ok = parseLimit(ctx, &o, rest[0])
 		case ctx.HasRedis8() && o.policy.parse(arg):
-		case !add:
+		case !isXadd:
 			ctx.Out.Error(call.ErrSyntax)
 			return o, at, false
 		case command.IsWord(arg, "NOMKSTREAM"):
@@ -159,11 +159,11 @@ func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 			at += 2
 			ok = o.message.parse(ctx, "IDMP", rest[:2])
 		default:
-			ok = parseGivenID(ctx, &o, arg) && finishTrim(ctx, &o, add)
+			ok = parseGivenID(ctx, &o, arg) && finishTrim(ctx, &o, isXadd)
 			return o, at, ok
 		}
 	}
-	ok = ok && finishTrim(ctx, &o, add)
+	ok = ok && finishTrim(ctx, &o, isXadd)
 	return o, at, ok
 }
 
@@ -189,41 +189,41 @@ func parseLimit(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
 	return ok
 }
 
-// parseThreshold parses MAXLEN or MINID and its threshold. at is the index of the first argument; the result is the index
-// of the last.
-func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool) {
+// parseThreshold parses MAXLEN or MINID, which is at ctx.Args[pos], and its threshold. It returns the index of the last argument that it
+// used.
+func parseThreshold(ctx *call.Context, o *addOptions, pos int) (lastPos int, ok bool) {
 	if o.trims {
 		ctx.Out.Error(errTrimTwice)
-		return at, false
+		return pos, false
 	}
 	o.trims = true
-	o.trim.ByID = command.IsWord(ctx.Args[at], "MINID")
-	at++
-	word := bigcopy.String(ctx.Args[at])
-	if at+1 < len(ctx.Args) && (word == "~" || word == "=") {
+	o.trim.ByID = command.IsWord(ctx.Args[pos], "MINID")
+	pos++
+	word := bigcopy.String(ctx.Args[pos])
+	if pos+1 < len(ctx.Args) && (word == "~" || word == "=") {
 		o.trim.Approx = word == "~"
-		at++
+		pos++
 	}
 	if o.trim.ByID {
-		o.trim.Min, ok = parseID(ctx, ctx.Args[at])
-		return at, ok
+		o.trim.Min, ok = parseID(ctx, ctx.Args[pos])
+		return pos, ok
 	}
-	o.trim.Max, ok = ctx.Integer(ctx.Args[at])
+	o.trim.Max, ok = ctx.Integer(ctx.Args[pos])
 	if ok && o.trim.Max < 0 {
 		ctx.Out.Error(errTrimLength)
-		return at, false
+		return pos, false
 	}
-	return at, ok
+	return pos, ok
 }
 
-// finishTrim checks that the options are compatible.
-func finishTrim(ctx *call.Context, o *addOptions, add bool) bool {
+// finishTrim checks that the trimming options are compatible, or replies with an error. It also fills in the default LIMIT.
+func finishTrim(ctx *call.Context, o *addOptions, isXadd bool) bool {
 	switch {
 	case o.trim.Limit != 0 && !o.trims:
 		ctx.Out.Error(errTrimLimitAlone)
-	case !add && !o.trims:
+	case !isXadd && !o.trims:
 		ctx.Out.Error(errTrimNothing)
-	case ctx.State.Foreign && !o.trim.Approx: // the other server replaces ~ with = and the exact threshold, but leaves LIMIT in place
+	case ctx.State.Foreign && !o.trim.Approx: // ignore LIMIT: the other server keeps it when it rewrites ~ as an exact trim
 		o.trim.Limit = 0
 		return true
 	case o.limited && !o.trim.Approx:

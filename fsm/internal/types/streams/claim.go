@@ -38,7 +38,7 @@ type claim struct {
 	idle     int64            // minimum ms since the last delivery
 
 	delivered int64 // the new time of delivery
-	retries   int64 // the new number of deliveries; -1 adds one
+	retries   int64 // the new delivery count; if negative, the count is incremented instead
 	force     bool  // claim entries that are not pending, too
 	justID    bool  // reply with ids only, and do not count a delivery
 
@@ -62,7 +62,8 @@ func beginClaim(ctx *call.Context, c *claim) bool {
 	return true
 }
 
-// claimOne claims an entry. If the stream no longer has the entry, gone is true and the entry stops being pending.
+// claimOne claims an entry if it is eligible. If the entry is pending but has been deleted from the stream, claimOne removes it from the
+// pending entries, and gone is true.
 func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	p, pending := c.group.PendingEntry(id)
 	e, exists := c.stream.Entry(id)
@@ -96,7 +97,7 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	return false
 }
 
-// mayClaim reports whether the last delivery of an entry was long enough ago.
+// mayClaim reports whether a pending entry has been idle for at least the command's min-idle-time.
 func mayClaim(ctx *call.Context, c *claim, p *stream.Pending) bool {
 	return c.idle == 0 || idleSince(ctx, p.DeliveryTime) >= c.idle
 }
@@ -113,11 +114,11 @@ func answerClaimed(ctx *call.Context, c *claim) {
 	}
 }
 
-// claimInteger parses an integer, or replies with an error.
-func claimInteger(ctx *call.Context, arg []byte, problem string) (int64, bool) {
+// claimInteger parses an integer, or replies with the error errText.
+func claimInteger(ctx *call.Context, arg []byte, errText string) (int64, bool) {
 	n, ok := number.ParseInt(arg)
 	if !ok {
-		ctx.Out.Error(problem)
+		ctx.Out.Error(errText)
 	}
 	return n, ok
 }
@@ -141,16 +142,16 @@ func xclaimCommand(ctx *call.Context) {
 		}
 		ids = append(ids, id)
 	}
-	last, ok := parseClaim(ctx, &c, ctx.Args[at:])
+	lastID, ok := parseClaim(ctx, &c, ctx.Args[at:])
 	if !ok {
 		return
 	}
 	spendEntries(ctx, c.stream, ids, workDeliver)
 	noteAttempt(ctx, c.key, c.stream, ctx.Args[2], c.name)
-	moved := last.Compare(c.group.LastID) > 0
+	moved := lastID.Compare(c.group.LastID) > 0
 	before := ctx.Result.Changes
 	if moved {
-		c.group.LastID = last
+		c.group.LastID = lastID
 		sendGroupPosition(ctx, c.key, ctx.Args[2], c.group)
 	}
 	for _, id := range ids {
@@ -163,40 +164,40 @@ func xclaimCommand(ctx *call.Context) {
 }
 
 // parseClaim parses the options of XCLAIM, or replies with an error. It returns the argument of LASTID.
-func parseClaim(ctx *call.Context, c *claim, args [][]byte) (last stream.ID, ok bool) {
+func parseClaim(ctx *call.Context, c *claim, args [][]byte) (lastID stream.ID, ok bool) {
 	for ; len(args) > 0; args = args[1:] {
 		ok = true
-		more := len(args) > 1
+		hasValue := len(args) > 1
 		switch {
 		case command.IsWord(args[0], "FORCE"):
 			c.force = true
 		case command.IsWord(args[0], "JUSTID"):
 			c.justID = true
-		case command.IsWord(args[0], "IDLE") && more:
+		case command.IsWord(args[0], "IDLE") && hasValue:
 			args = args[1:]
 			c.delivered, ok = claimInteger(ctx, args[0], errClaimIdleOption)
 			c.delivered = ctx.Now - c.delivered
-		case command.IsWord(args[0], "TIME") && more:
+		case command.IsWord(args[0], "TIME") && hasValue:
 			args = args[1:]
 			c.delivered, ok = claimInteger(ctx, args[0], errClaimTimeOption)
-		case command.IsWord(args[0], "RETRYCOUNT") && more:
+		case command.IsWord(args[0], "RETRYCOUNT") && hasValue:
 			args = args[1:]
 			c.retries, ok = claimInteger(ctx, args[0], errClaimRetryOption)
-		case command.IsWord(args[0], "LASTID") && more:
+		case command.IsWord(args[0], "LASTID") && hasValue:
 			args = args[1:]
-			last, ok = parseID(ctx, args[0])
+			lastID, ok = parseID(ctx, args[0])
 		default:
 			ctx.Out.Error(errClaimOption(args[0]))
 			ok = false
 		}
 		if !ok {
-			return last, false
+			return lastID, false
 		}
 	}
 	if c.delivered < 0 || c.delivered > ctx.Now && !ctx.State.Foreign { // the clock of another server may be ahead
 		c.delivered = ctx.Now
 	}
-	return last, true
+	return lastID, true
 }
 
 func xautoclaimCommand(ctx *call.Context) {

@@ -18,8 +18,8 @@ func groupConsumer(ctx *call.Context, key []byte, s *stream.Stream, group, consu
 	return g, c
 }
 
-// seeConsumer returns a consumer of a writable group in a writable form, and records that it was seen now. It creates the consumer
-// if necessary.
+// seeConsumer returns the named consumer of the writable group g, and sets its seen time to now. It creates the consumer if necessary. The
+// returned consumer is writable.
 func seeConsumer(ctx *call.Context, g *stream.Group, name []byte) (c *stream.Consumer, created bool) {
 	if !ctx.Dialect().Streams.ActiveTimes {
 		return g.EnsureConsumer(ctx.DB.Memory(), name, ctx.Now)
@@ -34,14 +34,16 @@ func seeConsumer(ctx *call.Context, g *stream.Group, name []byte) (c *stream.Con
 	return c, created
 }
 
-// noteAttempt records in a writable stream that a consumer has tried to get entries, if the dialect tracks active times.
+// noteAttempt records that a consumer has tried to get entries: it creates the consumer if necessary, and updates its seen time. It does
+// nothing unless the dialect tracks active times. s must be writable.
 func noteAttempt(ctx *call.Context, key []byte, s *stream.Stream, group, consumer []byte) {
 	if ctx.Dialect().Streams.ActiveTimes {
 		groupConsumer(ctx, key, s, group, consumer)
 	}
 }
 
-// markActive records that the command makes entries pending for a consumer. Commands that wait to claim entries then look again.
+// markActive sets the active time of a consumer for which the command makes entries pending. It also retries the commands that are blocked
+// on the key waiting to claim entries.
 func markActive(ctx *call.Context, key []byte, c *stream.Consumer) {
 	c.SetActiveTime(ctx.Now)
 	ctx.State.Blocked.RetryKey(ctx.DBNumber, key)

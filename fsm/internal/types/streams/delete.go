@@ -111,7 +111,7 @@ func (d *deletion) begin(ctx *call.Context, s *stream.Stream, args [][]byte) (ok
 	return ok
 }
 
-// parse sets the policy, and returns the arguments that are ids. If there are several lists, the last one wins.
+// parse sets the policy, and returns the arguments that are ids. If IDS is given more than once, the last list wins.
 func (d *deletion) parse(args [][]byte) (ids [][]byte, problem string) {
 	for len(args) > 0 {
 		if d.policy.parse(args[0]) {
@@ -153,7 +153,8 @@ func (d *deletion) delete(ctx *call.Context, id stream.ID) bool {
 	return found
 }
 
-// end announces the deleted entries. The handler has counted the changes.
+// end touches the key, publishes the keyspace event and sends XDEL, if any entries were deleted. The handler has already counted the
+// changes.
 func (d *deletion) end(ctx *call.Context) {
 	if len(d.deleted) > 0 {
 		ctx.TouchedN(ctx.Args[1], 0)

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Errors of an XREADGROUP that has waited; see dialect.Streams.RerunsBlocked.
+// Errors of a blocked XREADGROUP whose stream or group has disappeared. They are not used if dialect.Streams.RerunsBlocked is set.
 const (
 	errStreamGone = "UNBLOCKED the stream key no longer exists"
 	errGroupGone  = "NOGROUP the consumer group this client was blocked on no longer exists"
@@ -103,7 +103,7 @@ func errNoGroupOfKey(group, key []byte) string {
 	return bigcopy.Concat("NOGROUP No such consumer group '", call.Quoted(group), "' for key name '", call.Quoted(key), "'")
 }
 
-// errScriptBlock is the error for a script that calls a command which would wait.
+// errScriptBlock is the error for a script that calls XREAD or XREADGROUP with BLOCK, whether or not the command would have to wait.
 func errScriptBlock(name []byte) string {
 	return "ERR " + call.Quoted(name) + " command is not allowed with BLOCK option from scripts"
 }

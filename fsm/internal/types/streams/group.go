@@ -101,7 +101,8 @@ func groupStream(ctx *call.Context) (s *stream.Stream, ok bool) {
 	return s, ok && s != nil
 }
 
-// existingGroup looks up the stream and the group that XGROUP changes, in a form that may be changed, or replies with an error.
+// existingGroup looks up the stream and the group that XGROUP changes, and returns both in writable form. If either does not exist, it
+// replies with an error.
 func existingGroup(ctx *call.Context) (g *stream.Group, s *stream.Stream, ok bool) {
 	s, ok = groupStream(ctx)
 	if !ok {

@@ -158,7 +158,7 @@ func xinfoStreamCommand(ctx *call.Context) {
 	s.EachGroup(func(g *stream.Group) { fullGroup(ctx, s, g, count) })
 }
 
-// spendFull counts the work of XINFO STREAM FULL with up to count entries of each kind, 0 for all.
+// spendFull counts the work of XINFO STREAM FULL. Each list of entries in the reply has at most count items, unless count is 0.
 func spendFull(ctx *call.Context, s *stream.Stream, count int64) {
 	spendRange(ctx, s, stream.ID{}, stream.MaxID(), count, false, workEntry)
 	shown := func(pending int) int64 {
@@ -173,15 +173,16 @@ func spendFull(ctx *call.Context, s *stream.Stream, count int64) {
 	})
 }
 
-// beginStream begins the map of XINFO STREAM with the pairs that both of its forms have. The caller adds more pairs.
-func beginStream(ctx *call.Context, s *stream.Stream, more int) {
+// beginStream begins the map of XINFO STREAM, and writes the pairs that it has both with and without FULL. The caller must write another
+// extraPairs pairs.
+func beginStream(ctx *call.Context, s *stream.Stream, extraPairs int) {
 	const totals, ofProducers = 7, 6
 	if !ctx.Dialect().Streams.ShowsProducers {
-		ctx.Out.Map(totals + more)
+		ctx.Out.Map(totals + extraPairs)
 		streamTotals(ctx, s)
 		return
 	}
-	ctx.Out.Map(totals + ofProducers + more)
+	ctx.Out.Map(totals + ofProducers + extraPairs)
 	streamTotals(ctx, s)
 	producers, records := s.Producers.Len()
 	answerCount(ctx, "idmp-duration", s.Producers.Retention().Seconds)
@@ -207,10 +208,10 @@ func streamTotals(ctx *call.Context, s *stream.Stream) {
 	streamID(ctx, s.FirstID)
 }
 
-// endOfStream replies with the first entry, or the last.
-func endOfStream(ctx *call.Context, s *stream.Stream, last bool) {
+// endOfStream replies with the stream's first entry, or with its last entry if newest is set. It replies with null if there are no entries.
+func endOfStream(ctx *call.Context, s *stream.Stream, newest bool) {
 	found := false
-	s.Range(stream.ID{}, stream.MaxID(), last, func(e *stream.Entry) bool {
+	s.Range(stream.ID{}, stream.MaxID(), newest, func(e *stream.Entry) bool {
 		streamEntry(ctx, e)
 		found = true
 		return false
@@ -248,7 +249,8 @@ func fullGroup(ctx *call.Context, s *stream.Stream, g *stream.Group, count int64
 	})
 }
 
-// fullPending replies with the pending entries of a group or a consumer. There are n of them, of which up to count are shown.
+// fullPending replies with the pending entries of the consumer c, or of the whole group if c is nil. There are n of them. It shows up to
+// count, or all of them if count is 0.
 func fullPending(ctx *call.Context, g *stream.Group, c *stream.Consumer, n int, count int64) {
 	if count > 0 {
 		n = int(min(int64(n), count))

@@ -26,10 +26,11 @@ func streamProducerCommands() []*command.Spec {
 	}
 }
 
-// A message is what an idempotent producer sends. Both names are empty for an XADD without IDMP and IDMPAUTO.
+// A message identifies what an idempotent producer sends, so that a retry does not add a second entry. Both fields are empty for an XADD
+// that has neither IDMP nor IDMPAUTO.
 type message struct {
 	producer string
-	name     string // with IDMPAUTO it is empty until the fields are known
+	name     string // the idempotent ID; with IDMPAUTO it is empty until it has been derived from the entry's fields and values
 }
 
 // parse takes the arguments of IDMP, or the single argument of IDMPAUTO. If they are invalid, it replies with an error.
@@ -51,7 +52,7 @@ func (m *message) parse(ctx *call.Context, option string, args [][]byte) bool {
 	return false
 }
 
-// find returns the ID of the entry that was created for the message. It also counts the work of remember.
+// find returns the ID of the entry that was created for the message. It also counts the work of a later call to remember.
 func (m *message) find(ctx *call.Context, s *stream.Stream) (id stream.ID, found bool) {
 	const trees, comparisons = 4, 16
 	ctx.Spend(trees*call.WorkStore + comparisons*int64((len(m.producer)+len(m.name))/call.BytesPerUnit))
@@ -65,10 +66,10 @@ func (m *message) remember(ctx *call.Context, s *stream.Stream, id stream.ID) {
 	sendMessage(ctx, m, id)
 }
 
-// answerDuplicate replies to an XADD and returns true if the stream has seen its message before.
+// answerDuplicate reports whether the stream has seen the message of an XADD before. If so, it replies with the ID of the original entry.
 //
-// If the command comes from another server, that server has already decided based on its own records, which expire at different
-// times from ours. It sends a new message with the ID of the entry, and a duplicate with "*".
+// If the command comes from another server, that server has already decided whether it is a duplicate, based on its own records, which
+// expire at different times from ours. It sends XADD with an explicit entry ID for a new message, and with "*" for a duplicate.
 func answerDuplicate(ctx *call.Context, s *stream.Stream, o *addOptions) bool {
 	id, duplicate := o.message.find(ctx, s)
 	if ctx.State.Foreign {
@@ -100,13 +101,13 @@ func xidmprecordCommand(ctx *call.Context) {
 
 func recordMessage(ctx *call.Context, s *stream.Stream, m *message, id stream.ID) {
 	ctx.Spend(nodeWork(s.NodeAt(id)))
-	known, found := m.find(ctx, s)
+	recordedID, found := m.find(ctx, s)
 	_, exists := s.Entry(id)
 	switch {
 	case !exists:
 		ctx.Out.Error(errNoMessage)
 		return
-	case found && known == id:
+	case found && recordedID == id:
 	case found && !ctx.State.Foreign: // a command from another server is accepted, because the old record has expired there
 		ctx.Out.Error(errOtherMessage)
 		return
@@ -146,8 +147,8 @@ func xcfgsetCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// ExpiryEffect returns the effect (call.Effects) of one call of idempotence.Table.Expire for the stream at a key. It is an XCFGSET that
-// changes no setting, because that command makes one such call.
+// ExpiryEffect returns a command that has the same effect (see call.Effects) as one call of idempotence.Table.Expire for the stream at key.
+// The command is an XCFGSET that changes no setting, because XCFGSET always calls Expire once.
 func ExpiryEffect(key []byte, s *stream.Stream) [][]byte {
 	return [][]byte{[]byte("XCFGSET"), key, []byte(optionSeconds), call.Decimal(s.Producers.Retention().Seconds)}
 }

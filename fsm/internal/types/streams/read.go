@@ -28,7 +28,7 @@ func streamReadCommands() []*command.Spec {
 // streamReader holds the arguments of XREAD or XREADGROUP.
 type streamReader struct {
 	keys            [][]byte
-	after           []stream.ID // one per key; newEntries for entries that the group has not read
+	after           []stream.ID // for each key, the ID after which to read; newEntries() for ">"
 	group, consumer []byte      // nil for XREAD
 	noack           bool
 	count           int64 // per stream; 0 for all
@@ -98,7 +98,8 @@ func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
 	return q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
 }
 
-// findNewest resolves each "+" to the ID just before its stream's last entry. It stays 0-0 while the stream is empty.
+// findNewest resolves each "+" to the ID just before its stream's last entry. The ID is left unchanged, initially 0-0, if the stream is
+// empty.
 func (q *streamReader) findNewest(ctx *call.Context) {
 	for _, i := range q.newest {
 		if s := streamOfKey(ctx, q.keys[i]); s != nil && s.Len() > 0 {
@@ -109,7 +110,7 @@ func (q *streamReader) findNewest(ctx *call.Context) {
 	}
 }
 
-// Resume returns the arguments with the IDs that "$" stood for.
+// Resume implements call.Reader. It returns a copy of args in which each "$" is replaced with the ID that it stood for.
 func (q *streamReader) Resume(args [][]byte) [][]byte {
 	args = slices.Clone(args)
 	ids := args[len(args)-len(q.after):]
@@ -128,24 +129,25 @@ func newEntries() stream.ID { return stream.MaxID() }
 func xreadCommand(ctx *call.Context)      { readStreams(ctx, false) }
 func xreadgroupCommand(ctx *call.Context) { readStreams(ctx, true) }
 
-func readStreams(ctx *call.Context, group bool) {
+func readStreams(ctx *call.Context, withGroup bool) {
 	if ctx.Waiting.Ready != nil {
 		readReady(ctx)
 		return
 	}
-	q, ok := parseReader(ctx, group)
+	q, ok := parseReader(ctx, withGroup)
 	switch {
 	case !ok || q.serveAll(ctx):
 	case q.block < 0:
 		ctx.Out.NullArray()
-	case group:
+	case withGroup:
 		ctx.Block(call.Wait{Keys: q.keys, Timeout: q.block, NeedsKey: true, Retry: q.retry})
 	case !ctx.Host.Follow(q):
 		ctx.Out.NullArray()
 	}
 }
 
-// readReady executes an XREADGROUP that has waited, because one of its streams has changed or its time to claim has come.
+// readReady runs a blocked XREADGROUP again, either because one of its streams has changed, or because a pending entry may have been idle
+// long enough for CLAIM.
 func readReady(ctx *call.Context) {
 	q, ok := parseReaderArgs(ctx, true)
 	if !ok {
@@ -179,8 +181,8 @@ type streamResult struct {
 	key    []byte
 	stream *stream.Stream
 	from   stream.ID
-	items  []delivery // with a group
-	claims bool       // the items have the form of CLAIM
+	items  []delivery // only for XREADGROUP
+	claims bool       // reply in the format of CLAIM, which adds each item's idle time and delivery count
 }
 
 // delivery is an entry that a consumer gets. The entry may have been deleted since it was first delivered.
@@ -191,10 +193,10 @@ type delivery struct {
 	earlier uint64 // number of previous deliveries, with CLAIM
 }
 
-// serve reads the i-th stream of the reader. With a group, the entries are pending for the consumer from then on, and the
-// next call reads the entries after them. If ok is false, there are none.
+// serve reads the i-th stream of the reader. For XREADGROUP it also delivers the entries: they become pending for the consumer unless NOACK
+// is given, and the next call reads the new entries after them. If ok is false, the stream has nothing for the reader.
 //
-// It also serves commands that wait: they are ready as soon as ok is true, and answerReader replies to them.
+// serve is also used for blocked commands. Such a command is ready as soon as ok is true, and answerReader then writes its reply.
 func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) {
 	key, after := q.keys[i], q.after[i]
 	s := streamOfKey(ctx, key)
@@ -240,7 +242,8 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 // wantsMore reports whether the reader takes more than n entries of a stream.
 func (q *streamReader) wantsMore(n int) bool { return q.count == 0 || int64(n) < q.count }
 
-// recordEffect records, as an effect, an XREADGROUP for the i-th stream alone. The ID newEntries has the same meaning as ">".
+// recordEffect records an XREADGROUP for the i-th stream alone as an effect of the command (see call.Effects). It need not translate the ID
+// newEntries back to ">", because both have the same meaning as an argument.
 func (q *streamReader) recordEffect(ctx *call.Context, i int) {
 	args := [][]byte{[]byte("GROUP"), q.group, q.consumer, []byte("COUNT"), call.Decimal(q.count)}
 	if q.claims(i) {
@@ -278,13 +281,14 @@ func deliver(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, i
 	return items
 }
 
-// deliverAgain returns the entries of a writable stream after an id that are pending for the reader's consumer.
-func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, after stream.ID) (items []delivery) {
+// deliverAgain redelivers the entries that are pending for the reader's consumer and have an ID greater than afterID, and returns them. s
+// must be writable.
+func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, afterID stream.ID) (items []delivery) {
 	if ctx.Dialect().Streams.CountsRereads {
 		countChange(ctx)
 	}
 	g, c := groupConsumer(ctx, key, s, q.group, q.consumer)
-	from, _ := stream.NextID(after)
+	from, _ := stream.NextID(afterID)
 	var pending []stream.Pending
 	g.EachPending(c, from, func(p stream.Pending) bool {
 		pending = append(pending, p)

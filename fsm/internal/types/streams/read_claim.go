@@ -12,9 +12,9 @@ import (
 // claims reports whether CLAIM applies to the i-th stream.
 func (q *streamReader) claims(i int) bool { return i < q.claiming }
 
-// claimable returns up to count pending entries of the stream s that the reader may claim, or all if count is 0. It skips those
-// that were deleted from the stream, and brings q.retry forward if it finds an entry that has not been idle long enough. It
-// reports its work to spend.
+// claimable returns up to count pending entries of the stream s that the reader may claim, or all of them if count is 0. It skips entries
+// that were deleted from the stream. If it reaches an entry that has not been idle long enough, it lowers q.retry to the time at which that
+// entry becomes claimable. It counts its work by calling spend.
 func (q *streamReader) claimable(ctx *call.Context, key []byte, s *stream.Stream, count int64, spend func(int64)) (items []delivery) {
 	s = writableStream(ctx, key, s)
 	s.WritableGroup(ctx.DB.Memory(), q.group).EachIdle(func(id stream.ID, delivered int64) bool {

@@ -11,8 +11,8 @@ import (
 )
 
 // parseReader parses the arguments of XREAD or XREADGROUP and resolves the ids, or replies with an error.
-func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
-	q, ok = parseReaderArgs(ctx, group)
+func parseReader(ctx *call.Context, withGroup bool) (q *streamReader, ok bool) {
+	q, ok = parseReaderArgs(ctx, withGroup)
 	if !ok {
 		return nil, false
 	}
@@ -28,22 +28,22 @@ func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	return q, true
 }
 
-// parseReaderArgs is like parseReader without the ids.
-func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
+// parseReaderArgs is like parseReader, but does not resolve the ids.
+func parseReaderArgs(ctx *call.Context, withGroup bool) (q *streamReader, ok bool) {
 	q = &streamReader{block: -1, minIdle: -1}
 	at := 1
 	for ; at < len(ctx.Args); at++ {
 		if command.IsWord(ctx.Args[at], "STREAMS") && at+1 < len(ctx.Args) {
 			break
 		}
-		at, ok = parseReaderOption(ctx, q, at, group)
+		at, ok = parseReaderOption(ctx, q, at, withGroup)
 		if !ok {
 			return nil, false
 		}
 	}
 	words := ctx.Args[min(at+1, len(ctx.Args)):]
 	switch {
-	case len(words)%2 != 0 && group:
+	case len(words)%2 != 0 && withGroup:
 		ctx.Out.Error(ctx.Dialect().Streams.ErrReadGroupUnbalanced)
 		return nil, false
 	case len(words)%2 != 0:
@@ -52,7 +52,7 @@ func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	case len(words) == 0:
 		ctx.Out.Error(call.ErrSyntax)
 		return nil, false
-	case group && q.group == nil:
+	case withGroup && q.group == nil:
 		ctx.Out.Error(errReadNoGroup)
 		return nil, false
 	}
@@ -65,50 +65,50 @@ func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	return q, true
 }
 
-// parseReaderOption parses the option at an index and returns the index of its last argument.
-func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (last int, ok bool) {
-	arg, more := ctx.Args[at], len(ctx.Args)-at-1
+// parseReaderOption parses the option at ctx.Args[pos], and returns the index of the option's last argument.
+func parseReaderOption(ctx *call.Context, q *streamReader, pos int, withGroup bool) (lastPos int, ok bool) {
+	arg, remaining := ctx.Args[pos], len(ctx.Args)-pos-1
 	switch {
-	case command.IsWord(arg, "BLOCK") && more > 0:
+	case command.IsWord(arg, "BLOCK") && remaining > 0:
 		if ctx.Scripted && !ctx.Dialect().Scripts.CallsBlocking {
 			ctx.Out.Error(errScriptBlock(ctx.Args[0]))
-			return at, false
+			return pos, false
 		}
-		at++
-		q.block, ok = parseMilliseconds(ctx, ctx.Args[at])
-		return at, ok
-	case command.IsWord(arg, "COUNT") && more > 0:
-		at++
-		q.count, ok = ctx.Integer(ctx.Args[at])
+		pos++
+		q.block, ok = parseMilliseconds(ctx, ctx.Args[pos])
+		return pos, ok
+	case command.IsWord(arg, "COUNT") && remaining > 0:
+		pos++
+		q.count, ok = ctx.Integer(ctx.Args[pos])
 		q.count = max(q.count, 0)
-		return at, ok
-	case command.IsWord(arg, "GROUP") && more > 1:
-		if !group {
+		return pos, ok
+	case command.IsWord(arg, "GROUP") && remaining > 1:
+		if !withGroup {
 			ctx.Out.Error(errReadOption("GROUP"))
-			return at, false
+			return pos, false
 		}
-		q.group = ctx.Args[at+1]
-		q.consumer = ctx.Args[at+2]
-		return at + 2, true
-	case command.IsWord(arg, "CLAIM") && more > 0 && ctx.HasRedis8():
-		return at + 1, parseMinIdle(ctx, q, ctx.Args[at+1], group)
+		q.group = ctx.Args[pos+1]
+		q.consumer = ctx.Args[pos+2]
+		return pos + 2, true
+	case command.IsWord(arg, "CLAIM") && remaining > 0 && ctx.HasRedis8():
+		return pos + 1, parseMinIdle(ctx, q, ctx.Args[pos+1], withGroup)
 	case command.IsWord(arg, "NOACK"):
-		if !group {
+		if !withGroup {
 			ctx.Out.Error(errReadOption("NOACK"))
-			return at, false
+			return pos, false
 		}
 		q.noack = true
-		return at, true
+		return pos, true
 	}
 	ctx.Out.Error(call.ErrSyntax)
-	return at, false
+	return pos, false
 }
 
 // parseMinIdle parses the argument of CLAIM, or replies with an error.
-func parseMinIdle(ctx *call.Context, q *streamReader, arg []byte, group bool) (ok bool) {
+func parseMinIdle(ctx *call.Context, q *streamReader, arg []byte, withGroup bool) (ok bool) {
 	q.minIdle, ok = number.ParseInt(arg)
 	switch {
-	case !group:
+	case !withGroup:
 		ctx.Out.Error(ctx.Dialect().Streams.ErrReadClaim)
 	case !ok:
 		ctx.Out.Error(errMinIdleInteger)

@@ -6,15 +6,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// A refPolicy says how the removal of an entry deals with the groups that refer to it: those in which it is pending, and those that have not
-// read it yet.
+// A refPolicy says what happens when an entry that consumer groups still refer to is removed. A group refers to an entry if the entry is
+// pending in the group, or if the group has not read it yet.
 type refPolicy uint8
 
 const (
 	noPolicy   refPolicy = iota // none was given, which has the effect of keepRefs
 	keepRefs                    // KEEPREF: the entry stays pending
-	deleteRefs                  // DELREF: it is no longer pending in any group
-	onlyAcked                   // ACKED: it is removed only if no group refers to it
+	deleteRefs                  // DELREF: the entry is also removed from the pending entries of all groups
+	onlyAcked                   // ACKED: the entry is removed only if no group refers to it
 )
 
 // parse sets the policy that arg names, and reports whether it did. It does nothing if a policy has already been given.
@@ -62,7 +62,7 @@ func (r *references) collect(ctx *call.Context, s *stream.Stream) {
 	})
 }
 
-// spend counts the work of release for an entry, and reports whether it is kept because it is pending.
+// spend counts the work of calling release for an entry. It reports whether the policy keeps the entry because it is pending in some group.
 func (r *references) spend(ctx *call.Context, id stream.ID) (kept bool) {
 	ctx.Spend(2 * call.WorkFind * int64(len(r.groups)))
 	for _, g := range r.groups {

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// asIsSince70 is like call.AsIs, but for a command with options that Redis 6.2 does not know. For that version, the value of its key is
-// sent instead.
+// asIsSince70 is like call.AsIs, but for a command with options that Redis 6.2 does not know. A replica of that version is sent the key's
+// whole value instead of the command.
 func asIsSince70(ctx *call.Context) {
 	for version := range ctx.Receivers() {
 		if version >= call.Redis70 {
@@ -34,8 +34,9 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 	ctx.Send("XADD", append(append(args, stream.AppendID(nil, s.LastID)), pairs...)...)
 }
 
-// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED removed. If the trim kept
-// an earlier entry, a length cannot describe the result, so sendTrim sends MINID with ACKED, or XDEL.
+// sendTrim sends XTRIM with the number of entries that are left. acked lists the entries that a trim with ACKED removed. If that trim kept
+// an entry older than one that it removed, a length cannot describe the result. sendTrim then sends XTRIM with MINID and ACKED, or XDEL if
+// the receiver is older than Redis 8.6.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
 	for version := range ctx.Receivers() {
 		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
@@ -68,7 +69,7 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 	for version := range ctx.Receivers() {
 		switch {
-		case version == call.ChangeFeed: // a Redis that receives the changes late still has the expired record, and rejects the new one
+		case version == call.ChangeFeed: // skip: a Redis that applies the feed late still has the expired record, and rejects the new one
 		case version >= call.Redis86:
 			ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
 		default:
@@ -98,14 +99,14 @@ func asGroupChange(ctx *call.Context) {
 	if g := s.Group(name); ctx.Dialect().Streams.LimitsEntriesRead && g.EntriesRead == int64(s.EntriesAdded) {
 		sendGroupPosition(ctx, key, name, g)
 	}
-	if r := s.Producers.Retention(); s.EntriesAdded == 0 && !r.IsDefault() { // MKSTREAM may have created it
+	if r := s.Producers.Retention(); s.EntriesAdded == 0 && !r.IsDefault() { // MKSTREAM may have created the stream
 		sendRetention(ctx, key, r)
 	}
 }
 
-// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps remnants of
-// trimmed entries. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later reject such an
-// XSETID.
+// sendLastID sends XSETID for the stream s. It sends the whole stream instead in two cases: if the stream has no entries, because Redis
+// keeps remnants of trimmed entries, and if the new ID is below the greatest deleted ID (belowDeleted), because Redis 7.2 and later reject
+// such an XSETID.
 func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	switch {
 	case !ctx.State.Sends():

@@ -210,8 +210,9 @@ func parseSetID(ctx *call.Context) (o setID, ok bool) {
 	return o, true
 }
 
-// lookupStream looks up a stream for reading. It returns nil for a key that does not exist. If the key has another type,
-// lookupStream replies with an error and ok is false.
+// lookupStream looks up a stream, for reading or writing depending on the command. In either case the caller must call writableStream
+// before it changes the stream. s is nil if the key does not exist. If the key has another type, lookupStream replies with an error and ok
+// is false.
 func lookupStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeStream)
 	return streamAt(ctx, ref, found, ok)
@@ -235,7 +236,7 @@ func streamOfKey(ctx *call.Context, key []byte) *stream.Stream {
 	return ctx.DB.StreamAt(ref)
 }
 
-// sourceStream is like lookupStream, but for a command that reads the key before it changes anything.
+// sourceStream is like lookupStream, but always looks the key up for reading, even in a write command.
 func sourceStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeStream)
 	return streamAt(ctx, ref, found, ok)
@@ -270,13 +271,14 @@ func newStream(ctx *call.Context) *stream.Stream {
 	return s
 }
 
-// putStream makes a new stream, which the command may still change, the value of a key that does not exist.
+// putStream stores a new stream at a key that does not exist. The command may still change the stream afterwards.
 func putStream(ctx *call.Context, key []byte, s *stream.Stream) {
 	ctx.ChangesInPlace(key)
 	ctx.DB.PutStream(key, s, 0)
 }
 
-// countChange counts a change that does not affect WATCH, because the entries of the stream are the same.
+// countChange counts a change without touching the key, so it does not affect WATCH. A command that adds or removes entries must also touch
+// the key.
 func countChange(ctx *call.Context) { ctx.Result.Changes++ }
 
 // idleSince returns how many ms have passed since a time.
@@ -307,8 +309,9 @@ func idAndFields(ctx *call.Context, e *stream.Entry) {
 // fewEntries is the number of entries up to which streamRange collects the entries before it replies.
 const fewEntries = 128
 
-// streamRange replies with the entries of a range, at most count of them unless that is 0. The reply must begin with the
-// number of entries. So a few entries are collected first, while many are counted first and then written, which is faster for them.
+// streamRange replies with up to count entries of a range, or all of them if count is 0. The reply must begin with the number of entries.
+// If count is small, streamRange collects the entries before it writes them. Otherwise it is faster to count them in one pass and write
+// them in another.
 func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
 	if count > 0 && count <= fewEntries {
 		entries := make([]stream.Entry, 0, count)
@@ -334,10 +337,10 @@ func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count 
 	})
 }
 
-// parseID parses an id, or replies with an error. The second number is 0 if it is missing.
+// parseID parses an id, or replies with an error. The sequence number is 0 if it is omitted.
 func parseID(ctx *call.Context, arg []byte) (stream.ID, bool) { return parseIDOr(ctx, arg, 0, nil) }
 
-// parseIDOr is like parseID, but uses defaultSeq if the second number is missing. See stream.ParseID for auto.
+// parseIDOr is like parseID, but uses defaultSeq if the sequence number is omitted. See stream.ParseID for auto.
 func parseIDOr(ctx *call.Context, arg []byte, defaultSeq uint64, auto *bool) (stream.ID, bool) {
 	id, ok := stream.ParseID(arg, defaultSeq, auto)
 	if !ok {
@@ -346,12 +349,12 @@ func parseIDOr(ctx *call.Context, arg []byte, defaultSeq uint64, auto *bool) (st
 	return id, ok
 }
 
-// parseBound parses the start or the end of a range of ids, or replies with an error. It is an id, "-" for the smallest
-// id, "+" for the largest, or "(" and an id that is excluded.
-func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool) {
+// parseBound parses the start of a range of ids, or its end if isEnd is set, or replies with an error. A bound is an id, "-" for the
+// smallest id, "+" for the largest, or "(" followed by an id that is excluded from the range.
+func parseBound(ctx *call.Context, arg []byte, isEnd bool) (id stream.ID, ok bool) {
 	var defaultSeq uint64
 	step, problem := stream.NextID, errStreamStart
-	if end {
+	if isEnd {
 		defaultSeq = ^uint64(0)
 		step = stream.PrevID
 		problem = errStreamEnd

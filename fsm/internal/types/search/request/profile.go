@@ -13,7 +13,7 @@ import (
 type profile struct {
 	inner     job
 	retrieval *retrieval               // the retrieval of inner
-	write     func(reply.Sink, result) // the reply of inner
+	write     func(reply.Sink, result) // writes the reply of inner
 	efforts   []effort                 // one for each group
 	gathering int64                    // the work of gather, which efforts already includes
 }

@@ -1,9 +1,8 @@
 // Package request implements the commands that read an index, such as FT.SEARCH, FT.AGGREGATE and FT.INFO.
 //
-// A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer
-// takes both steps at once. In a sharded cluster each group gathers from its own keys and encodes the result (Partial), and the
-// client's node combines these partial results and makes the reply (Merge). docs/internals/formats/search-parts.md describes the
-// encoding.
+// A command runs in two steps. It gathers what it needs from the index and the keys, and then builds the reply from the gathered data
+// alone. Answer runs both steps. In a sharded cluster each group gathers from its own keys and encodes the result (Partial), and the
+// client's node combines these partial results and builds the reply (Merge). docs/internals/formats/search-parts.md describes the encoding.
 //
 // The commands that search differ in their arguments and replies. Each translates its arguments into a plan from package pipeline.
 // A loader fills the rows of that plan from the hits of the index.
@@ -26,7 +25,7 @@ const unitsPerMS = 50_000
 // A Target is the index that a command names.
 type Target struct {
 	Index    *index.Index
-	Progress float64 // the fraction of the existing keys that it has seen; 1 if it is built
+	Progress float64 // the fraction of the existing keys that the index has scanned; 1 once the index is built
 }
 
 // A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its partial results.
@@ -46,11 +45,11 @@ const (
 
 // A job is one execution of a command. Each error's text is the complete reply to the client.
 type job interface {
-	// gather reads the index and the keys. whole means that no other group has keys.
+	// gather reads the index and the keys. The parameter whole is true if no other group has keys to contribute.
 	gather(ctx *call.Context, t Target, whole bool) error
 	// appendPartial encodes what gather has found.
 	appendPartial(dst []byte) []byte
-	// readPartial adds what another job has gathered.
+	// readPartial decodes a partial result that appendPartial wrote, and adds it to the job.
 	readPartial(r *wire.Reader) error
 	// answer writes the reply, or nothing if it returns an error.
 	answer(out reply.Sink) error
@@ -82,28 +81,29 @@ func (c Command) parse(a *arguments) (j job) {
 // A meter is a call.Meter or a commandMeter.
 type meter interface {
 	Spend(units int64)
-	Within(limit int64, task func()) (ended bool)
+	Within(limit int64, task func()) (completed bool)
 }
 
 // A commandMeter limits the memory of a command as well as its work.
 type commandMeter struct{ *call.Context }
 
-// GrowWorkingMemory lets pipeline.Budget ask for room.
+// GrowWorkingMemory lets pipeline.Budget ask for memory that the command needs while it runs.
 func (m commandMeter) GrowWorkingMemory(from, to int64) { m.Context.GrowWorkingMemory(from, to) }
 
-// KeepReply lets pipeline.Budget ask for room.
+// KeepReply lets pipeline.Budget ask for memory for the reply.
 func (m commandMeter) KeepReply(bytes int64) { m.Context.KeepReply(bytes) }
 
-// run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and
-// writes an error to out. steps must count all of its work before it writes a reply.
-func (c Command) run(args [][]byte, out reply.Sink, m meter, steps func(job) error) {
+// run parses args, which begin with the names of the command and the index, and passes the resulting job to execute. It stops execute if
+// the work exceeds what TIMEOUT allows, so execute must count all of its work before it writes a reply. If anything fails, run writes the
+// error to out.
+func (c Command) run(args [][]byte, out reply.Sink, m meter, execute func(job) error) {
 	a := newArguments(args, m)
 	j := c.parse(a)
 	switch {
 	case a.err != nil:
 	case a.timeoutMS == 0:
-		a.fail(steps(j))
-	case !m.Within(int64(a.timeoutMS)*unitsPerMS, func() { a.fail(steps(j)) }):
+		a.fail(execute(j))
+	case !m.Within(int64(a.timeoutMS)*unitsPerMS, func() { a.fail(execute(j)) }):
 		a.fail(errTimeout)
 	}
 	if a.err != nil {
@@ -132,8 +132,8 @@ func (c Command) Partial(ctx *call.Context, t Target) {
 	})
 }
 
-// Merge writes the reply to args. Together, the partial results must cover each key once. Merge replies with an error
-// if one of them is malformed. It calls m only before it writes to out.
+// Merge combines the partial results of the command in args, and writes the reply. Together, the partial results must cover each key
+// exactly once. Merge replies with an error if one of them is malformed. It counts all of its work on m before it writes to out.
 func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
 	c.run(args, out, m, func(j job) error { return c.merge(j, partials, out) })
 }

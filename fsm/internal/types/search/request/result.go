@@ -14,11 +14,11 @@ type result struct {
 	columns []pipeline.Column
 }
 
-// write writes the frame that FT.SEARCH and FT.AGGREGATE share. For each row, writeRow writes a fixed number of items, each after
-// a call to label.
-func (r result) write(out reply.Sink, items int, writeRow func(pipeline.Row)) {
+// write writes the reply structure that FT.SEARCH and FT.AGGREGATE share. For each row, writeRow must write exactly itemsPerRow items, and
+// call label before each item.
+func (r result) write(out reply.Sink, itemsPerRow int, writeRow func(pipeline.Row)) {
 	if !out.RESP3() {
-		out.Array(1 + items*len(r.Rows))
+		out.Array(1 + itemsPerRow*len(r.Rows))
 		out.Int(int64(r.Total))
 		for _, row := range r.Rows {
 			writeRow(row)
@@ -30,7 +30,7 @@ func (r result) write(out reply.Sink, items int, writeRow func(pipeline.Row)) {
 	label(out, "format").Status("STRING")
 	label(out, "results").Array(len(r.Rows))
 	for _, row := range r.Rows {
-		out.Map(items + 1)
+		out.Map(itemsPerRow + 1)
 		writeRow(row)
 		label(out, "values").Array(0)
 	}
@@ -100,7 +100,7 @@ func writeWords(out reply.Sink, words []string) {
 	}
 }
 
-// A report is a map in a reply. It is collected first, because its length precedes it.
+// A report is a map in a reply. Its items are collected before they are written, because the reply must begin with their number.
 type report []reportItem
 
 type reportItem struct {

@@ -22,7 +22,8 @@ type retrieval struct {
 	matches  int // hits of the query
 	gathered pipeline.Table
 
-	// loader is set if the keys are still available after the plan has run. In that case only the rows of the reply are completed.
+	// loader is set if the whole command runs in one group, so that the keys are still available after the plan has run. In that case the
+	// remaining columns are loaded only for the rows that end up in the reply.
 	loader *loader
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
 	// because it does not know which of them are among the K nearest of all groups.
@@ -30,7 +31,7 @@ type retrieval struct {
 	partials int // number of partial results read
 }
 
-// newRetrieval reads the query.
+// newRetrieval takes the text of the query from the next argument.
 func newRetrieval(a *arguments) retrieval {
 	return retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget}
 }
@@ -82,12 +83,12 @@ func (r *retrieval) appendPartial(dst []byte) []byte {
 	return r.plan.AppendTable(binary.AppendUvarint(dst, uint64(r.nearest)), r.gathered)
 }
 
-func (r *retrieval) readPartial(in *wire.Reader) error {
-	nearest := in.Uvarint()
+func (r *retrieval) readPartial(reader *wire.Reader) error {
+	nearest := reader.Uvarint()
 	if nearest > pipeline.MaxLimit || r.partials > 0 && int(nearest) != r.nearest {
 		return pipeline.ErrDamaged
 	}
-	t, err := r.plan.ReadTable(in, r.budget)
+	t, err := r.plan.ReadTable(reader, r.budget)
 	r.gathered = pipeline.Table{Rows: append(r.gathered.Rows, t.Rows...), Total: r.gathered.Total + t.Total}
 	r.nearest = int(nearest)
 	r.partials++
@@ -104,7 +105,7 @@ func (r *retrieval) finish() (result, error) {
 	return r.resultOf(r.plan.Run(rows[:min(len(rows), r.nearest)], r.budget))
 }
 
-// resultOf completes the table that the plan has returned, and counts the work and the memory of replying with it.
+// resultOf loads any remaining columns of the table that the plan has returned, and counts the work and the memory that the reply needs.
 func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 	if err == nil && r.loader != nil {
 		err = r.loader.complete(t.Rows)
@@ -113,12 +114,12 @@ func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 		return result{}, err
 	}
 	columns := r.plan.Output()
-	names := 0
+	nameBytes := 0
 	for _, c := range columns {
-		names += len(c.Name)
+		nameBytes += len(c.Name)
 	}
 	r.budget.Spend(int64(len(t.Rows)) * int64(1+len(columns)) * call.WorkVisit)
-	size := len(t.Rows) * names
+	size := len(t.Rows) * nameBytes
 	err = r.budget.Reserve(size)
 	if err != nil {
 		return result{}, err

@@ -24,7 +24,7 @@ type search struct {
 type searchFlags struct {
 	scores, payloads, sortKeys bool
 	content                    bool
-	chosen                     bool // RETURN names the content
+	chosen                     bool // RETURN was given, so the content is only the fields that it lists
 }
 
 type sortField struct {
@@ -81,7 +81,7 @@ func (s *search) parseArgument(a *arguments) {
 	}
 }
 
-// planContent adds the columns that the reply lists. At this point the plan has the columns of RETURN.
+// planContent adds the columns that the reply lists. The plan already has the columns of RETURN, if that was given.
 func (s *search) planContent() {
 	switch {
 	case !s.with.content:
@@ -153,7 +153,7 @@ func (s *search) write(out reply.Sink, r result) {
 	})
 }
 
-// sortKeyOf returns the value by which a row was sorted: a number after "#", or a string after "$".
+// sortKeyOf returns the value by which a row was sorted: a number with the prefix "#", or a string with the prefix "$".
 func (s *search) sortKeyOf(row pipeline.Row) expr.Value {
 	if s.sortBy != nil {
 		switch v := row.Values[s.sortKey]; v.Kind() {

@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// maxEdits is the largest DISTANCE, which is the limit for a fuzzy word in a query.
+// maxEdits is the largest value of DISTANCE. A fuzzy word in a query has the same limit.
 const maxEdits = 3
 
 // A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts how many
@@ -33,9 +33,9 @@ type spelling struct {
 
 type checkedWord struct {
 	term        string
-	known       bool              // a document has it
-	suggestions []string          // distinct
-	counts      map[string]uint64 // the documents with each suggestion
+	known       bool              // some document contains the term
+	suggestions []string          // without duplicates
+	counts      map[string]uint64 // the number of documents that contain each suggestion
 }
 
 func newCheckedWord(term string) *checkedWord {
@@ -98,7 +98,7 @@ func (s *spelling) checkTree(ctx *call.Context, t Target, n *query.Node, checked
 	return nil
 }
 
-// queryFor returns a query of the same index that consists of one node.
+// queryFor returns a copy of s.query that consists of the single node n.
 func (s *spelling) queryFor(n query.Node) *query.Query {
 	q := *s.query
 	q.Root = &n

@@ -14,12 +14,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// A storedKey reads the hash or JSON document of one row at a time. It looks the key up when the first value is needed, and does
-// not update its access time. The values are copies. If they do not fit into the budget they are missing, and err is set.
+// A storedKey reads the hash or JSON document of one row at a time. It looks the key up when the first value is needed, and does not update
+// the key's access time. The values that it returns are copies. If a value does not fit into the budget, a missing value is returned
+// instead, and err is set.
 type storedKey struct {
 	ctx       *call.Context
 	budget    *pipeline.Budget
-	deadlines bool // some hash of the database has a field with a deadline
+	deadlines bool // some hash in the database has a field with a TTL
 	err       error
 
 	key        string
@@ -89,7 +90,7 @@ func (s *storedKey) field(name string) (v value.Value, ok bool) {
 	return s.hash.Get([]byte(name))
 }
 
-// hasExpired reports whether an indexed value belongs to a field of a hash that has expired, but is not deleted yet.
+// hasExpired reports whether an indexed value comes from a hash field that has expired but has not been deleted yet.
 func (s *storedKey) hasExpired(source schema.Source) bool {
 	if source.Path != nil || !s.deadlines {
 		return false
@@ -118,7 +119,8 @@ func (s *storedKey) eachNode(source schema.Source, visit func(document.Node)) {
 	}
 }
 
-// first returns a field of a hash, or the first node that a path selects. With asStored a number becomes a string with all its digits.
+// first returns a field of a hash, or the first JSON node that the source's path selects. If asStored is set, a JSON number is returned as
+// a string with all its digits.
 func (s *storedKey) first(source schema.Source, asStored bool) (v expr.Value) {
 	if field, ok := s.field(source.Identifier); ok {
 		return s.text(field)
@@ -165,7 +167,7 @@ func (s *storedKey) eachText(source schema.Source, visit func(string)) {
 	})
 }
 
-// matchedTerms returns the distinct words in some TEXT fields that a query looks for.
+// matchedTerms returns the distinct terms in the given TEXT fields that match the query q.
 func (s *storedKey) matchedTerms(q *query.Query, fields []*schema.Field) (terms []expr.Value) {
 	seen := map[string]bool{}
 	for _, f := range fields {
@@ -181,7 +183,7 @@ func (s *storedKey) matchedTerms(q *query.Query, fields []*schema.Field) (terms 
 	return terms
 }
 
-// all returns the nodes that a path selects as the text of a JSON array.
+// all returns the text of a JSON array of all nodes that the source's path selects, or a missing value if there are none.
 func (s *storedKey) all(source schema.Source) expr.Value {
 	var text []byte
 	s.eachNode(source, func(n document.Node) { text = s.appendJSON(append(text, ','), n) })

@@ -41,7 +41,7 @@ func (a *arguments) peek(i int) string {
 	return text.Keyword(string(a.rest[i]))
 }
 
-// accept skips the next argument if it is the keyword.
+// accept consumes the next argument if it is the given keyword, and reports whether it did.
 func (a *arguments) accept(keyword string) bool {
 	if !a.more() || len(a.rest[0]) != len(keyword) || a.peek(0) != keyword {
 		return false
@@ -61,7 +61,7 @@ func (a *arguments) acceptFlag(flags []flag) bool {
 	return false
 }
 
-// next returns the next argument. Here and below, option is the name of the argument in error messages.
+// next consumes and returns the next argument. Here and in the functions below, option is what error messages call the argument.
 func (a *arguments) next(option string) string {
 	if !a.more() {
 		a.fail(errMissing.With(option))
@@ -97,15 +97,15 @@ func (a *arguments) number(option string) float64 {
 }
 
 // list reads a count, and that many arguments.
-func (a *arguments) list(option string, maxValue int) []string {
-	all := make([]string, a.integer(option, 0, maxValue))
-	for i := range all {
-		all[i] = a.next(option)
+func (a *arguments) list(option string, maxCount int) []string {
+	items := make([]string, a.integer(option, 0, maxCount))
+	for i := range items {
+		items[i] = a.next(option)
 	}
-	return all
+	return items
 }
 
-// choice reads the name of a constant.
+// choice reads a keyword, and converts it to a value with parse. It records an error if parse does not know the keyword.
 func choice[T any](a *arguments, option string, parse func(string) (T, bool)) T {
 	v, ok := parse(text.Keyword(a.next(option)))
 	if !ok {

@@ -8,10 +8,10 @@ type Error string
 // Error returns the text.
 func (e Error) Error() string { return string(e) }
 
-// With fills in the verbs of an error that is a format string for package fmt.
+// With treats e as a format string for package fmt, and returns it formatted with args.
 func (e Error) With(args ...any) Error { return Error(fmt.Sprintf(string(e), args...)) }
 
-// ErrUnsupported rejects a Redis feature by name.
+// ErrUnsupported is the error for a Redis feature that is not supported. Pass the name of the feature to With.
 const ErrUnsupported Error = "ERR %s is not supported"
 
 // Redis' errors.

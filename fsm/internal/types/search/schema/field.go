@@ -2,7 +2,7 @@ package schema
 
 import "slices"
 
-// parseFields reads all remaining arguments, and appends their fields.
+// parseFields parses all remaining arguments as field definitions, and appends the fields to d.Fields.
 func (d *Definition) parseFields(a *arguments) {
 	if !a.more() {
 		a.fail(errNoFields)
@@ -58,8 +58,8 @@ func (d *Definition) parseField(a *arguments) Field {
 	for f.parseOption(a) {
 		// Each call consumes one option.
 	}
-	implied := f.CaseSensitive || f.Kind == Numeric || d.OnJSON
-	f.Unnormalized = f.Sortable && (f.Unnormalized || implied)
+	impliesUNF := f.CaseSensitive || f.Kind == Numeric || d.OnJSON
+	f.Unnormalized = f.Sortable && (f.Unnormalized || impliesUNF)
 	return f
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// Args returns the arguments from which Parse makes an equal definition. Equal definitions have equal arguments.
+// Args returns FT.CREATE arguments that Parse turns back into an equal definition. Equal definitions have equal arguments.
 func (d *Definition) Args() [][]byte {
 	var c commandLine
 	if d.OnJSON {

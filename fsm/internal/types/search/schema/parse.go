@@ -36,8 +36,8 @@ func (d *Definition) Alter(args [][]byte) (*Definition, error) {
 		a.fail(errAlterAction)
 	}
 	// Args lists the new fields right after the old ones. So reject a new field that Parse would take for an option of the last old field.
-	last, probe := d.Fields[len(d.Fields)-1], *a // copies, because parseOption changes both
-	if last.parseOption(&probe) {
+	lastField, probe := d.Fields[len(d.Fields)-1], *a // copies, because parseOption changes both
+	if lastField.parseOption(&probe) {
 		a.fail(errOptionAsName.With(a.rest[0]))
 	}
 	return altered.complete(a)
@@ -72,7 +72,7 @@ func (d *Definition) parseOption(a *arguments) {
 		if slices.ContainsFunc(d.StopWords, func(w string) bool { return len(w) > MaxArgument }) { // the lower-case form can be longer
 			a.fail(errLongArgument.With(MaxArgument))
 		}
-	case a.accept("INDEXALL"): // asks for a set of all documents, which every index has
+	case a.accept("INDEXALL"): // has no effect: it asks for a set of all documents, which every index has anyway
 		if !a.accept("ENABLE") && !a.accept("DISABLE") {
 			a.fail(errIndexAll)
 		}
@@ -116,7 +116,8 @@ func (d *Definition) complete(a *arguments) (*Definition, error) {
 	return d, nil
 }
 
-// compile parses the filter and the paths. After FT.ALTER it parses the old ones again, so that it counts the same work as Parse will.
+// compile parses the filter and the paths. After FT.ALTER it also parses the existing ones again, so that it counts the same work as Parse
+// will when it reads the altered definition from a snapshot.
 func (d *Definition) compile() {
 	work := &quota.Quota{Limit: MaxWork, Exceeded: errMaxWork}
 	var err error

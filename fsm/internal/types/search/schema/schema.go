@@ -18,7 +18,7 @@ const (
 	MaxPrefixes   = 1024
 	MaxStopWords  = 1024
 	MaxArgument   = 4096    // maximum size in bytes of a name, a prefix, a path or a filter
-	MaxWork       = 1 << 22 // units for parsing all paths and the filter
+	MaxWork       = 1 << 22 // maximum units of work for parsing all paths and the filter
 )
 
 // A Definition describes an index. It is immutable.
@@ -32,7 +32,7 @@ type Definition struct {
 
 	Language text.Language // for a document that has no LanguageField
 	Score    float64       // for a document that has no ScoreField
-	// Where a document has its own language, score and payload. The Identifier is empty if it has none.
+	// These say where a document stores its own language, score and payload. The Identifier is empty if the option was not given.
 	LanguageField, ScoreField, PayloadField Source
 
 	StopWords       text.StopWords
@@ -40,7 +40,7 @@ type Definition struct {
 
 	Flags
 
-	compileWork int64 // units for parsing the paths and the filter
+	compileWork int64 // units of work spent on parsing the paths and the filter
 }
 
 // Flags are the options of an index that have no argument.
@@ -93,17 +93,17 @@ type Field struct {
 
 // FieldFlags are the options of a field that have no argument.
 type FieldFlags struct {
-	Sortable       bool // the index keeps the value
-	Unnormalized   bool // UNF: the kept value is not converted to lower case
+	Sortable       bool // the index stores the value for sorting
+	Unnormalized   bool // UNF: the stored value is not converted to lower case
 	NoIndex        bool // no query matches the field
-	IndexMissing   bool // ismissing finds the documents without the field
+	IndexMissing   bool // a query can use ismissing to find the documents that lack the field
 	IndexEmpty     bool // for TEXT and TAG: the empty string can be found
 	WithSuffixTrie bool // for TEXT and TAG; has no effect on results
 	NoStem         bool // for TEXT
 	CaseSensitive  bool // for TAG
 }
 
-// Covers reports whether a key has one of the prefixes.
+// Covers reports whether a key begins with one of d.Prefixes.
 func (d *Definition) Covers(key []byte) bool {
 	for _, p := range d.Prefixes {
 		if len(key) >= len(p) && string(key[:len(p)]) == p {
@@ -154,7 +154,7 @@ func (d *Definition) TextFields() []*Field {
 	return fields
 }
 
-// FoldTag returns a tag in the case in which the field indexes it.
+// FoldTag returns a tag as the field indexes it: in lower case, unless the field is CASESENSITIVE.
 func (f *Field) FoldTag(tag string) string {
 	if f.CaseSensitive {
 		return tag
@@ -178,16 +178,16 @@ func (f *Field) flags() []flag {
 	missing := flag{"INDEXMISSING", &f.IndexMissing}
 	empty := flag{"INDEXEMPTY", &f.IndexEmpty}
 	suffixes := flag{"WITHSUFFIXTRIE", &f.WithSuffixTrie}
-	var own []flag
+	var ofKind []flag
 	switch f.Kind {
 	case Vector:
 		return []flag{missing}
 	case Text:
-		own = []flag{{"NOSTEM", &f.NoStem}, suffixes, empty}
+		ofKind = []flag{{"NOSTEM", &f.NoStem}, suffixes, empty}
 	case Tag:
-		own = []flag{{"CASESENSITIVE", &f.CaseSensitive}, suffixes, empty}
+		ofKind = []flag{{"CASESENSITIVE", &f.CaseSensitive}, suffixes, empty}
 	}
-	return append(own, missing, flag{"SORTABLE", &f.Sortable}, flag{"UNF", &f.Unnormalized}, flag{"NOINDEX", &f.NoIndex})
+	return append(ofKind, missing, flag{"SORTABLE", &f.Sortable}, flag{"UNF", &f.Unnormalized}, flag{"NOINDEX", &f.NoIndex})
 }
 
 // A property connects an option such as SCORE_FIELD with the source that it sets.

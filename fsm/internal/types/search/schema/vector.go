@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
 
-// Compression holds the options of SVS-VAMANA as they were given; omitted options are zero. Any Name sets
-// vector.Options.Compressed, which needs no training and keeps all dimensions.
+// Compression holds the compression options of SVS-VAMANA as they were given; omitted options are zero. Every Name selects the same method,
+// vector.Options.Compressed, which needs no training and keeps all dimensions. So TrainingThreshold and Reduce do not affect the index.
 type Compression struct {
 	Name              string
 	TrainingThreshold int

@@ -7,15 +7,15 @@ import (
 
 // Lower returns s in lower case. Bytes that are not UTF-8 stay as they are.
 func Lower(s string) string {
-	plain := 0
-	for plain < len(s) && s[plain] < utf8.RuneSelf && (s[plain] < 'A' || s[plain] > 'Z') {
-		plain++
+	unchanged := 0
+	for unchanged < len(s) && s[unchanged] < utf8.RuneSelf && (s[unchanged] < 'A' || s[unchanged] > 'Z') {
+		unchanged++
 	}
-	if plain == len(s) {
+	if unchanged == len(s) {
 		return s
 	}
-	out := append(make([]byte, 0, 64), s[:plain]...)
-	for s = s[plain:]; s != ""; {
+	out := append(make([]byte, 0, 64), s[:unchanged]...)
+	for s = s[unchanged:]; s != ""; {
 		r, size := utf8.DecodeRuneInString(s)
 		if lower := lowerRune(r); lower != r {
 			out = utf8.AppendRune(out, lower)
@@ -56,8 +56,8 @@ func lowerRune(r rune) rune {
 // A caseRange is a series of upper-case letters that have the same distance from their lower-case forms.
 type caseRange struct{ first, last, step, toLower rune }
 
-// upperCase has the simple case mappings of Unicode 15.0.0 beyond ASCII, in order. Package unicode changes with the version of Go, and
-// terms must not.
+// upperCase lists the simple case mappings of Unicode 15.0.0 beyond ASCII, in order. It replaces package unicode, whose tables change with
+// the version of Go, because the terms of an index must not change.
 var upperCase = [...]caseRange{
 	{0x00C0, 0x00D6, 1, 32}, {0x00D8, 0x00DE, 1, 32}, {0x0100, 0x012E, 2, 1}, {0x0130, 0x0130, 1, -199},
 	{0x0132, 0x0136, 2, 1}, {0x0139, 0x0147, 2, 1}, {0x014A, 0x0176, 2, 1}, {0x0178, 0x0178, 1, -121},

@@ -73,8 +73,8 @@ func IsUnsupportedLanguage(name string) bool {
 func (l Language) String() string { return languages[l].name }
 
 const (
-	minStemmed = 4  // minimum length of a term that an index also stores under its stem
-	maxStemmed = 96 // maximum length of a term that has a stem; a stemmer can take quadratic time
+	minStemmed = 4  // minimum length in bytes of a term that an index also stores under its stem
+	maxStemmed = 96 // maximum length in bytes of a term that is stemmed, because a stemmer can take quadratic time
 )
 
 // WorkStem is the work of finding a stem, in the units of package call.
@@ -101,9 +101,9 @@ func (l Language) IndexedStem(term string) string {
 	return l.Stem(term)
 }
 
-// StemMark precedes a stem among the terms of an index, to distinguish the stem "run" from the word. No word contains it, and it
-// sorts before FirstWord.
+// StemMark is the prefix of the stems among the terms of an index. It distinguishes the stem "run" from the word "run". No word contains
+// StemMark, and it sorts before FirstWord.
 const StemMark = "\x01"
 
-// FirstWord is the lowest term that a word can have.
+// FirstWord is the lowest possible term of a word, in byte order.
 const FirstWord = " "

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// maxNumber is the length of the longest number, in bytes.
+// maxNumber is the length in bytes of the longest text that ParseNumber accepts.
 const maxNumber = 1024
 
 // ParseNumber parses a decimal number or an infinity. It rejects NaN, and returns 0 for -0.

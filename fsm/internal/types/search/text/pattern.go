@@ -13,10 +13,10 @@ type Form uint8
 // The forms.
 const (
 	Prefix   Form = iota // the term begins with the text
-	Suffix               // it ends with the text
-	Infix                // it contains the text
-	Wildcard             // in the text "?" stands for a character, "*" for any number of them, and a backslash escapes
-	Fuzzy                // at most Edits characters are inserted, deleted or replaced
+	Suffix               // the term ends with the text
+	Infix                // the term contains the text
+	Wildcard             // in the text, "?" matches one character, "*" matches any number, and a backslash escapes the next character
+	Fuzzy                // the term differs from the text by at most Edits insertions, deletions or replacements of a character
 )
 
 // String returns the name of the form, in upper case.
@@ -45,7 +45,7 @@ func (p Pattern) Start() string {
 	return ""
 }
 
-// Match reports whether the pattern stands for a term.
+// Match reports whether term matches the pattern. It counts the work on m.
 func (p Pattern) Match(term string, m module.Meter) bool {
 	m.Spend(1 + int64(len(term)/8))
 	switch p.Form {

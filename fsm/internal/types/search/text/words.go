@@ -1,8 +1,8 @@
 // Package text turns text into the terms that a search index stores, and compares terms with patterns.
 //
 // [Words] splits a text as Redis does. The term of a word is the word in lower case, without escapes. An index leaves out the
-// [StopWords], and also stores each term under its stem ([Language.Stem]), so that "running" is found by "runs". A [Pattern] stands
-// for many terms: those with a prefix, for example, or those with a typo.
+// [StopWords], and also stores each term under its stem ([Language.Stem]), so that a search for "runs" finds "running". A
+// [Pattern] stands for many terms, such as all terms with a given prefix, or all that differ from a word by a typo.
 //
 // All nodes must get the same terms from a text, even when they rebuild an index. So any change to this package's results needs a
 // feature level, and so does an update of the stemmers.

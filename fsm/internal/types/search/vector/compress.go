@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
 )
 
-// The blob of a compressed vector is a scale, as a float64, and then an int8 for each element. The element is the product of the
-// two. Each vector has its own scale, so nothing is learned from the data, and nothing goes stale when the data changes.
+// The blob of a compressed vector is a float64 scale followed by an int8 for each element. An element's value is its int8 times the scale.
+// Each vector has its own scale, so no training on the data is needed, and nothing goes stale when the data changes.
 const scaleSize = 8
 
 // compress returns v with each element rounded to a multiple of 1/127 of the largest magnitude.
@@ -34,9 +34,9 @@ func compress(v Vector, f kernel.Format) Vector {
 	return v
 }
 
-// compressedProduct returns the inner product of two compressed vectors, and prefetches the blob next.
-func compressedProduct(a, b Vector, next string) float64 {
-	sum := kernel.Sum(kernel.Int8, kernel.Product, a.blob[scaleSize:], b.blob[scaleSize:], next)
+// compressedProduct returns the inner product of two compressed vectors, and prefetches nextBlob.
+func compressedProduct(a, b Vector, nextBlob string) float64 {
+	sum := kernel.Sum(kernel.Int8, kernel.Product, a.blob[scaleSize:], b.blob[scaleSize:], nextBlob)
 	return float64(a.scale() * b.scale() * sum)
 }
 

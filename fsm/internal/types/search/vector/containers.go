@@ -52,10 +52,10 @@ func (q *queue) pop() candidate {
 	return top
 }
 
-// An idSet is a hash set with linear probing. Unlike a bitmap over all nodes, it costs a search nothing for the nodes that it does
-// not visit. Call reset before the first use.
+// An idSet is a hash set of node ids with linear probing. Its cost depends only on the nodes that a search visits, whereas a bitmap would
+// grow with the whole graph. Call reset before the first use.
 type idSet struct {
-	slots []uint32 // id+1, or 0; the length is a power of two, and at most half are used
+	slots []uint32 // id+1, or 0 for an empty slot; the length is a power of two, and at most half are used
 	count int
 }
 

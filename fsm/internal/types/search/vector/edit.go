@@ -8,11 +8,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
-// An update cannot be stopped, so it has a budget that all vectors of the document share. Typical options and documents need only
-// a small fraction of it. When the budget is exhausted, the editor chooses links with less care.
+// An update cannot be interrupted, so its work is limited by a budget that all vectors of the document share. Typical options and documents
+// need only a small fraction of the budget. When it is exhausted, the editor chooses links with less care.
 const (
 	updateBudget = 25_000_000 // units of work
-	minDistances = 1000       // distances that each vector may compute, however many vectors there are
+	minDistances = 1000       // each vector's share pays for at least this many distances, however many vectors there are
 )
 
 // fewLinks is the number of incoming links at which a node is in danger of not being found. The editor tries not to go below it.
@@ -24,8 +24,8 @@ type editor struct {
 	ef int
 
 	byBlob   map[string]uint32 // maps each vector to its node
-	byHeight btree.Set[pair]   // the rank of each node
-	unused   btree.Set[uint32] // ids below nodes.Len()
+	byHeight btree.Set[pair]   // all nodes, in the order that the method rank defines
+	unused   btree.Set[uint32] // the free ids below nodes.Len()
 
 	walk walk // reused for its buffers; its budget also pays for choosing links
 }
@@ -34,10 +34,10 @@ func newEditor(g *graph, ef int) *editor {
 	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
 }
 
-// update removes some vectors from a document and adds others, within a budget of roughly the given units. It returns the work.
-func (e *editor) update(doc uint32, removed, added []Vector, units int64) int64 {
+// update removes some vectors from a document and adds others, within a budget of roughly maxWork units. It returns the work done.
+func (e *editor) update(doc uint32, removed, added []Vector, maxWork int64) int64 {
 	var work module.Tally
-	share := budget{&work, max(units/int64(len(removed)+len(added)), minDistances*e.space.work)}
+	share := budget{&work, max(maxWork/int64(len(removed)+len(added)), minDistances*e.space.work)}
 	for _, v := range removed {
 		e.walk.budget = share
 		if id, ok := e.byBlob[v.blob]; ok && e.nodes.Get(id).owners > 1 {
@@ -86,7 +86,7 @@ func (e *editor) insert(v Vector, doc uint32) {
 	}
 }
 
-// surroundings returns the nodes near v, the nearest first, for each layer below height that has nodes.
+// surroundings returns the nodes near v, nearest first, for each non-empty layer below height.
 func (e *editor) surroundings(v Vector, height int) [][]candidate {
 	if e.size == 0 {
 		return nil
@@ -153,9 +153,9 @@ func (e *editor) nodesChanged() {
 	e.size = e.byHeight.Len()
 }
 
-// bypass gives a node a substitute for its link to a deleted node, which had links to targets. The substitute is the nearest
-// target that its other links do not cover. A node with few links also accepts a covered target, and once the budget is exhausted
-// any target will do.
+// bypass replaces the link that the node from had to a deleted node. targets are the nodes that the deleted node linked to. The new link
+// goes to the nearest target that the remaining links do not already lead to (see covered). A node with few links accepts a covered target
+// if there is no other, and once the budget is exhausted any target will do.
 func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	if e.walk.exhausted() && len(targets) > 0 {
 		e.offer(from, targets[from%uint32(len(targets))], layer)
@@ -174,9 +174,10 @@ func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	}
 }
 
-// rescue adds incoming links to a node that has too few, from the first nodes in near that have room.
-func (e *editor) rescue(id uint32, near []candidate, layer int) {
-	for _, c := range near {
+// rescue adds incoming links to a node that has fewer than fewLinks. They come from the first nodes in nearby that have room for another
+// outgoing link.
+func (e *editor) rescue(id uint32, nearby []candidate, layer int) {
+	for _, c := range nearby {
 		if len(e.in(id, layer)) >= fewLinks {
 			return
 		}
@@ -186,7 +187,7 @@ func (e *editor) rescue(id uint32, near []candidate, layer int) {
 	}
 }
 
-// offer adds a link if it can. If the source then has too many, it keeps the best ones.
+// offer adds a link if it can. If the source node then has too many links, it keeps only the best ones.
 func (e *editor) offer(from, to uint32, layer int) {
 	full := len(e.out(from, layer)) == e.maxOut(layer)
 	if !e.canLink(from, to, layer) || full && e.walk.exhausted() {
@@ -202,17 +203,17 @@ func (e *editor) offer(from, to uint32, layer int) {
 	}
 }
 
-// admit reports whether a node has room for a new incoming link. If the node already has maxIn incoming links, the new link
-// competes with a small sample of them, and the longest loses. The loser's source links to one of the winners instead. Otherwise it
-// might become a dead end, which would split the graph if it is the entry point.
+// admit reports whether the target node accepts a new incoming link. If the node already has maxIn incoming links, the new link competes
+// with a small sample of them, and the longest link is dropped. If the source of the dropped link has few links, it is linked to the source
+// of one of the winners instead. Otherwise it might become a dead end, which would split the graph if it is the entry point.
 func (e *editor) admit(from, to uint32, layer int) bool {
 	const sample = 8
-	in := e.in(to, layer)
-	if len(in) < e.maxIn() {
+	incoming := e.in(to, layer)
+	if len(incoming) < e.maxIn() {
 		return true
 	}
-	start := from % uint32(len(in)-sample+1)
-	rivals := e.byDistance(to, withID(in[start:start+sample], from))
+	start := from % uint32(len(incoming)-sample+1)
+	rivals := e.byDistance(to, withID(incoming[start:start+sample], from))
 	loser := rivals[sample].id
 	if loser != from {
 		e.link(loser, to, layer, false)
@@ -242,17 +243,18 @@ func (e *editor) prune(from uint32, layer int) {
 	}
 }
 
-// choose returns at most limit of the candidates for a node's links, which must be sorted by distance. It takes
+// choose picks at most limit targets for a node's links from candidates, which must be sorted by distance. It makes up to three passes:
 //
-//  1. those that no earlier choice covers;
-//  2. for Vamana, those to which no choice is nearer by the factor alpha, unless the metric is IP, whose distances have no ratios;
-//     this leaves a quarter of the limit free, so that not every new link causes a pruning;
-//  3. the nearest of the rest, up to half of the limit, because one node in the middle can cover all others.
-func (e *editor) choose(near []candidate, limit int) []uint32 {
+//  1. It takes the candidates that no chosen target covers (see covered).
+//  2. For Vamana, it also takes a covered candidate, unless a chosen target is more than alpha times nearer to it than the node is. This
+//     pass stops at three quarters of limit, so that not every new link causes pruning. It is skipped for the metric IP, where a ratio
+//     of distances is meaningless.
+//  3. It takes the nearest remaining candidates until half of limit is reached, because one central node can cover all the others.
+func (e *editor) choose(candidates []candidate, limit int) []uint32 {
 	const alpha = 1.2
 	chosen := make([]uint32, 0, limit)
 	take := func(maxChosen int, wanted func(candidate) bool) {
-		for _, c := range near {
+		for _, c := range candidates {
 			if len(chosen) < maxChosen && !slices.Contains(chosen, c.id) && wanted(c) {
 				chosen = append(chosen, c.id)
 			}
@@ -266,8 +268,8 @@ func (e *editor) choose(near []candidate, limit int) []uint32 {
 	return chosen
 }
 
-// covered reports whether a node that links to the given targets needs no link to c, because a walk gets there by way of one of them.
-// Omitting such links spreads the others over all directions, and keeps those that lead to other clusters.
+// covered reports whether a node that links to the given targets needs no link to c, because a walk reaches c through one of the targets.
+// Omitting such links spreads a node's links over all directions, and keeps the links that lead to other clusters of vectors.
 func (e *editor) covered(c candidate, targets []uint32) bool {
 	v := e.vector(c.id)
 	for _, id := range targets {

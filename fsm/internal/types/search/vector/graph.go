@@ -15,8 +15,9 @@ import (
 //
 // Invariants:
 //   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
-//   - A node is in the layers below height(id). The entry point is the node with the greatest height, and then the lowest id.
-//   - A link joins two different nodes of its layer, and both list it. The lists are sorted, and have at most maxOut and maxIn ids.
+//   - A node is in layers 0 to height(id)-1. The entry point is the node with the greatest height; the lowest id breaks a tie.
+//   - A link joins two different nodes of the same layer. The source lists it as outgoing, and the target as incoming. These lists are
+//     sorted, and have at most maxOut and maxIn ids respectively.
 //   - A stored slice never changes, because frozen copies share it.
 type graph struct {
 	space  space
@@ -45,7 +46,7 @@ type node struct {
 	owners uint32 // number of owners; 0 for an unused id
 }
 
-// links are the links of one node in one layer. Only a deletion needs the incoming ones.
+// links are the links of one node in one layer. Only the editor needs the incoming links; searches do not.
 type links struct{ out, in []uint32 }
 
 // A pair is two numbers, ordered by the first and then by the second.
@@ -79,14 +80,15 @@ func (g *graph) maxOut(layer int) int {
 	return g.m
 }
 
-// maxIn limits the links to a node, and so the work of deleting it. Without a limit, all nodes might link to the most central node.
+// maxIn returns the maximum number of links to a node in one layer, which bounds the work of deleting the node. Without a limit, all nodes
+// might link to the most central node.
 func (g *graph) maxIn() int { return 256 + 4*g.m }
 
 func (g *graph) vector(id uint32) Vector           { return g.nodes.Get(id).vector }
 func (g *graph) out(id uint32, layer int) []uint32 { return g.links.Get(id)[layer].out }
 func (g *graph) in(id uint32, layer int) []uint32  { return g.links.Get(id)[layer].in }
 
-// canLink reports whether a link would be new, and join two different nodes.
+// canLink reports whether a link may be added: it must not exist yet, and must join two different nodes.
 func (g *graph) canLink(from, to uint32, layer int) bool {
 	_, linked := slices.BinarySearch(g.out(from, layer), to)
 	return from != to && !linked

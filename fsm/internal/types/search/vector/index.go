@@ -1,10 +1,10 @@
 // Package vector finds the documents whose vectors are nearest to a given one.
 //
-// An Index holds the vectors of one field. A document may have several, and its distance is the distance of its nearest vector.
-// Every search ends with a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that
-// the query's filter allows. Otherwise a walk through a graph first narrows them to a few candidates (walk.go). If the walk would
-// cost more than it saves, or finds too few candidates, the scan covers all documents. So the graph affects the quality of the
-// results of Nearest, but never their number.
+// An Index holds the vectors of one field. A document may have several vectors, and its distance is that of its nearest vector. Every
+// search ends with a scan, which measures and ranks a set of documents (search.go). With Flat, that set is all documents that the query's
+// filter allows. With the other algorithms, a walk through a graph first narrows the set to a few candidates (walk.go). If the walk would
+// cost more than it saves, or finds too few candidates, the scan covers the full set. So the graph affects the quality of the results of
+// Nearest, but never their number.
 //
 // An Index is deterministic. The same calls to Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every
 // machine. The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md
@@ -17,11 +17,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
 )
 
-// MaxPerDocument is the maximum number of vectors that a caller should pass to Set. Set cannot be stopped, and each vector needs a
-// minimum amount of work.
+// MaxPerDocument is the maximum number of vectors that a caller should pass to Set. The limit is needed because Set cannot be interrupted,
+// and each vector takes a minimum amount of work.
 const MaxPerDocument = 4096
 
-// An Index holds the vectors of documents. Set must run alone. All other methods may run in parallel, but only one Freeze at a time.
+// An Index holds the vectors of documents. Set must not run concurrently with any other call. All other methods may run concurrently, but
+// only one Freeze may run at a time.
 type Index struct {
 	options Options
 	space   space
@@ -64,8 +65,9 @@ func (x *Index) Bytes() int64 {
 // Set replaces the vectors of a document, and returns the work that it has done. Without vectors, it deletes the document.
 // Vectors that the document already has keep their place in the graph. Set does not keep the slice.
 //
-// fields is the number of indexes in which this write may change the document. They divide one budget among them.
-func (x *Index) Set(doc uint32, vectors []Vector, fields int) (work int64) {
+// fieldCount is the number of vector fields, each with its own Index, that this write may change in the document. They share one work
+// budget equally.
+func (x *Index) Set(doc uint32, vectors []Vector, fieldCount int) (work int64) {
 	old := x.documents.Get(doc)
 	work = int64(len(old)+len(vectors)) * x.space.work
 	vectors = distinct(vectors)
@@ -74,7 +76,7 @@ func (x *Index) Set(doc uint32, vectors []Vector, fields int) (work int64) {
 		return work
 	}
 	if x.graph != nil {
-		work += x.editor.update(doc, removed, added, updateBudget/int64(fields))
+		work += x.editor.update(doc, removed, added, updateBudget/int64(fieldCount))
 	}
 	x.store(doc, vectors)
 	return work
@@ -91,7 +93,7 @@ func (x *Index) store(doc uint32, vectors []Vector) {
 	x.documents.Set(doc, vectors)
 }
 
-// without returns the vectors of a that the sorted list b lacks.
+// without returns the vectors in a that are not in b, which must be sorted.
 func without(a, b []Vector) []Vector {
 	return slices.DeleteFunc(slices.Clone(a), func(v Vector) bool {
 		_, found := slices.BinarySearchFunc(b, v, compareVectors)

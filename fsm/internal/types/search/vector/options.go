@@ -74,7 +74,7 @@ func parse[T ~uint8](names []string, name string) (T, bool) {
 	return 0, false
 }
 
-// Options describe an index. M and the fields after it do not apply to Flat, and zero stands for their defaults.
+// Options describe an index. M and the fields after it do not apply to Flat. In these fields, zero selects the default.
 type Options struct {
 	Algorithm Algorithm
 	Element   Element
@@ -85,8 +85,8 @@ type Options struct {
 	Compressed bool
 
 	M              int     // maximum number of links from a node in one layer; the bottom layer of HNSW allows twice as many
-	EFConstruction int     // candidates from which a new node chooses its links
-	EFRuntime      int     // candidates from which Nearest chooses
+	EFConstruction int     // number of candidates from which a new node chooses its links
+	EFRuntime      int     // number of candidates from which Nearest chooses
 	Epsilon        float64 // how far beyond its radius Within walks, as a fraction of the radius
 }
 
@@ -106,7 +106,7 @@ const (
 	MaxEFConstruction = 4096
 )
 
-// OptionNames returns the names that FT.CREATE uses for three of the Options.
+// OptionNames returns the names that FT.CREATE uses for the options M, EFConstruction and EFRuntime with this algorithm.
 func (a Algorithm) OptionNames() (m, efConstruction, efRuntime string) {
 	if a == Vamana {
 		return "GRAPH_MAX_DEGREE", "CONSTRUCTION_WINDOW_SIZE", "SEARCH_WINDOW_SIZE"
@@ -126,7 +126,7 @@ func (o Options) WithDefaults() Options {
 	return o
 }
 
-// Check returns an error for a client, without an error code, if an option is out of range.
+// Check returns an error if an option is out of range. The error's text is meant for a client, but lacks an error code such as ERR.
 func (o Options) Check() error {
 	m, efConstruction, efRuntime := o.Algorithm.OptionNames()
 	o = o.WithDefaults()

@@ -13,7 +13,8 @@ const (
 	pieceSize     = 64 << 10
 )
 
-// Save writes what Load needs besides the vectors, in at least one piece. Each piece is about 64 KB, and emit may keep them.
+// Save encodes everything that Load needs except the vectors themselves, and passes it to emit in one or more pieces. Each piece but the
+// last is about 64 KB. emit may keep the pieces.
 func (x *Index) Save(emit func(piece []byte)) {
 	w := &writer{emit: emit}
 	w.number(formatVersion)
@@ -52,8 +53,8 @@ func (x *Index) saveGraph(w *writer) {
 	}
 }
 
-// Load returns an index that behaves exactly like the one whose Save wrote the pieces. It calls vectorsOf once for each document
-// that had vectors, and needs the same vectors, in any order. It fails if the pieces do not describe a valid index of these
+// Load returns an index that behaves exactly like the one whose Save wrote the pieces. It calls vectorsOf once for each document that had
+// vectors, and vectorsOf must return those same vectors, in any order. Load fails if the pieces do not describe a valid index of these
 // vectors.
 func Load(o Options, pieces [][]byte, vectorsOf func(doc uint32) []Vector) (*Index, error) {
 	r := &reader{Reader: wire.NewReader(slices.Concat(pieces...))}
@@ -178,5 +179,6 @@ func (r *reader) below(limit int) uint32 {
 	return uint32(n)
 }
 
-// count reads the length of a list. Each item has at least one byte, so the size of the input bounds the memory.
+// count reads the length of a list. Each item takes at least one byte, so count rejects a length that the remaining input cannot hold. That
+// keeps damaged input from causing a large allocation.
 func (r *reader) count() uint32 { return r.below(r.Len()) }

@@ -33,7 +33,7 @@ type Neighbor struct {
 // alwaysExact is the number of vectors up to which a search does not use the graph.
 const alwaysExact = 1000
 
-// Nearest returns the k nearest documents, the nearest first. It returns fewer only if the filter allows fewer.
+// Nearest returns the k nearest documents, the nearest first. It returns fewer only if the index has fewer that the filter allows.
 func (x *Index) Nearest(q Query, k int, m module.Meter) []Neighbor {
 	k = min(k, x.length)
 	if k <= 0 {
@@ -97,7 +97,7 @@ func (x *Index) worthWalking(q Query, ef int) bool {
 
 // scan measures all documents that the filter allows, and returns the k nearest of those within radius.
 func (x *Index) scan(q Query, k int, radius float64, m module.Meter) []Neighbor {
-	// The work is spent in advance, so that a long scan moves to a view before it begins.
+	// Count the work in advance, so that a long scan releases the machine's lock and moves to a view of the state before it begins.
 	ids, count := x.allowedIDs(q.Filter)
 	paid := x.allowedVectors(q)
 	m.Spend(count + paid*x.space.work)
@@ -143,11 +143,11 @@ func (x *Index) allowedIDs(filter *roaring.Bitmap) (iter.Seq[uint32], int64) {
 	}, int64(x.documents.Len())
 }
 
-// shortest returns the distance between target and the nearest of vectors, and prefetches the blob next.
-func (x *Index) shortest(target Vector, vectors []Vector, next string) float64 {
+// shortest returns the distance between target and the nearest of vectors, and prefetches nextBlob.
+func (x *Index) shortest(target Vector, vectors []Vector, nextBlob string) float64 {
 	distance := math.Inf(1)
 	for _, v := range vectors {
-		distance = min(distance, x.space.distance(target, v, next))
+		distance = min(distance, x.space.distance(target, v, nextBlob))
 	}
 	return distance
 }

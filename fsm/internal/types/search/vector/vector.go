@@ -28,8 +28,8 @@ func (o Options) FromBlob(b []byte) (Vector, error) {
 	return v, nil
 }
 
-// FromNumbers returns the vector of Dim numbers, rounded to the type of the elements. Int8 and Uint8 accept only values that they
-// can represent.
+// FromNumbers returns the vector with the given elements, rounded to the element type. There must be exactly Dim numbers. Int8 and Uint8
+// accept only values that they can represent.
 func (o Options) FromNumbers(numbers []float64) (Vector, error) {
 	if len(numbers) != o.Dim {
 		return Vector{}, errLength(len(numbers), o.Dim)
@@ -45,7 +45,8 @@ func (o Options) FromNumbers(numbers []float64) (Vector, error) {
 	return o.FromBlob(blob)
 }
 
-// finite reports whether v has a finite length. It does not if an element is NaN or infinite, or if the sum of the squares overflows.
+// finite reports whether v has a finite Euclidean length. It is false if an element is NaN or infinite, or if the sum of the squares
+// overflows.
 func (v Vector) finite() bool { return v.square <= math.MaxFloat64 }
 
 func compareVectors(a, b Vector) int { return strings.Compare(a.blob, b.blob) }
@@ -69,30 +70,30 @@ func newSpace(o Options) space {
 	return space{kernel.Format(o.Element), o.Metric, o.Compressed, workCall + int64(widened/bytesPerUnit)}
 }
 
-// distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf. The
-// blob next, which may be empty, is loaded into the CPU cache meanwhile.
-func (s space) distance(a, b Vector, next string) float64 {
+// distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf. Meanwhile it prefetches
+// nextBlob, which may be empty, into the CPU cache.
+func (s space) distance(a, b Vector, nextBlob string) float64 {
 	switch {
 	case s.metric == L2 && !s.compressed: // this may be finite even though the squares of a and b overflow
-		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next))
+		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, nextBlob))
 	case !a.finite() || !b.finite():
 		return math.Inf(1)
 	case s.metric == IP:
-		return ordered(s.round(1 - s.product(a, b, next)))
+		return ordered(s.round(1 - s.product(a, b, nextBlob)))
 	case s.metric == Cosine:
-		return ordered(s.round(1 - s.round(cosine(s.product(a, b, next), a.square, b.square))))
+		return ordered(s.round(1 - s.round(cosine(s.product(a, b, nextBlob), a.square, b.square))))
 	}
-	return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, next))))
+	return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, nextBlob))))
 }
 
-func (s space) product(a, b Vector, next string) float64 {
+func (s space) product(a, b Vector, nextBlob string) float64 {
 	if s.compressed {
-		return compressedProduct(a, b, next)
+		return compressedProduct(a, b, nextBlob)
 	}
-	return kernel.Sum(s.format, kernel.Product, a.blob, b.blob, next)
+	return kernel.Sum(s.format, kernel.Product, a.blob, b.blob, nextBlob)
 }
 
-// covers reports whether via is nearer to v than the given distance, or in the same place as v.
+// covers reports whether via is nearer to v than the given distance. Except with the metric IP, it is also true if their distance is 0.
 func (s space) covers(via, v Vector, distance float64) bool {
 	d := s.distance(v, via, "")
 	if s.metric != IP {
@@ -105,14 +106,14 @@ func (s space) covers(via, v Vector, distance float64) bool {
 	return d < distance
 }
 
-// cosine returns the cosine of two vectors from their inner product and their squares. For equal vectors it is exactly 1.
-func cosine(product, a, b float64) float64 {
-	if a == 0 || b == 0 {
+// cosine returns the cosine of two vectors from their inner product and their squared lengths. For equal vectors it is exactly 1.
+func cosine(product, squareA, squareB float64) float64 {
+	if squareA == 0 || squareB == 0 {
 		return 0
 	}
-	lengths := a
-	if a != b {
-		lengths = math.Sqrt(a) * math.Sqrt(b)
+	lengths := squareA
+	if squareA != squareB {
+		lengths = math.Sqrt(squareA) * math.Sqrt(squareB)
 	}
 	return max(-1, min(1, product/lengths))
 }

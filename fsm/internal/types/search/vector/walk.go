@@ -47,7 +47,7 @@ type walk struct {
 // fromTop returns up to ef nodes near the target, the nearest first. The graph must not be empty.
 func (w *walk) fromTop(ef int) []candidate { return w.search(w.descend(0), 0, ef) }
 
-// descend walks greedily through the layers above the given one, and returns where to continue.
+// descend walks greedily through the layers above the given one, and returns the node at which to start in that layer.
 func (w *walk) descend(layer int) []candidate {
 	g := w.graph
 	w.spend(g.space.work)
@@ -58,9 +58,9 @@ func (w *walk) descend(layer int) []candidate {
 	return nearest
 }
 
-// search returns up to ef nodes of a layer, the nearest first. It expands the nearest open node, until that node is farther
-// away than all of the ef best.
-// It walks through nodes that the filter does not allow, but does not return them.
+// search returns up to ef nodes of a layer, the nearest first. It repeatedly expands the nearest open node, that is, a node whose links
+// have not been followed yet, until that node is farther away than all of the ef best nodes so far. It walks through nodes that the filter
+// does not allow, but does not return them.
 func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 	w.begin(starts, ef)
 	w.open = w.open[:0]
@@ -120,8 +120,8 @@ func (w *walk) begin(starts []candidate, ef int) {
 
 // expand visits and measures the nodes to which a node links, except those visited before. The result is valid until the next call.
 //
-// Most of the time is spent waiting for main memory. So each step is a short loop of its own, whose loads overlap, and each vector
-// is prefetched while an earlier one is measured (BenchmarkNearest).
+// Most of the time is spent waiting for main memory. So each step is a separate short loop, which lets the CPU overlap its loads, and each
+// vector is prefetched while an earlier one is measured (BenchmarkNearest).
 func (w *walk) expand(id uint32, layer int) []candidate {
 	const ahead = 2
 	g := w.graph
@@ -161,12 +161,12 @@ func (w *walk) allows(id uint32) bool {
 	return false
 }
 
-// documents returns the owners of nodes that the filter allows, and their number. When it has enough, it adds further nodes only if
-// they are at the same distance, because the query breaks ties.
-func (w *walk) documents(nodes []candidate, enough int) (docs *roaring.Bitmap, count int) {
+// documents returns the documents that own the given nodes and pass the filter, and their number. Once it has minDocs documents, it adds
+// further nodes only if they are at the same distance as the previous node, because ties are left to Query.Compare.
+func (w *walk) documents(nodes []candidate, minDocs int) (docs *roaring.Bitmap, count int) {
 	docs = roaring.New()
 	for i, c := range nodes {
-		if count >= enough && c.distance > nodes[i-1].distance {
+		if count >= minDocs && c.distance > nodes[i-1].distance {
 			break
 		}
 		w.spend(2 * workOwner * int64(w.graph.nodes.Get(c.id).owners))

@@ -31,8 +31,8 @@ func (f Format) Size() int {
 	return 1
 }
 
-// Append appends x as an element. The floating-point formats round it to nearest even, and the narrow ones do so by way of float32.
-// Append reports false for NaN, and for a number that an integer format cannot represent.
+// Append appends x as an element. The floating-point formats round to nearest, with ties to even; the 16-bit formats round to float32
+// first. Append reports false for NaN, and for a number that an integer format cannot represent.
 func (f Format) Append(dst []byte, x float64) ([]byte, bool) {
 	switch {
 	case math.IsNaN(x):
@@ -114,11 +114,11 @@ func fromFloat16(h uint16) float32 {
 
 func toFloat16(x float32) uint16 {
 	sign := uint16(math.Float32bits(x)>>16) & sign16
-	size := math.Abs(float64(x))
-	if size >= 0x1p16 {
+	magnitude := math.Abs(float64(x))
+	if magnitude >= 0x1p16 {
 		return sign | infinity16
 	}
-	exponent := math.Ilogb(max(size, 0x1p-14))
-	significand := int(math.RoundToEven(math.Ldexp(size, 10-exponent))) // its leading bit carries into the exponent
+	exponent := math.Ilogb(max(magnitude, 0x1p-14))
+	significand := int(math.RoundToEven(math.Ldexp(magnitude, 10-exponent))) // its leading bit carries into the exponent
 	return sign | uint16((exponent+14)<<10+significand)
 }

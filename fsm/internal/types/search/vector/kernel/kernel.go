@@ -28,8 +28,8 @@ const (
 
 const lanes = 32
 
-// Sum returns the sum of the terms of the vectors a and b, which must have the same length. Meanwhile it may load next
-// into the CPU cache. next is the b of a later call, or empty.
+// Sum returns the sum of the terms of the vectors a and b, which must have the same length. The parameter next is the vector that a later
+// call will pass as b, or empty. Sum may prefetch it into the CPU cache.
 func Sum(f Format, t Term, a, b, next string) float64 {
 	if len(a) != len(b) {
 		panic("kernel: the vectors differ in length")
@@ -55,7 +55,8 @@ func Sum(f Format, t Term, a, b, next string) float64 {
 	return float64(sum)
 }
 
-// Prefetch begins to load both ends of a vector into the CPU cache, and with them the addresses of their pages. It does not wait.
+// Prefetch begins to load both ends of a vector into the CPU cache, which also loads the addresses of their pages into the TLB. It does not
+// wait.
 func Prefetch(vector string) { prefetch(vector) }
 
 // term returns one term. The conversion keeps the compiler from fusing the multiplication with the caller's addition.
@@ -67,7 +68,7 @@ func term[F float32 | float64](t Term, x, y F) F {
 	return F(x * y)
 }
 
-// sumBlocksPortable does steps 2 and 3. The length of a is a multiple of a block, and b is not shorter.
+// sumBlocksPortable performs steps 2 and 3 of the package comment. a must consist of whole blocks, and b must be at least as long.
 func sumBlocksPortable(f Format, t Term, a, b string) float32 {
 	var sums, x, y [lanes]float32
 	for size := lanes * f.Size(); len(a) > 0; a, b = a[size:], b[size:] {
