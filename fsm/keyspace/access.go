@@ -5,7 +5,7 @@ import "github.com/redraftdb/redraft/fsm/arena"
 // Access records when or how often a key was used. It is the access word of the key's record.
 //
 // Access words are local to this node. Both reads and logged writes change them, so they are not part of any digest or
-// snapshot, and nothing that a command changes depends on them. The leader uses them to choose which keys to evict, and
+// snapshot, and no change to the data depends on them. The leader uses them to choose which keys to evict, and
 // logs the choice.
 //
 // The word has two forms. Which one is written depends on maxmemory-policy:
@@ -30,8 +30,8 @@ const (
 	lfuInitCount = 5 // counter of a new key, so that it is not evicted before it can be used
 )
 
-// AccessedAt returns the word of a key that is accessed, or added, at a time in ms since the epoch: in the LFU form if
-// lfu is set, with the counter of a new key.
+// AccessedAt returns the access word of a key that is accessed or added at the time ms, in ms since the epoch. If lfu is set, the word has
+// the LFU form, with the counter of a new key.
 func AccessedAt(ms int64, lfu bool) Access {
 	if lfu {
 		return lfuForm | Access(ms/60_000)&minuteMask<<8 | lfuInitCount
@@ -51,8 +51,7 @@ type LFU struct {
 	DecayMinutes int64 // minutes after which the counter drops by one; 0 means no decay
 }
 
-// Hit returns the word after one more access at the time of now, which has the LFU form. random decides whether the counter
-// grows.
+// Hit returns the word after one more access. now is the current time, as a word in the LFU form. random decides whether the counter grows.
 func (a Access) Hit(now Access, f LFU, random uint64) Access {
 	n := a.Count(now, f)
 	if n < lfuCountMask {
@@ -66,7 +65,7 @@ func (a Access) Hit(now Access, f LFU, random uint64) Access {
 	return now.WithCount(n)
 }
 
-// Count returns the LFU counter, decayed up to the time of now. For a word in the LRU form it returns the counter of a new key.
+// Count returns the LFU counter, decayed up to the time in the word now. If a has the LRU form, Count returns the counter of a new key.
 func (a Access) Count(now Access, f LFU) uint8 {
 	if !a.IsLFU() {
 		return lfuInitCount
@@ -93,11 +92,11 @@ func (r record) Access() Access { return Access(arena.LoadWord(r, accessAt)) }
 // SetAccess sets the access word. Several readers may do so at the same time.
 func (r record) SetAccess(a Access) { arena.StoreWord(r, accessAt, uint32(a)) }
 
-// inherit sets the access word of r, which replaces the record from (or is that record, with a new value). Under LFU, r keeps the
-// old word. Otherwise it gets the current time.
-func (db *Database) inherit(r, from record) {
+// inherit sets the access word of r, which replaces the record old (or is that record, with a new value). Under LFU, r keeps the word of
+// old if that word has the LFU form. Otherwise r gets the current time.
+func (db *Database) inherit(r, old record) {
 	word := db.now
-	if was := from.Access(); word.IsLFU() && was.IsLFU() {
+	if was := old.Access(); word.IsLFU() && was.IsLFU() {
 		word = was
 	}
 	r.SetAccess(word)

@@ -11,10 +11,10 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// auxDeleted is the auxiliary field of a Batch that names a key which does not exist.
+// auxDeleted is the auxiliary field of a Batch that marks a key as deleted. Its value is the key.
 const auxDeleted = "redraft-deleted"
 
-// A Batch collects keys for another group. It uses the snapshot format, so no information is lost.
+// A Batch collects keys to send to another group of a sharded cluster. It uses the snapshot format, so no information is lost.
 type Batch struct {
 	file   bytes.Buffer
 	out    *snapshot.Writer
@@ -51,12 +51,13 @@ func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Li
 	return db.LoadBatch(file, access, allowed, ReadOptions{Limits: limits}, func([]byte) {})
 }
 
-// LoadBatch stores the keys of a batch, and deletes the keys that it marks as deleted. It changes only the allowed slots.
-// After an error it may have stored some of the keys. It calls changed with each key, and returns how many it has read.
+// LoadBatch stores the keys of a batch, and deletes the keys that the batch marks as deleted. It changes only the allowed slots. After an
+// error it may have stored some of the keys. It calls changed with each key. It returns the number of keys and auxiliary fields that it has
+// read.
 func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOptions, changed func(key []byte)) (keys int, err error) {
 	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: uint64(len(file))})
 	rd.AcceptModules(o.Modules.Accepts)
-	var last []byte // the key that was stored last
+	var lastKey []byte // the key that was stored last
 	for stored := false; err == nil; keys++ {
 		var e snapshot.Entry
 		e, err = rd.Next()
@@ -65,19 +66,19 @@ func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOpt
 		case e.Op == snapshot.OpEOF:
 			return keys, nil
 		case e.Op == snapshot.OpAux && IsKeyAux(string(e.Key)) && stored:
-			err = db.ReadKeyAux(last, string(e.Key), e.Value)
+			err = db.ReadKeyAux(lastKey, string(e.Key), e.Value)
 		case e.Op == snapshot.OpAux && string(e.Key) == auxDeleted:
 			err = db.deleteIn(allowed, e.Value)
 			changed(e.Value)
 		case e.Op == snapshot.OpKey && len(access) >= 4:
-			last = bigcopy.Append(last[:0], e.Key)
+			lastKey = bigcopy.Append(lastKey[:0], e.Key)
 			stored = true
-			err = db.deleteIn(allowed, last)
+			err = db.deleteIn(allowed, lastKey)
 			if err == nil {
 				err = db.ReadKey(rd, e, o)
 			}
-			changed(last)
-			if ref, found := db.Find(last); found && err == nil {
+			changed(lastKey)
+			if ref, found := db.Find(lastKey); found && err == nil {
 				ref.SetAccess(Access(binary.LittleEndian.Uint32(access)))
 			}
 			access = access[4:]

@@ -109,7 +109,7 @@ func (db *Database) eachStored(visit func(Ref)) {
 	}
 }
 
-// indexed reports whether the deadline of a key, or of a field, is in its index. In a paused slot it may be parked.
+// indexed reports whether the deadline of a key, or of a field, is in its index. In a paused slot it may be parked (see partition).
 func (db *Database) indexed(d deadline, field bool) bool {
 	index := db.deadlines
 	if field {

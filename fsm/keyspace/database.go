@@ -15,7 +15,7 @@ import (
 
 const (
 	slotCount  = 1 << 14
-	slotsBlock = 1 << 7 // slots whose keys are counted together, to find the n-th key
+	slotsBlock = 1 << 7 // slots per block; keys are counted per block, so that Nth can skip whole blocks
 )
 
 // Database is one of the numbered databases: keys with their values and deadlines. It consists of a table of records for
@@ -27,8 +27,8 @@ const (
 type Database struct {
 	mem       value.Memory
 	slots     []table.Table               // by hash slot; nil before the first key
-	blocks    [slotCount / slotsBlock]int // excludes hidden keys
-	keys      int                         // includes hidden keys
+	blocks    [slotCount / slotsBlock]int // number of keys per block of slots, excluding hidden keys (see partition)
+	keys      int                         // number of keys, including hidden keys
 	partition *partition                  // nil until slots are restricted
 	objects   objects
 	deadlines *btree.BTreeG[deadline] // deadlines of keys
@@ -109,7 +109,7 @@ func (db *Database) Find(key []byte) (ref Ref, found bool) {
 // Found reports whether ref refers to a key.
 func (ref Ref) Found() bool { return ref.record != nil }
 
-// Same reports whether both refer to the same key of one database.
+// Same reports whether ref and other refer to the same key. Both must come from the same database.
 func (ref Ref) Same(other Ref) bool { return ref.cell == other.cell }
 
 // Address returns where the record is in this node's memory, in granules of the arena.
@@ -149,12 +149,11 @@ func (db *Database) SetDeadline(ref Ref, at int64) {
 	db.putAt(ref, true, key, ref.Encoding(), object{value: db.takeObject(ref)}, at)
 }
 
-// PutCopy makes key's value a copy of the value at ref, which is in the database from. That may be db itself. It copies
-// the deadline too.
-func (db *Database) PutCopy(key []byte, from *Database, ref Ref) {
-	v := from.objects.load(ref.record)
+// PutCopy sets key to a copy of the value at ref, with the same deadline. ref belongs to the database src, which may be db itself.
+func (db *Database) PutCopy(key []byte, src *Database, ref Ref) {
+	v := src.objects.load(ref.record)
 	if v.large != nil {
-		db.putObject(key, v.encoding, v.large.CopyTo(&db.mem, from.mem.Arena), ref.Deadline())
+		db.putObject(key, v.encoding, v.large.CopyTo(&db.mem, src.mem.Arena), ref.Deadline())
 		return
 	}
 	db.put(key, v.encoding, v.bytes, ref.Deadline())
@@ -167,7 +166,7 @@ func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
 	return db.scanBelow(slotCount, cursor, count, visit)
 }
 
-// ScanToHidden is like Scan, but does not skip hidden slots. At the first one it returns the cursor of that slot.
+// ScanToHidden is like Scan, but stops at the first hidden slot instead of skipping it, and returns the cursor of that slot.
 func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint64 {
 	if db.partition == nil || cursor>>32 >= slotCount {
 		return db.Scan(cursor, count, visit)

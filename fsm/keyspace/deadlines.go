@@ -42,7 +42,8 @@ func (db *Database) Expires() int {
 	return db.deadlines.Len()
 }
 
-// CountExpired returns the number of keys that have expired at the time now, and are not deleted yet.
+// CountExpired returns the number of keys that have expired at the time now, and are not deleted yet. Parked deadlines
+// (see partition) do not count.
 func (db *Database) CountExpired(now int64) int {
 	if d, ok := db.deadlines.Min(); !ok || d.at > now {
 		return 0
@@ -77,8 +78,8 @@ func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int 
 
 func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.recordAt(d.cell)} }
 
-// NextDeadline returns the earliest deadline of a key, or of a field of a hash, that is later than a time, or 0 if there
-// is none. A deadline in a paused slot counts until Expire or ExpireFields has skipped it, and again after a restore.
+// NextDeadline returns the earliest deadline of a key or hash field that is later than after, or 0 if there is none. A deadline in a paused
+// slot counts until Expire or ExpireFields has skipped it. It counts again after the database is restored from a snapshot.
 func (db *Database) NextDeadline(after int64) int64 {
 	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
 	if a == 0 || b != 0 && b < a {
@@ -100,8 +101,8 @@ func (db *Database) keyDueAfter(now int64) (at int64) {
 	return at
 }
 
-// NthExpiring returns the key at index n in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
-// it returns a key near the same relative position, and prefers one that is not paused.
+// NthExpiring returns the key at index n in the order of deadlines, 0 ≤ n < Expires(). If the database has a partition (see Restrict), it
+// returns a key near the same relative position, and prefers a key whose slot is not paused.
 func (db *Database) NthExpiring(n int) Ref {
 	if db.partition != nil {
 		scaled := int(int64(n) * int64(db.storedExpires()) / int64(db.Expires()))
@@ -125,7 +126,8 @@ func (db *Database) AverageTTL(now int64) int64 {
 	}
 	var sum, counted int64
 	for i := range samples {
-		// Among deadlines that have passed, it must not matter which one is sampled, because some of them may be parked.
+		// Parking changes the order of the deadlines that have passed, so it must not matter which of them is sampled. They all count as a
+		// TTL of 0, even in a hidden slot.
 		d := db.nthDeadline(i * (n - 1) / (samples - 1))
 		if d.at <= now || !db.hides(int(d.slot)) {
 			sum += max(0, d.at-now)

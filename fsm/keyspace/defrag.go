@@ -5,16 +5,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// defragSlack is how many bytes of a database's memory may be unused before its records are moved.
+// defragSlack is how many bytes of the arena may be unused, in addition to a quarter of the bytes in use, before records are moved.
 const defragSlack = 4 << 20
 
-// defragBatch is how many records are looked at together.
+// defragBatch is how many records defragSlot can collect without allocating.
 const defragBatch = 64
 
-// defragCursor is the position at which defragment continues.
+// defragCursor is the position at which Defragment continues.
 type defragCursor struct {
 	position        // of the key
-	inside   uint32 // the fragment in the large value of that key, 0 to begin with the value
+	inside   uint32 // where to continue inside that key's large value; 0 to start at its beginning
 
 	// For Compact.
 	slotsLeft int   // slots left in the pass that is due
@@ -29,8 +29,8 @@ func (db *Database) Fragmented() bool {
 
 // Defragment moves records out of slabs that deletions have left nearly empty, so that the arena can release them. It looks at
 // about limit cells, beginning where the last call ended. It does nothing unless a lot of memory is unused. The location of a
-// record is not observable. A view keeps the old cells until it is released. That costs no slabs, because the new cells fill
-// gaps.
+// record is not observable. A view keeps the old cells until it is released. That needs no additional slabs, because the new
+// cells fill gaps in existing slabs.
 func (db *Database) Defragment(limit int) {
 	st := db.mem.Arena.Stats()
 	db.defrag.unused = min(db.defrag.unused, st.Mapped-st.Live)
@@ -46,8 +46,9 @@ func (db *Database) Defragment(limit int) {
 	}
 }
 
-// Compact is like Defragment, but for a caller that is idle. It reports whether it should be called again soon: after many
-// deletions, one pass over all keys is due. More passes would not help, although the database may still be Fragmented.
+// Compact is like Defragment, but for a caller that is idle. After many deletions, one pass over all keys is due, and Compact reports true
+// until that pass is complete, so that the caller calls it again soon. More passes would not help, although the database may still be
+// Fragmented.
 func (db *Database) Compact(limit int) (more bool) {
 	if !db.Fragmented() || len(db.slots) == 0 {
 		return false
@@ -69,7 +70,7 @@ func (db *Database) nextSlot() {
 	c.slotsLeft = max(0, c.slotsLeft-1)
 }
 
-// defragSlot continues in the cursor's slot and returns how many cells it has looked at.
+// defragSlot continues defragmenting in the cursor's slot, and returns how many cells it has looked at.
 func (db *Database) defragSlot(limit int) int {
 	var room [defragBatch]Ref
 	found := room[:0]
@@ -98,7 +99,8 @@ func (db *Database) defragSlot(limit int) int {
 	return looked
 }
 
-// defragInside continues in the cells of a large value.
+// defragInside continues defragmenting the cells of the large value at ref, if there is one. It returns about how many cells it has
+// looked at.
 func (db *Database) defragInside(ref Ref, limit int) int {
 	if !ref.has(flagObject) {
 		return 0
@@ -128,12 +130,13 @@ func (db *Database) fork(ref Ref, l value.Large) Ref {
 	return moved
 }
 
-// move copies the record at ref to another cell and frees the first. The copy keeps its epoch, because views may see its object.
+// move copies the record at ref to another cell and frees the old cell. The copy keeps the epoch of the original, because views may still
+// see the object that it refers to.
 func (db *Database) move(ref Ref) Ref {
 	cell := db.mem.Arena.Alloc(len(ref.record))
 	moved := Ref{ref.position, cell, db.recordAt(cell)}
 	copy(moved.record, ref.record[:accessAt])
-	moved.SetAccess(ref.Access()) // a view may be changing it
+	moved.SetAccess(ref.Access()) // copied separately, because a reader of a view may be changing this word
 	copy(moved.record[recordHeader:], ref.record[recordHeader:])
 	db.tableFor(ref.slot).Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 	if at := ref.Deadline(); at != 0 {

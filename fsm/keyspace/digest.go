@@ -20,14 +20,14 @@ func (s *Digest) join(data []byte) {
 	s.Xor(h.Sum(sum[:0]))
 }
 
-// Xor adds the bytes of another digest, which must contain only unordered data.
+// Xor merges another digest into s. The other digest must consist only of data whose order does not matter.
 func (s *Digest) Xor(other []byte) {
 	for i := range min(len(s), len(other)) {
 		s[i] ^= other[i]
 	}
 }
 
-// Mix adds data after what was added before.
+// Mix adds data for which the order matters.
 func (s *Digest) Mix(data []byte) {
 	s.join(data)
 	*s = sha1.Sum(s[:])
@@ -39,7 +39,7 @@ func (db *Database) AddTo(all *Digest) { Digester{}.AddAll(all, db) }
 // DigestKey returns the digest of a key with its value.
 func (db *Database) DigestKey(ref Ref) Digest { return Digester{}.key(db, ref) }
 
-// DigestValue returns the digest of a value, whatever its key.
+// DigestValue returns the digest of a value without its key.
 func (db *Database) DigestValue(ref Ref) Digest { return Digester{}.Value(db, ref) }
 
 // A Digester makes the digests of one version of Redis. The zero value is for Redis 7.0.
@@ -62,7 +62,7 @@ func (d Digester) key(db *Database, ref Ref) Digest {
 	return s
 }
 
-// Value returns the digest of a value, whatever its key.
+// Value returns the digest of a value without its key.
 func (d Digester) Value(db *Database, ref Ref) Digest {
 	var s Digest
 	d.mixValue(&s, db, ref)

@@ -28,6 +28,6 @@
 // # Views
 //
 // Freeze returns a View of the database as it is at that moment. Another goroutine can read it while the database
-// changes. What the View can see is copied before it is changed, and is not freed before the View is released. To know this,
-// records, objects, large values and parts of tables contain the epoch in which they were created (value.Memory).
+// changes. Anything that the View can see is copied before it is changed, and is not freed until the View is released. To tell what
+// a View can see, records, objects, large values and parts of tables store the epoch in which they were created (value.Memory).
 package keyspace

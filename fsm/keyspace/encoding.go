@@ -1,6 +1,6 @@
 package keyspace
 
-// Type is the type of a value. The numbers are Redis': DEBUG DIGEST hashes them.
+// Type is the type of a value. The numbers must be the same as in Redis, because DEBUG DIGEST hashes them.
 type Type uint8
 
 // The data types.
@@ -33,8 +33,8 @@ func (t Type) String() string {
 	return "string"
 }
 
-// An Encoding says how a value is stored: the data type in the high four bits, and in the low four the form that OBJECT
-// ENCODING names.
+// An Encoding says how a value is stored. The high four bits hold the data type, and the low four bits hold the form that OBJECT ENCODING
+// reports.
 type Encoding uint8
 
 // The forms of OBJECT ENCODING.
@@ -91,8 +91,8 @@ func (e Encoding) String() string {
 	}[e&15]
 }
 
-// Name is like String, for a cluster with the given limits. Without ListLimits.Listpack it calls every list a quicklist, as
-// Redis 7.0 does.
+// Name is like String, for a cluster with the given limits. Unless ListLimits.Listpack is set, it calls every list a quicklist,
+// as Redis 7.0 does.
 func (e Encoding) Name(limits Limits) string {
 	if e == encodingListPack && !limits.List.Listpack {
 		e = encodingList

@@ -12,13 +12,13 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// fieldIndex is the index of hashes that have fields with deadlines: it holds the earliest deadline of each. It is ordered
-// like the index of keys. A second index maps a hash's record to its element, because the value may have changed by the time
-// the element is looked up.
+// fieldIndex is the index of hashes that have fields with deadlines: it holds the earliest deadline of each hash. It is ordered like the
+// index of key deadlines. A map remembers the time under which each record is indexed, because the hash may have changed by the time its
+// element has to be found. Database.producers uses the same type for streams.
 type fieldIndex struct {
 	order  *btree.BTreeG[deadline]
-	at     map[arena.Ref]int64     // each record's time in the tree order; never iterated
-	parked *btree.BTreeG[deadline] // see partition; nil without one
+	at     map[arena.Ref]int64     // the time under which each record is indexed; never iterated
+	parked *btree.BTreeG[deadline] // elements set aside while their slot is paused; nil without a partition
 	bySlot *[slotCount]int32       // the number of hashes in each slot; nil without a partition
 }
 
@@ -26,7 +26,7 @@ func newFieldIndex(db *Database) fieldIndex {
 	return fieldIndex{order: db.newIndex(), at: map[arena.Ref]int64{}}
 }
 
-// set sets the time of the record in cell, 0 for none.
+// set indexes the record in cell under the time at. If at is 0, it removes the record from the index.
 func (x *fieldIndex) set(p position, cell arena.Ref, at int64) {
 	x.drop(p, cell)
 	if at != 0 {
@@ -36,7 +36,7 @@ func (x *fieldIndex) set(p position, cell arena.Ref, at int64) {
 	}
 }
 
-// drop removes the record in cell, which has not been freed yet.
+// drop removes the record in cell from the index. The cell must not have been freed yet.
 func (x *fieldIndex) drop(p position, cell arena.Ref) {
 	if at := x.of(cell); at != 0 {
 		_, found := x.order.Delete(deadline{at, p, cell})
@@ -74,7 +74,7 @@ func (x *fieldIndex) of(cell arena.Ref) int64 {
 	return x.at[cell]
 }
 
-// move updates the index after a record was copied to another cell, which replaces the first.
+// move updates the index after a record has moved to another cell.
 func (x *fieldIndex) move(p position, from, to arena.Ref) {
 	if at := x.of(from); at != 0 {
 		x.drop(p, from)
@@ -87,8 +87,7 @@ func (db *Database) indexFields(ref Ref) {
 	db.fields.set(ref.position, ref.cell, db.nextFieldDue(ref.record, 0))
 }
 
-// nextFieldDue returns the earliest deadline of a field of the value in a record that is later than a time, or 0 if there
-// is none.
+// nextFieldDue returns the earliest field deadline in the value of r that is later than after, or 0 if there is none.
 func (db *Database) nextFieldDue(r record, after int64) int64 {
 	if !r.Encoding().expiring() {
 		return 0

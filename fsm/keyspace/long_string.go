@@ -46,12 +46,14 @@ func (db *Database) forkString(ref Ref) *value.PagedString {
 	return value.NewPagedString(s.Flat, ref.born())
 }
 
-// compactStrings runs one step of value.PagedString.Compact for the strings that were stored while there were views, once no views
-// are left.
+// compactStrings runs one step of value.PagedString.Compact for the strings that were stored while there were views. It does nothing until
+// the last view has been released. It reports whether there is more to do.
 func (db *Database) compactStrings() (more bool) {
 	const pagesAtOnce = 64
 	last := len(db.forked) - 1
-	if db.mem.Frozen || db.objects.retired > 0 || last < 0 { // a retired string must not write to what it shares with its fork
+	// A retired string, which was dropped but kept for a view, shares bytes with its fork. Compacting it would overwrite them, so
+	// wait until all retired objects are gone.
+	if db.mem.Frozen || db.objects.retired > 0 || last < 0 {
 		return false
 	}
 	p, ok := db.objects.items[db.forked[last]].value.(*value.PagedString)

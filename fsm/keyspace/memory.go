@@ -2,15 +2,16 @@ package keyspace
 
 import "github.com/redraftdb/redraft/fsm/value"
 
-// Memory is counted as it is allocated and freed, so the figures do not depend on garbage collections and cost nothing to
-// read. They consist of the arena's cells in use, of what large values use in addition, and of an average for each
-// element of an index. So, if nothing is waiting to be freed, the total is the sum of Size over all keys.
+// Memory is counted as it is allocated and freed, so the figures do not depend on garbage collections and cost nothing to read. They add up
+// the arena's cells in use, the memory of objects outside the arena, and an average size for each element of an index. So, if nothing is
+// waiting to be freed, DataBytes is the sum of Size over all keys. The one exception is a hash that has room for field deadlines but has
+// none: only Size counts an index element for it.
 
 // The memory that a key uses in addition to its record, in bytes.
 const (
 	tableEntrySize = 11 // in a table that is about three quarters full
-	deadlineSize   = 48 // an element, in tree nodes that are about half full
-	fieldIndexSize = 80 // an element, and its place in the map
+	deadlineSize   = 48 // an element of the index of deadlines, in tree nodes that are about half full
+	fieldIndexSize = 80 // an element of a fieldIndex, and its place in the map
 )
 
 // tablesSize is the memory of the tables of a database that has had a key.
@@ -56,9 +57,9 @@ func (db *Database) MemoryUse() MemoryUse {
 
 // DataBytes returns the memory of the keys, their values and their indexes. Between two commands it is the same on all nodes.
 //
-// Apply rejects writes based on this count. So any change that affects it needs a feature level, even a change to the layout of
-// records or the sizes of cells. A leaked cell makes nodes diverge, and so does any form of a value that a snapshot does not
-// preserve, if its size differs.
+// Apply rejects writes based on this count. So any change that affects it needs a feature level, even a change to the layout of records or
+// the sizes of cells. A leaked cell makes nodes diverge. So does a value that has a different size after it has been saved to a snapshot
+// and loaded again.
 func (db *Database) DataBytes() int64 {
 	u := db.MemoryUse()
 	return u.Data + u.Expires + tableEntrySize*int64(db.keys)
@@ -80,7 +81,8 @@ func (db *Database) Size(ref Ref) int64 {
 	if ref.has(flagObject) {
 		it := &db.objects.items[ref.object()]
 		if l, ok := it.value.(value.Large); ok {
-			n += objectSize + int64(len(it.key)) + l.Bytes() // a view must not call CellBytes, whose result a fork changes
+			// Avoid it.size here. It calls CellBytes, whose result changes when the value is forked, so a view must not call it.
+			n += objectSize + int64(len(it.key)) + l.Bytes()
 		} else {
 			n += it.size()
 		}
@@ -112,7 +114,7 @@ type lazyFree struct {
 	live   int64 // cellBytes after the last call to FreeSome
 }
 
-// FreeLater frees the cells of a value that nothing refers to anymore, a few with each call to FreeSome.
+// FreeLater queues a value that nothing refers to anymore. Each call to FreeSome frees a few of its cells.
 func (db *Database) FreeLater(l value.Large) {
 	db.lazyFree.values = append(db.lazyFree.values, l)
 	db.lazyFree.cells += l.Len()
@@ -122,9 +124,9 @@ func (db *Database) FreeLater(l value.Large) {
 // Unfreed returns the number of values that FreeSome has yet to free.
 func (db *Database) Unfreed() int { return len(db.lazyFree.values) }
 
-// FreeSome frees at least the given number of cells of deleted large values. If cells were allocated since the last call, it frees
-// twice as much memory as they take, so deleted values do not pile up. All clients wait meanwhile, so it frees no more than that,
-// even if more is pending. It returns how many of the freed values are large enough for Redis to have freed them lazily.
+// FreeSome frees at least the given number of cells of deleted large values. If cells were allocated since the last call, it also frees
+// twice as much memory as they take, so that deleted values do not pile up. All clients wait meanwhile, so it frees no more than that, even
+// if more is pending. It returns how many of the freed values are large enough for Redis to have freed them lazily.
 func (db *Database) FreeSome(cells int) (values int) {
 	const lazyMin = 64 // in elements; Redis frees smaller values immediately
 	f := &db.lazyFree
@@ -148,7 +150,7 @@ func (db *Database) FreeSome(cells int) (values int) {
 		}
 	}
 	if len(f.values) == 0 {
-		// A value that was cloned has counted cells that belong to the clone.
+		// Reset the counts, which may be too high: the cells of a value that was cloned belong to the clone, and are not freed here.
 		f.cells = 0
 		f.bytes = 0
 	}

@@ -16,8 +16,8 @@ func (db *Database) ModuleAt(ref Ref) module.Value {
 	return db.objects.items[ref.object()].value.(module.Value)
 }
 
-// WritableModule returns the value at ref, or a fork that replaces it if a view sees it. After a change the caller finds the key again,
-// and calls Resized.
+// WritableModule returns the value at ref for writing. If a view sees the value, it first replaces the value with a fork. After changing
+// the value, the caller must find the key again and call Resized.
 func (db *Database) WritableModule(ref Ref) module.Value {
 	if !db.mem.Private(ref.born()) {
 		ref = db.fork(ref, db.ModuleAt(ref))
@@ -25,7 +25,7 @@ func (db *Database) WritableModule(ref Ref) module.Value {
 	return db.ModuleAt(ref)
 }
 
-// PutModule makes v the value of key. It belongs to the database from then on.
+// PutModule makes v the value of key. The database takes ownership of v.
 func (db *Database) PutModule(key []byte, v module.Value, deadline int64) {
 	db.putObject(key, encodingModule, v, deadline)
 }
@@ -64,6 +64,6 @@ func digestModule(_ *Database, c content, into *Digest) {
 	h := sha1.New()
 	out := snapshot.NewWriter(h)
 	writeModule(out, nil, c, nil)
-	_ = out.Flush() // a hash returns no errors
+	_ = out.Flush() // writing to a SHA-1 hash never fails
 	into.Mix(h.Sum(nil))
 }

@@ -14,11 +14,11 @@ import (
 //   - The keys of a hidden slot are left out by Len, Expires, Scan, Each, Nth and digests. Find finds them, and they take memory.
 //   - The keys and fields of a paused slot do not expire. Every hidden slot is paused.
 //
-// Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only
-// then are they parked in other indexes. Parking counts towards no limit and has no visible effect, so snapshots need not record
-// it. A limit would make it visible: a node that has loaded a snapshot would park again, and so would delete different keys in an
-// entry than the other nodes. The size of the moves bounds the work instead, because a deadline is parked at most once while its
-// slot is paused.
+// Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only then are
+// they parked, that is, moved to separate indexes until the slot is resumed. Parking does not count towards the limit of Expire or
+// ExpireFields and has no visible effect, so snapshots need not record it. A limit would make it visible: a node that has loaded a snapshot
+// would have to park the same deadlines again, and so would delete different keys in a log entry than the other nodes. Instead, the work is
+// bounded by the size of the slots that are being moved, because a deadline is parked at most once while its slot is paused.
 type partition struct {
 	hidden, paused slots.Set
 	expires        [slotCount]int32 // the number of keys with a deadline, by slot
@@ -186,7 +186,7 @@ func (db *Database) parkedLen() int {
 // storedExpires is like Expires, but includes hidden keys.
 func (db *Database) storedExpires() int { return db.deadlines.Len() + db.parkedLen() }
 
-// nthDeadline returns one of the storedExpires deadlines. The parked ones come first.
+// nthDeadline returns the deadline at index n, 0 ≤ n < storedExpires(). The parked deadlines come first.
 func (db *Database) nthDeadline(n int) (d deadline) {
 	if parked := db.parkedLen(); n >= parked {
 		d, _ = db.deadlines.GetAt(n - parked)
@@ -213,12 +213,12 @@ func (db *Database) nearActive(d deadline) deadline {
 // Clear deletes at most limit keys of a slot, in canonical order, and returns how many it deleted.
 func (db *Database) Clear(slot, limit int) (n int) { return db.ClearEach(slot, limit, func([]byte) {}) }
 
-// ClearEach is like Clear, but calls before with each key.
-func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) {
+// ClearEach is like Clear, but calls deleting with each key before it is deleted.
+func (db *Database) ClearEach(slot, limit int, deleting func(key []byte)) (n int) {
 	for ; n < limit && db.StoredIn(slot) > 0; n++ {
 		frag, cell := db.slots[slot].Nth(0)
 		ref := db.refTo(slot, frag, arena.Ref(cell))
-		before(db.Key(ref))
+		deleting(db.Key(ref))
 		db.Delete(ref)
 	}
 	return n

@@ -7,9 +7,9 @@ const PrefetchBatch = 16
 
 // Prefetcher loads what lookups of several keys need into the CPU cache.
 //
-// A lookup waits for main memory three times: for the table, for the key's place in it, and for the record. Consecutive lookups
-// wait in turn. The CPU can wait for many addresses at once if none depends on another, so a prefetcher takes the same step for
-// all keys before it takes the next one. It changes nothing, and what it finds is discarded. The zero value is ready to use.
+// A lookup waits for main memory three times: for the table, for the key's place in it, and for the record. In a series of lookups,
+// these waits add up. But the CPU can wait for many addresses at once if none depends on another, so a prefetcher takes the same step
+// for all keys before it takes the next step. It changes nothing, and what it finds is discarded. The zero value is ready to use.
 type Prefetcher struct {
 	positions [PrefetchBatch]position
 	cells     [PrefetchBatch]uint32

@@ -21,9 +21,9 @@ func (db *Database) NextProducerDeadline() int64 {
 	return d.at
 }
 
-// ExpireProducers removes the records of idempotent producers that have expired at the time now. It works in steps of one stream,
-// and calls changed after each. It stops when it has visited limit records and groups, and returns how many it visited. It skips
-// paused slots.
+// ExpireProducers removes the records of idempotent producers that have expired at the time now. It handles one stream at a time, and calls
+// changed after each stream. It counts the removed records and the consumer groups of these streams, stops once that count reaches limit,
+// and returns the count. It skips paused slots.
 func (db *Database) ExpireProducers(now int64, limit int, changed func(key []byte, s *stream.Stream, records int)) (n int) {
 	for n < limit {
 		d, ok := db.producers.order.Min()

@@ -41,7 +41,7 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, enc Encoding, o objec
 	if o.key != nil {
 		keyLen = keyInObject
 	}
-	// In place of a value, the record holds the object's index n, which takes 4 bytes after the header.
+	// In place of a value, the record holds the object's number n, which takes 4 bytes.
 	cell := db.mem.Arena.Alloc(recordSize(keyLen, 4, deadline != 0))
 	putUint32(db.recordAt(cell).writeHeader(db.mem.Epoch, enc, flagObject, key, 4, deadline), n)
 	db.link(ref, found, key, cell)
@@ -56,9 +56,9 @@ type aggregate interface {
 	Large() value.Large
 }
 
-// putAggregate sets key to an aggregate, with the encoding small or large. An aggregate without elements deletes
-// the key.
-func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding, deadline int64) {
+// putAggregate sets key to an aggregate, with the encoding smallEnc or largeEnc depending on its form. An aggregate without elements
+// deletes the key.
+func (db *Database) putAggregate(key []byte, a aggregate, smallEnc, largeEnc Encoding, deadline int64) {
 	ref, found := db.Find(key)
 	l := a.Large()
 	switch {
@@ -67,9 +67,9 @@ func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding,
 			db.Delete(ref)
 		}
 	case l == nil:
-		db.put(key, small, a.Small(), deadline)
+		db.put(key, smallEnc, a.Small(), deadline)
 	case !found || db.objects.load(ref.record).large != l:
-		db.putAt(ref, found, key, large, object{value: l}, deadline)
+		db.putAt(ref, found, key, largeEnc, object{value: l}, deadline)
 	default:
 		db.objects.resized(ref.object())
 	}
@@ -95,7 +95,8 @@ func (db *Database) overwrite(ref Ref, enc Encoding, v []byte, deadline int64) b
 	return true
 }
 
-// link puts a new record into the table, in place of the one that Find found at ref, or where Find would have found it.
+// link puts the new record in cell into the table. ref and found are the results of Find for key. If the key was found, the new record
+// replaces the old one.
 func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 	t := db.tableFor(ref.slot)
 	added := Ref{ref.position, cell, db.recordAt(cell)}

@@ -9,10 +9,10 @@ import (
 // A record is a key with its value, or with the number of the object that is its value. It fills one cell of
 // the arena:
 //
-//	0  u32  epoch of birth: whether a snapshot's view can see the record (value.Memory)
+//	0  u32  epoch of birth, which determines whether a view can see the record (value.Memory)
 //	4  u8   encoding: data type and encoding of the value
 //	5  u8   flags
-//	6  u16  length of the key, keyInObject if the key is in the object
+//	6  u16  length of the key, or keyInObject if the key is in the object
 //	8  u32  length of the value after the key
 //	12 u32  access word
 //	16 i64  deadline in ms since the epoch, if flagDeadline is set
@@ -82,8 +82,8 @@ func (r record) inline() []byte {
 // object returns the number of the object that is the value. The record must have flagObject.
 func (r record) object() uint32 { return binary.LittleEndian.Uint32(r[r.valueAt():]) }
 
-// recordSize returns the size of a record with a key of keyLen bytes, or with none if that is keyInObject, and a value of
-// valueLen bytes.
+// recordSize returns the size of a record with a key of keyLen bytes and a value of valueLen bytes. If keyLen is keyInObject, the key takes
+// no room in the record.
 func recordSize(keyLen, valueLen int, deadline bool) int {
 	n := recordHeader + valueLen
 	if deadline {

@@ -30,7 +30,7 @@ func xtrimCommand(ctx *call.Context) {
 	ctx.Out.Int(n)
 }
 
-// A trim is the trimming of XTRIM or XADD, after its work has been counted.
+// A trim is the trimming that XTRIM or XADD is about to do. Its work has already been counted.
 type trim struct {
 	stream.TrimOptions
 	refs    references
@@ -48,7 +48,7 @@ func planTrim(ctx *call.Context, s *stream.Stream, o *addOptions) trim {
 	return t
 }
 
-// spendEach counts the work of a trim that looks at each entry.
+// spendEach counts the work of a trim that checks each entry against the consumer groups (DELREF or ACKED).
 func (t *trim) spendEach(ctx *call.Context, s *stream.Stream) {
 	left := int64(s.Len()) + 1 - t.Max // maximum number of entries to remove
 	if t.Limit > 0 {

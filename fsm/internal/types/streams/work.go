@@ -6,9 +6,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// This file counts the work of commands on streams. Most nodes of a stream have about a hundred small entries, but a single entry
-// may have any number of fields. So a command counts each node that it reads by its size. At feature levels before
-// call.LevelAllWork it counts the average size.
+// This file counts the work of commands on streams. A stream stores its entries in blocks called nodes. Most nodes have about a hundred
+// small entries, but a single entry may have any number of fields. So a command counts each node that it reads by its actual size. Below
+// feature level call.LevelAllWork, a write uses the average size instead.
 
 const (
 	workEntry   = 15  // work of returning an entry
@@ -45,9 +45,9 @@ func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 	ctx.Spend(int64(countRange(ctx, s, from, to, count)) * perEntry)
 }
 
-// spendNodes counts the nodes that contain the first count entries of a range, or all entries if count is 0.
+// spendNodes counts the work of reading the nodes that contain the first count entries of a range, or the whole range if count is 0.
 func spendNodes(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
-	outside := from != stream.ID{} // the first node may have entries before the range
+	outside := from != stream.ID{} // the first node may have entries outside the range, so its entries are not subtracted from left
 	if reverse {
 		outside = to != stream.MaxID()
 	}
@@ -62,14 +62,15 @@ func spendNodes(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 	})
 }
 
-// spendEnd counts the work of finding the first entry, or the last, and of returning it.
-func spendEnd(ctx *call.Context, s *stream.Stream, last bool) {
+// spendEnd counts the work of finding and returning the first entry, or the last entry if newest is set.
+func spendEnd(ctx *call.Context, s *stream.Stream, newest bool) {
 	if ctx.CountsAllWork() {
-		spendNodes(ctx, s, stream.ID{}, stream.MaxID(), 1, last)
+		spendNodes(ctx, s, stream.ID{}, stream.MaxID(), 1, newest)
 	}
 }
 
-// countRange returns the number of entries in a range. If count is not 0, it stops counting at count or a few entries later.
+// countRange returns the number of entries in a range, but at most count unless count is 0. For a count of up to fewEntries it does not
+// read the range, and returns an upper bound.
 func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64) int {
 	if count > 0 && count <= fewEntries {
 		return int(min(count, int64(s.Len())))
@@ -89,18 +90,18 @@ func spendReader(ctx *call.Context, q *streamReader) {
 		return
 	}
 	// If a stream is listed twice, the second read sees more pending entries, and its new entries start further on.
-	before := map[string]int64{}
+	earlierReads := map[string]int64{}
 	for i, key := range q.keys {
-		spendServe(ctx, q, i, before[string(key)])
+		spendServe(ctx, q, i, earlierReads[string(key)])
 		if q.after[i] == newEntries() {
-			before[string(key)]++
+			earlierReads[string(key)]++
 		}
 	}
 }
 
-// spendServe counts the work of serve for the i-th stream of a reader, and of the reply. before is the number of times that the
-// same command has already read new entries of this stream.
-func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
+// spendServe counts the work of serve for the i-th stream of a reader, and of the reply. newReads is the number of times that the same
+// command has already read new entries of this stream.
+func spendServe(ctx *call.Context, q *streamReader, i int, newReads int64) {
 	ref, found := ctx.DB.Find(q.keys[i])
 	if !found || ref.Type() != keyspace.TypeStream {
 		return
@@ -117,24 +118,25 @@ func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
 		return
 	}
 	if q.claims(i) {
-		q.claimable(ctx, q.keys[i], s, (before+1)*min(q.count, int64(g.PendingCount())), ctx.Spend)
+		q.claimable(ctx, q.keys[i], s, (newReads+1)*min(q.count, int64(g.PendingCount())), ctx.Spend)
 	}
 	if q.after[i] == newEntries() {
-		before++
+		newReads++
 	} else {
 		spendPending(ctx, s, g, g.Consumer(q.consumer), q.after[i], q.count)
 	}
-	if before > 0 {
+	if newReads > 0 {
 		count := q.count
-		if before > 1 {
-			count = before * min(count, int64(s.Len()))
+		if newReads > 1 {
+			count = newReads * min(count, int64(s.Len()))
 		}
 		from, _ := stream.NextID(g.LastID)
 		spendRange(ctx, s, from, stream.MaxID(), count, false, workDeliver)
 	}
 }
 
-// spendPending counts the work of returning up to count entries, 0 for all, that are pending for a consumer after an id.
+// spendPending counts the work of returning up to count of a consumer's pending entries, or all of them if count is 0. It covers only the
+// entries whose IDs are greater than after.
 func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *stream.Consumer, after stream.ID, count int64) {
 	if c == nil {
 		return
@@ -155,7 +157,7 @@ func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *strea
 	})
 }
 
-// spendTrim counts the work of trimming a stream. XADD adds an entry first.
+// spendTrim counts the work of trimming a stream. It allows for one extra entry, because XADD adds its entry before it trims.
 func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 	if !ctx.CountsAllWork() {
 		spendTrimAverage(ctx, s, t)
@@ -179,8 +181,8 @@ func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 	})
 }
 
-// spendTrimAverage replaces spendTrim below feature level call.LevelAllWork. It counts the entries to remove before it counts
-// the work for them.
+// spendTrimAverage replaces spendTrim below feature level call.LevelAllWork. It first finds out how many entries will be removed, and only
+// then counts the work of removing them.
 func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 	n := int64(s.Len()) - t.Max
 	if t.ByID {
@@ -202,7 +204,7 @@ func spendAutoclaim(ctx *call.Context, c *claim, from stream.ID, attempts, count
 		return
 	}
 	c.group.EachPending(nil, from, func(p stream.Pending) bool {
-		ctx.Spend(call.WorkStore + nodeWork(c.stream.NodeAt(p.ID))) // deleted entries are removed from the pending ones
+		ctx.Spend(call.WorkStore + nodeWork(c.stream.NodeAt(p.ID))) // WorkStore, because a deleted entry is removed from the pending list
 		if mayClaim(ctx, c, &p) {
 			ctx.Spend(workDeliver)
 			count--

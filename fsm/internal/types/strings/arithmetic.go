@@ -9,21 +9,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// An arithmetic is a kind of number that a string can hold. A problem is the error to reply with, or empty.
+// An arithmetic provides the operations of INCREX for one kind of number that a string can hold. A result named problem is the error to
+// reply with, or empty on success.
 type arithmetic[N any] interface {
 	// defaults returns the increment 1, with the smallest and the largest finite number as its bounds.
 	defaults() boundedStep[N]
-	// parse parses an argument. The error includes the argument's name.
+	// parse parses the text of an argument. name is what the error calls the argument.
 	parse(name string, text []byte) (n N, problem string)
 	infinite(n N) bool
 	less(a, b N) bool
-	// add adds finite numbers. If the sum is out of range, overflow is its sign, and otherwise 0.
+	// add adds finite numbers. If the sum is out of range, overflow is the sign of the sum. Otherwise it is 0.
 	add(a, b N) (sum N, overflow int)
 	subtract(a, b N) (difference N, problem string)
 
 	// load returns the finite number at ref, or 0 for a missing key.
 	load(ctx *call.Context, ref keyspace.Ref) (n N, problem string)
-	// store makes n the value of the command's key, and announces that.
+	// store makes n the value of the command's key, marks the key as changed, and publishes the keyspace event.
 	store(ctx *call.Context, n N, deadline int64)
 	answer(ctx *call.Context, n N)
 }

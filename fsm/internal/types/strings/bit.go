@@ -39,12 +39,12 @@ func bitCommands() []*command.Spec {
 	}
 }
 
-// bitOffset parses the offset of a bit, or replies with an error. If unit is not 0, "#n" stands for n units.
-func bitOffset(ctx *call.Context, arg []byte, unit uint64) (uint64, bool) {
+// bitOffset parses the offset of a bit, or replies with an error. If fieldBits is not 0, "#n" stands for the offset n*fieldBits.
+func bitOffset(ctx *call.Context, arg []byte, fieldBits uint64) (uint64, bool) {
 	factor := int64(1)
-	if unit > 0 && len(arg) > 0 && arg[0] == '#' {
+	if fieldBits > 0 && len(arg) > 0 && arg[0] == '#' {
 		arg = arg[1:]
-		factor = int64(unit)
+		factor = int64(fieldBits)
 	}
 	n, ok := number.ParseInt(arg)
 	if !ok || n < 0 || n > math.MaxInt64/factor || n*factor>>3 >= ctx.Parameters.ProtoMaxBulk {
@@ -82,7 +82,8 @@ func setbitCommand(ctx *call.Context) {
 	ctx.Out.Int(oldBit)
 }
 
-// becomesRaw is called before a write that changes a string's encoding to raw, even if its bytes stay the same.
+// becomesRaw must be called before a write that gives a string the raw encoding. If the string has another encoding, it records a change of
+// the key, because the encoding changes even if the bytes stay the same.
 func becomesRaw(ctx *call.Context, key []byte, ref keyspace.Ref) {
 	if ref.Found() && !ref.IsRaw() {
 		ctx.ChangesInPlace(key)
@@ -179,7 +180,7 @@ func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
 
 func needsRedis8(op value.BitOp) bool { return op >= value.BitDiff }
 
-// asBitop sends a BITOP, or its result if the replicas do not know the operation.
+// asBitop replicates a BITOP. Replicas that do not know the operation get the resulting value instead.
 func asBitop(ctx *call.Context) {
 	for version := range ctx.Receivers() {
 		if op, _ := parseBitOp(ctx); needsRedis8(op) && version < call.Redis86 {

@@ -127,8 +127,8 @@ func getFields(ctx *call.Context, ops []fieldOp) {
 	}
 }
 
-// changeFields executes operations of which at least one writes. As in Redis, the string first grows to the size that all
-// writes need, even if none of them writes because of an overflow.
+// changeFields executes a list of operations that includes at least one write. As in Redis, the string first grows to the size that all
+// writes need, even if every write then fails because of an overflow.
 func changeFields(ctx *call.Context, ops []fieldOp) {
 	key, size := ctx.Args[1], uint64(0)
 	for _, op := range ops {
@@ -169,7 +169,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 	}
 }
 
-// textNow returns the string at key, which exists.
+// textNow returns the current string at key. The key must exist.
 func textNow(ctx *call.Context, key []byte) value.String {
 	ref, _ := ctx.DB.Find(key)
 	return ctx.Text(ref)

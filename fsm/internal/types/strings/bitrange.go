@@ -37,10 +37,10 @@ func parseBitRange(args [][]byte) (r bitRange, p rangeProblems) {
 	return r, p
 }
 
-// integerAt parses args[i], or returns absent if there is no such argument.
-func integerAt(args [][]byte, i int, absent int64) (n int64, problem string) {
+// integerAt parses args[i], or returns fallback if there is no such argument.
+func integerAt(args [][]byte, i int, fallback int64) (n int64, problem string) {
 	if i >= len(args) {
-		return absent, ""
+		return fallback, ""
 	}
 	if n, ok := number.ParseInt(args[i]); ok {
 		return n, ""
@@ -48,7 +48,7 @@ func integerAt(args [][]byte, i int, absent int64) (n int64, problem string) {
 	return 0, call.ErrNotInteger
 }
 
-// bits returns the bits that the range selects in a string of size bytes. The result excludes to.
+// bits returns the offsets [from, to) of the bits that the range selects in a string of size bytes.
 func (r bitRange) bits(size int) (from, to uint64) {
 	total := int64(size) * 8 / r.unit
 	if r.start < 0 {
@@ -64,8 +64,9 @@ func (r bitRange) bits(size int) (from, to uint64) {
 	return uint64(r.start * r.unit), uint64((r.end + 1) * r.unit)
 }
 
-// lookupBitmap returns the string at the command's key. Otherwise it replies with ifMissing, with the error for another type, or
-// with the problem of the range, in the order that the dialect checks them.
+// lookupBitmap returns the string at the command's key. problem is the error from parsing the range, or empty. If the key is missing, the
+// key has another type, or problem is set, lookupBitmap replies and ok is false. The reply for a missing key is ifMissing. The dialect
+// decides whether the range or the key is checked first.
 func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.String, ok bool) {
 	if problem != "" && ctx.Dialect().Keys.BitRangeCheckedFirst {
 		ctx.Out.Error(problem)
@@ -86,7 +87,8 @@ func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.S
 
 func bitcountCommand(ctx *call.Context) {
 	r, p := parseBitRange(ctx.Args[2:])
-	if len(ctx.Args) == 3 && (p.start != "" || !ctx.HasRedis8()) { // only Valkey accepts a start without an end, so use Redis' error
+	// A start without an end is a Valkey extension. If the start is invalid or the feature level is too low, reply as Redis does.
+	if len(ctx.Args) == 3 && (p.start != "" || !ctx.HasRedis8()) {
 		p.start = call.ErrSyntax
 	}
 	reversed := r.end < r.start && r.start < 0

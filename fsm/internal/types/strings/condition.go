@@ -46,7 +46,7 @@ const (
 	ifDigestUnequal
 )
 
-// comparisonOf returns the comparison that an option names, or always for any other word.
+// comparisonOf returns the comparison that an option names, or the constant always for any other word.
 func comparisonOf(word []byte) comparison {
 	for i, name := range [...]string{"IFEQ", "IFNE", "IFDEQ", "IFDNE"} {
 		if command.IsWord(word, name) {
@@ -161,9 +161,9 @@ func delifeqCommand(ctx *call.Context) {
 	}
 }
 
-// deleteIf deletes the command's key if wanted is set, and replies with the number of deleted keys.
-func deleteIf(ctx *call.Context, ref keyspace.Ref, wanted bool) {
-	if !wanted {
+// deleteIf deletes the command's key if shouldDelete is set, and replies with the number of deleted keys.
+func deleteIf(ctx *call.Context, ref keyspace.Ref, shouldDelete bool) {
+	if !shouldDelete {
 		ctx.Out.Int(0)
 		return
 	}

@@ -91,7 +91,7 @@ func incrbyfloatCommand(ctx *call.Context) {
 	if found {
 		deadline = ref.Deadline()
 		old, ok = number.ParseLongDouble(ctx.Text(ref).Flat)
-		if !ok { // a paged string is too long for a number
+		if !ok { // this includes a paged string, whose Flat is nil: it is too long to be a number anyway
 			ctx.Out.Error(call.ErrNotFloat)
 			return
 		}

@@ -40,7 +40,7 @@ const (
 	errBitfieldRO   = "ERR BITFIELD_RO only supports the GET subcommand"
 )
 
-// errBitopSources is the error for an operation that compares its first source with others, and has no others.
+// errBitopSources is the error for a BITOP operation that needs at least two source keys, but was given only one.
 func errBitopSources(operation string) string {
 	return "ERR BITOP " + operation + " must be called with at least two source keys."
 }

@@ -41,11 +41,11 @@ func withNote(keys []command.KeySpec, note string) []command.KeySpec {
 	return keys
 }
 
-// workSketch is the work of visiting all registers of a HyperLogLog.
+// workSketch is the work of visiting all registers of a sketch, that is, of a HyperLogLog value.
 const workSketch = 2000
 
-// lookupSketch looks up a HyperLogLog. It returns nil for a key that does not exist. The result is valid for as long as the result
-// of ctx.Text. If the key holds anything else, lookupSketch replies with an error and ok is false.
+// lookupSketch looks up a HyperLogLog. It returns nil for a key that does not exist. Like the result of ctx.Text, b is valid until the next
+// call of ctx.Text or change of the database. If the key holds anything else, lookupSketch replies with an error and ok is false.
 func lookupSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
 	return sketchAt(ctx, ref, found, ok)
@@ -57,7 +57,7 @@ func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok
 	return sketchAt(ctx, ref, found, ok)
 }
 
-// sketchPrefix is how many leading bytes are enough to tell whether a string can be a valid sketch (a HyperLogLog).
+// sketchPrefix is a number of leading bytes that is enough to tell whether a string can be a valid sketch.
 const sketchPrefix = 2*hll.Registers + 64
 
 func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ keyspace.Ref, _ bool) {
@@ -70,22 +70,22 @@ func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ 
 	case !hll.IsSketch(b):
 		ctx.Out.Error(errNoSketch)
 		return nil, ref, false
-	case hll.TooLong(b) && ctx.CountsAllWork(): // the work of commands is counted for the longest valid sketch
+	case hll.TooLong(b) && ctx.CountsAllWork(): // reject it, because commands count only the work for a sketch of valid length
 		ctx.Out.Error(errSketch)
 		return nil, ref, false
 	}
 	return s.Bytes(), ref, true
 }
 
-// ownSketch returns the sketch b, which lookupSketch returned with ref, as bytes that the command may change and append to before it
-// calls putSketch. The bytes of a dense sketch are the value itself, which changes in place. Those of a sparse sketch are a copy,
-// whose work the caller has counted.
+// ownSketch returns a writable form of the sketch b, which lookupSketch returned with ref. The command may change the result and append to
+// it, and then calls putSketch. For a dense sketch that can be changed in place, the result is the stored value itself. Otherwise it is a
+// copy in ctx.Scratch, and the caller must have counted the work of copying.
 func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 	if b == nil {
 		return nil
 	}
-	if own, private := ctx.DB.MutableBytes(ref); private && hll.IsDense(b) {
-		return own
+	if stored, private := ctx.DB.MutableBytes(ref); private && hll.IsDense(b) {
+		return stored
 	}
 	ctx.Scratch = bigcopy.Append(ctx.Scratch[:0], b)
 	return ctx.Scratch
@@ -95,7 +95,7 @@ func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
 	becomesRaw(ctx, key, ref)
 	if ref.Found() {
-		if own, private := ctx.DB.MutableBytes(ref); private && sameBytes(own, b) {
+		if stored, private := ctx.DB.MutableBytes(ref); private && sameBytes(stored, b) {
 			ref.SetRaw()
 			return
 		}
@@ -110,7 +110,8 @@ func pfaddCommand(ctx *call.Context) {
 	key := ctx.Args[1]
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
 	if found && ok && !ctx.CountsAllWork() && hll.IsSketch(ctx.Text(ref).Range(0, sketchPrefix)) {
-		ctx.Afford(int64(ctx.Text(ref).Len() / call.BytesPerUnit)) // before sketchAt joins the pages of a sketch that is too long
+		// At this feature level sketchAt accepts a sketch that is too long, and copies all its pages. So check the budget first.
+		ctx.Afford(int64(ctx.Text(ref).Len() / call.BytesPerUnit))
 	}
 	b, ref, ok := sketchAt(ctx, ref, found, ok)
 	if !ok {
@@ -150,8 +151,9 @@ func pfaddCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// pfcountCommand stores the count of a single key in its value, if it is not stored there yet. A read cannot do that: it
-// gives the same reply and leaves the change to an entry (call.Result.Unfinished).
+// pfcountCommand implements PFCOUNT. For a single key, it also caches the count in the key's value, unless it is cached already. When the
+// command runs as a read, it must not change the value. It then gives the same reply, and sets call.Result.Unfinished so that the command
+// runs again in a log entry.
 func pfcountCommand(ctx *call.Context) {
 	if len(ctx.Args) > 2 {
 		countUnion(ctx)
@@ -236,7 +238,7 @@ func pfmergeCommand(ctx *call.Context) {
 		b = hll.New()
 	}
 	if dense {
-		b, _ = hll.ToDense(b) // cannot fail, because mergeSketches has already read it
+		b, _ = hll.ToDense(b) // cannot fail, because mergeSketches has already read this sketch without an error
 	}
 	for i, n := range u {
 		if n == 0 {
@@ -245,7 +247,7 @@ func pfmergeCommand(ctx *call.Context) {
 		var err error
 		b, _, err = hll.RaiseRegister(b, i, n, ctx.Parameters.HLLSparse)
 		if err != nil {
-			break // the sketch ends within a run of registers; what was merged by then counts
+			break // the sketch's last run of registers is truncated; keep what has been merged so far
 		}
 	}
 	hll.InvalidateCount(b)
@@ -255,7 +257,8 @@ func pfmergeCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// pfdebugSIMD replies whether vector instructions merge sketches. They never do, as in Redis on a CPU without them.
+// pfdebugSIMD implements PFDEBUG SIMD. Sketches are never merged with vector instructions, so the reply is "disabled" for both ON and OFF,
+// as in Redis on a CPU without such instructions.
 func pfdebugSIMD(ctx *call.Context) {
 	if command.IsWord(ctx.Args[2], "ON") || command.IsWord(ctx.Args[2], "OFF") {
 		ctx.Out.Status("disabled")

@@ -27,13 +27,13 @@ type increxOptions struct {
 	enx              bool // a key that has a deadline keeps it
 }
 
-// An operand is the text of a number that may be left out.
+// An operand is the unparsed value of an option that may be omitted.
 type operand struct {
 	text  []byte
 	given bool
 }
 
-// parse parses the options, but not their numbers. It reports whether they are valid.
+// parse parses the options, but leaves their numbers as text. It reports whether the options are valid.
 func (o *increxOptions) parse(args [][]byte) bool {
 	for i := 0; i < len(args); i++ {
 		switch word := args[i]; {
@@ -149,16 +149,17 @@ func (o *increxOptions) write(ctx *call.Context, ref keyspace.Ref, at int64, put
 	}
 }
 
-// A boundedStep is an increment with the bounds of its result, which are inclusive.
+// A boundedStep is an increment, together with inclusive bounds for the sum.
 type boundedStep[N any] struct{ by, lower, upper N }
 
 // parseStep parses the numbers of the options. If they are invalid, problem is the error to reply with.
 func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], problem string) {
-	parse := func(name string, v operand, otherwise N) N {
+	// parse returns the number in v. It returns the default n if v was not given or an earlier number was invalid.
+	parse := func(name string, v operand, n N) N {
 		if v.given && problem == "" {
-			otherwise, problem = kind.parse(name, v.text)
+			n, problem = kind.parse(name, v.text)
 		}
-		return otherwise
+		return n
 	}
 	s = kind.defaults()
 	s.by = parse("Increment", o.by, s.by)

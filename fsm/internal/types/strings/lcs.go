@@ -100,7 +100,7 @@ func lcsText(ctx *call.Context, key []byte) (text value.String, ok bool) {
 	return text, true
 }
 
-// lcsMatch is a sequence of length equal bytes, which begins at a in one string and at b in the other.
+// lcsMatch is a run of bytes that both strings contain. It begins at index a in the first string and at index b in the second.
 type lcsMatch struct{ a, b, length int }
 
 // answer replies with the matches, the last one first, and the total length.
@@ -132,7 +132,8 @@ func (o *lcsOptions) answer(ctx *call.Context, matches []lcsMatch, length int) {
 // are several subsequences of that length, it returns the one that Redis finds.
 func lcs(a, b []byte) (common []byte, matches []lcsMatch) {
 	width := len(b) + 1
-	best := make([]uint32, (len(a)+1)*width) // for the first i bytes of a and the first j of b, at i*width+j
+	// best[i*width+j] is the length of the longest common subsequence of a[:i] and b[:j].
+	best := make([]uint32, (len(a)+1)*width)
 	for i := 1; i <= len(a); i++ {
 		row, above := best[i*width:(i+1)*width], best[(i-1)*width:i*width]
 		for j := 1; j <= len(b); j++ {

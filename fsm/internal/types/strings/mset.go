@@ -112,7 +112,7 @@ func msetexCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// asSets sends an MSETEX as one SET for each key, which replicas of all versions know.
+// asSets replicates an MSETEX as one SET for each key, because replicas of all versions know SET.
 func asSets(ctx *call.Context) {
 	pairs, _, _ := parseMsetex(ctx.Args, msetexGrammar.in(ctx))
 	for pair := range slices.Chunk(pairs, 2) {
@@ -125,7 +125,7 @@ func asSets(ctx *call.Context) {
 // atomically, so a command that has them cannot be split.
 func divideMsetex(args [][]byte) command.Division {
 	pairs, o, problem := parseMsetex(args, msetexGrammar)
-	var options [][]byte // each group gets them, so they must be short
+	var options [][]byte // copied into the command of every group, so they must be short
 	switch {
 	case problem != "" || o.nx || o.xx:
 		return command.Division{Problem: problem}

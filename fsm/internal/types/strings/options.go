@@ -18,7 +18,7 @@ type setOptions struct {
 	condition                     condition
 }
 
-// A grammar says which of the setOptions a command takes, apart from those of timeUsage.
+// A grammar says which of the setOptions a command takes. Every grammar includes the options in timeUsage.
 type grammar uint8
 
 const (
@@ -39,7 +39,8 @@ const (
 
 func (g grammar) has(option grammar) bool { return g&option != 0 }
 
-// in adapts a grammar to the feature level, and to where the command comes from.
+// in adapts a grammar to the context. Conditions depend on the feature level, and a command that was replicated from another server may
+// have a rewritten form.
 func (g grammar) in(ctx *call.Context) grammar {
 	switch {
 	case !ctx.HasRedis8():
@@ -99,8 +100,8 @@ func (o *setOptions) admits(exists bool) bool {
 	return !o.xx
 }
 
-// parseDeadline returns the deadline that EX, PX, EXAT or PXAT stands for, in ms since the epoch, 0 without one. If the time is
-// invalid, it replies with an error.
+// parseDeadline converts the time given with EX, PX, EXAT or PXAT to a deadline in ms since the epoch. It returns 0 if unit is empty. If
+// the time is invalid, it replies with an error.
 func parseDeadline(ctx *call.Context, unit string, text []byte) (at int64, ok bool) {
 	if unit == "" {
 		return 0, true

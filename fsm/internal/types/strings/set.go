@@ -18,7 +18,8 @@ func setCommand(ctx *call.Context) {
 	key := ctx.Args[1]
 	ref, found := ctx.LookupWrite(key)
 	writes := o.admits(found)
-	compares := o.condition.how != always && writes && !ctx.State.Foreign // another server sends only what it has written
+	// Another server replicates a SET only if its condition held there, so the condition is not checked again.
+	compares := o.condition.how != always && writes && !ctx.State.Foreign
 	readsOld := o.get || compares
 	if readsOld && found && ref.Type() != keyspace.TypeString {
 		ctx.Out.Error(call.ErrWrongType)
@@ -88,15 +89,15 @@ func setFor(ctx *call.Context, unit string) {
 	ctx.Out.Status("OK")
 }
 
-// touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
-// new value has the current time anyway.
+// touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU eviction needs this. Under the other
+// policies, the new value gets the current time as its access time anyway.
 func touchReplaced(ctx *call.Context, key []byte) {
 	if ctx.Access.Time.IsLFU() {
 		ctx.LookupWrite(key)
 	}
 }
 
-// asSet sends the string at the command's key, with its deadline as an absolute time.
+// asSet replicates a command as a SET of its key's string, with the deadline as an absolute time, or as a DEL if the key is gone.
 func asSet(ctx *call.Context) {
 	key := ctx.Args[1]
 	if ref, found := ctx.DB.Find(key); found {
@@ -122,7 +123,7 @@ func sendSet(ctx *call.Context, key, v []byte, at int64) {
 		return
 	}
 	for version := range ctx.Receivers() {
-		if version == call.ChangeFeed { // its consumers may leave deadlines out
+		if version == call.ChangeFeed { // a separate PEXPIREAT lets consumers of the feed skip deadlines
 			ctx.Send("SET", key, v)
 			ctx.Send("PEXPIREAT", key, call.Decimal(at))
 		} else {

@@ -102,7 +102,7 @@ func getsetCommand(ctx *call.Context) {
 }
 
 func getdelCommand(ctx *call.Context) {
-	ref, found, ok := ctx.LookupTypedForRead(ctx.Args[1], keyspace.TypeString) // as Redis does: it counts as a hit or a miss
+	ref, found, ok := ctx.LookupTypedForRead(ctx.Args[1], keyspace.TypeString) // a read lookup counts a hit or a miss, as in Redis
 	if !ok {
 		return
 	}
@@ -271,7 +271,8 @@ func getrangeCommand(ctx *call.Context) {
 	ctx.AnswerRange(s, from, to)
 }
 
-// substring returns the range of a string of n bytes between two indexes, both included. Negative indexes count from the end.
+// substring converts the inclusive indexes start and end to the range [from, to) of a string of n bytes. Negative indexes count from the
+// end of the string.
 func substring(n, start, end int64) (from, to int) {
 	if start < 0 && end < 0 && start > end {
 		return 0, 0

@@ -49,7 +49,7 @@ func bzmpopCommand(ctx *call.Context) {
 	}
 }
 
-// awaitZset pops from the first of the keys that has a sorted set, or waits for one.
+// awaitZset pops from the first of the keys that holds a sorted set, or waits until one of them does.
 func awaitZset(ctx *call.Context, keys [][]byte, p zpop, timeout int64) {
 	ctx.Await(call.Wait{Keys: keys, Type: keyspace.TypeZSet, Timeout: timeout, Serve: func(key []byte) bool {
 		return zpopFirst(ctx, [][]byte{key}, p)

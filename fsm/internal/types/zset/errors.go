@@ -29,7 +29,7 @@ const (
 	errFewVertices = "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"
 )
 
-// errInputKeys is the error for a combination without input keys.
+// errInputKeys is the error for ZUNION, ZINTER, ZDIFF or a related command without input keys.
 func errInputKeys(name string) string {
 	return "ERR at least 1 input key is needed for '" + name + "' command"
 }

@@ -184,7 +184,7 @@ func writePoint(ctx *call.Context, p geo.Point) {
 	}
 }
 
-// appendDegrees appends a number with as many decimal places as it needs, at most 17.
+// appendDegrees appends a number rounded to 17 decimal places, without trailing zeros.
 func appendDegrees(dst []byte, x float64) []byte {
 	dst = strconv.AppendFloat(dst, x, 'f', 17, 64)
 	for dst[len(dst)-1] == '0' {

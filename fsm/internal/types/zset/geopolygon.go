@@ -11,7 +11,7 @@ import (
 // edgesPerUnit is how many edges of a polygon are compared with a point per unit of work.
 const edgesPerUnit = 4
 
-// geoPolygon parses the number of vertices and their coordinates, and returns how many words they take.
+// geoPolygon parses the number of vertices and their coordinates, and returns how many arguments it has consumed.
 func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
 	n, ok := number.ParseInt(args[0])
 	switch {
@@ -36,7 +36,7 @@ func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok b
 	return 1 + 2*len(vertices), true
 }
 
-// ranges returns the scores to search.
+// ranges returns the ranges of scores (geohashes) to search.
 func (q *geosearch) ranges() []geo.Range {
 	if q.polygon != nil {
 		return q.polygon.Ranges()
@@ -44,7 +44,7 @@ func (q *geosearch) ranges() []geo.Range {
 	return q.Ranges()
 }
 
-// contains reports whether a point is a result, and returns its distance in meters.
+// contains reports whether a point is inside the search area, and returns its distance from the center in meters.
 func (q *geosearch) contains(p geo.Point) (distance float64, ok bool) {
 	if q.polygon != nil {
 		return q.polygon.Contains(p)

@@ -11,10 +11,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// geosearch is a query of GEOSEARCH or one of the older commands.
+// geosearch is a query of GEOSEARCH, GEOSEARCHSTORE or one of the older GEORADIUS commands.
 type geosearch struct {
 	geo.Shape
-	polygon  *geo.Polygon // with BYPOLYGON; then only the unit of Shape counts
+	polygon  *geo.Polygon // set by BYPOLYGON, in which case only the Unit of Shape is used
 	edgeWork int64        // work of comparing a point with all edges of the polygon
 
 	source []byte
@@ -28,9 +28,9 @@ type geosearch struct {
 
 	withCoord, withDist, withHash bool
 
-	order     int   // 1 for the nearest first, -1 for the farthest
-	count     int64 // maximum number of places; 0 for all
-	any       bool  // ANY: the first count places found, not the nearest
+	order     int   // 1 for the nearest first, -1 for the farthest first, 0 for unsorted
+	count     int64 // maximum number of results; 0 for all
+	any       bool  // ANY: stop after finding count points, even if they are not the nearest
 	store     []byte
 	storeDist bool
 }
@@ -100,7 +100,7 @@ func geoSource(ctx *call.Context, q *geosearch) bool {
 	return ok
 }
 
-// geoMember makes the place of a member the center of the search.
+// geoMember makes the position of a member the center of the search.
 func geoMember(ctx *call.Context, q *geosearch, member []byte) (ok bool) {
 	q.Center, ok = memberPlace(&q.zset, member)
 	if !ok {
@@ -177,7 +177,8 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	return false
 }
 
-// flag parses the options that cannot fail. It returns the number of its words, or 0 for any other option.
+// flag parses the option at the start of args, if it is one that cannot be invalid. It returns the number of arguments consumed, or 0 for
+// any other option.
 func (q *geosearch) flag(args [][]byte) (words int) {
 	switch word := args[0]; {
 	case command.IsWord(word, "WITHDIST"):
@@ -204,7 +205,7 @@ func (q *geosearch) flag(args [][]byte) (words int) {
 	return 1
 }
 
-// geoOption parses an option that geosearch.flag does not handle, and returns the number of its words.
+// geoOption parses an option that geosearch.flag does not handle, and returns the number of arguments consumed.
 func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
 	switch word := args[0]; {
 	case command.IsWord(word, "COUNT") && len(args) > 1:
@@ -272,14 +273,14 @@ func searchPoints(ctx *call.Context, q *geosearch) {
 	}
 }
 
-// sortPoints moves the wanted nearest results to the front of found, in order. If order is -1, it does so with the farthest.
-func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
+// sortPoints moves the count nearest results to the front of found, in order. If order is -1, it moves the farthest results instead.
+func sortPoints(ctx *call.Context, found []geoPoint, order, count int) {
 	nearer := func(a, b *geoPoint) int { return order * cmp.Compare(a.distance, b.distance) }
-	if wanted == len(found) {
+	if count == len(found) {
 		slices.SortStableFunc(found, func(a, b geoPoint) int { return nearer(&a, &b) })
 		return
 	}
-	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
+	// A client can choose points for which Redis' quicksort needs a quadratic number of comparisons, so count them as work.
 	compared := 0
 	countsWork := ctx.CountsAllWork()
 	partialSort(found, func(a, b *geoPoint) int {
@@ -288,19 +289,19 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 			ctx.Spend(1)
 		}
 		return nearer(a, b)
-	}, 0, wanted-1)
+	}, 0, count-1)
 }
 
 // geoCompares is how many comparisons of distances make up a unit of work.
 const geoCompares = 8
 
-// The work for a place, in units: to compute its distance, and to format it.
+// The work per point, in units: geoVisit for computing its distance, and geoAnswer for formatting it in the reply.
 const (
 	geoVisit  = 15
 	geoAnswer = 30
 )
 
-// points returns the places in the shape, in the order of the geohash cells that contain them.
+// points returns the points in the shape, in the order of the geohash cells that contain them.
 func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
 	enough := func() bool { return q.any && int64(len(found)) >= q.count }
 	for _, scores := range q.ranges() {
@@ -358,8 +359,8 @@ func storePoints(ctx *call.Context, q *geosearch, found []geoPoint) {
 		event = "geosearchstore"
 	}
 	storeMembers(ctx, q.store, all, event)
-	if more := len(found) - 1; more > 0 {
-		ctx.TouchedNCompat(q.store, more) // as Redis does, each place counts as a change
+	if extra := len(found) - 1; extra > 0 {
+		ctx.TouchedNCompat(q.store, extra) // as in Redis, each point counts as a change; storeMembers has counted one
 	}
 }
 

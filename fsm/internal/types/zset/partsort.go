@@ -1,30 +1,30 @@
 package zset
 
-// partialSort sorts s just enough to put the right elements at the indexes first to last. The others are not sorted completely.
+// partialSort sorts s just enough to put the right elements at the indexes in [lo, hi]. The others may remain unsorted.
 // Equal elements get the same order as in Redis, because the algorithm is the same: the quicksort of Bentley and McIlroy,
 // "Engineering a Sort Function" (1993), without recursion into ranges that do not overlap those indexes.
-func partialSort[E any](s []E, compare func(a, b *E) int, first, last int) {
+func partialSort[E any](s []E, compare func(a, b *E) int, lo, hi int) {
 	for {
 		if len(s) < 7 {
 			insertionSort(s, compare)
 			return
 		}
 		less, greater := partition(s, compare)
-		if less > 1 && overlaps(0, less, first, last) {
-			partialSort(s[:less], compare, first, last)
+		if less > 1 && overlaps(0, less, lo, hi) {
+			partialSort(s[:less], compare, lo, hi)
 		}
 		from := len(s) - greater
-		if greater < 2 || !overlaps(from, len(s), first, last) {
+		if greater < 2 || !overlaps(from, len(s), lo, hi) {
 			return
 		}
 		s = s[from:]
-		first -= from
-		last -= from
+		lo -= from
+		hi -= from
 	}
 }
 
-// overlaps reports whether the range from index from to to-1 overlaps the range from first to last.
-func overlaps(from, to, first, last int) bool { return last >= from && first < to }
+// overlaps reports whether the index ranges [from, to) and [lo, hi] overlap.
+func overlaps(from, to, lo, hi int) bool { return hi >= from && lo < to }
 
 func insertionSort[E any](s []E, compare func(a, b *E) int) {
 	for i := range s {
@@ -39,7 +39,8 @@ func insertionSort[E any](s []E, compare func(a, b *E) int) {
 func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 	pivot(s, compare)
 	end := len(s)
-	// The pivot is s[0]. Elements equal to it collect at both ends, below equalLow and above equalHigh, and move to the middle last.
+	// The pivot is s[0]. Elements equal to it collect at both ends, below equalLow and above equalHigh. After the loop they are
+	// moved to the middle.
 	equalLow := 1
 	low := 1
 	high := end - 1

@@ -98,7 +98,7 @@ func zunionstoreCommand(ctx *call.Context) { zcombineStore(ctx, "union") }
 func zinterstoreCommand(ctx *call.Context) { zcombineStore(ctx, "inter") }
 func zdiffstoreCommand(ctx *call.Context)  { zcombineStore(ctx, "diff") }
 
-// zcombine replies with the result.
+// zcombine implements ZUNION, ZINTER and ZDIFF.
 func zcombine(ctx *call.Context, name string) {
 	c := zcombination{ctx: ctx, name: name}
 	parseOption := func(args [][]byte) (int, bool) {
@@ -122,7 +122,7 @@ func zcombine(ctx *call.Context, name string) {
 	}
 }
 
-// zcombineStore stores the result.
+// zcombineStore implements ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE.
 func zcombineStore(ctx *call.Context, name string) {
 	c := zcombination{ctx: ctx, name: name}
 	if !parseCombination(ctx, &c, 2, func(args [][]byte) (int, bool) { return c.weights(ctx, args) }) {
@@ -173,15 +173,15 @@ func zintercardCommand(ctx *call.Context) {
 	ctx.Out.Int(n)
 }
 
-// parseCombination parses the inputs, starting with numkeys at index at, and the options after them. option parses one
-// option and returns the number of its words, or 0 if it is not an option. If anything is invalid, parseCombination replies
-// with an error.
-func parseCombination(ctx *call.Context, c *zcombination, at int, option func(args [][]byte) (words int, ok bool)) bool {
-	n, ok := ctx.Integer(ctx.Args[at])
+// parseCombination parses numkeys, which is the argument at index numKeysAt, the input keys, and the options after them. parseOption parses
+// one option and returns the number of arguments consumed, or 0 if it does not know the option. If anything is invalid, parseCombination
+// replies with an error.
+func parseCombination(ctx *call.Context, c *zcombination, numKeysAt int, parseOption func(args [][]byte) (words int, ok bool)) bool {
+	n, ok := ctx.Integer(ctx.Args[numKeysAt])
 	if !ok {
 		return false
 	}
-	rest := ctx.Args[at+1:]
+	rest := ctx.Args[numKeysAt+1:]
 	switch {
 	case n < 1:
 		ctx.Out.Error(errInputKeys(ctx.Name()))
@@ -200,7 +200,7 @@ func parseCombination(ctx *call.Context, c *zcombination, at int, option func(ar
 		c.inputs[i] = weighted{source, 1}
 	}
 	for rest = rest[n:]; len(rest) > 0; {
-		words, ok := option(rest)
+		words, ok := parseOption(rest)
 		if !ok {
 			return false
 		}
@@ -259,7 +259,7 @@ func (c *zcombination) weights(ctx *call.Context, args [][]byte) (words int, ok 
 	return 0, true
 }
 
-// sumScores adds two scores. The sum of the two infinities is 0.
+// sumScores adds two scores. The sum of +Inf and -Inf is 0.
 func sumScores(a, b float64) float64 { return numberOrZero(a + b) }
 
 // minScore and maxScore return a if b is NaN.
@@ -323,24 +323,24 @@ func (c *zcombination) bySize() {
 	slices.SortStableFunc(c.inputs, func(a, b weighted) int { return cmp.Compare(a.Len(), b.Len()) })
 }
 
-// inter visits the members that are in all inputs, in the order of the smallest one, until visit returns false.
+// inter visits the members that are in all inputs, in the order of the smallest input, until visit returns false.
 func (c *zcombination) inter(visit func(member []byte, score float64) bool) {
 	c.bySize()
-	first := &c.inputs[0]
-	first.Each(func(member value.Value, score float64) bool {
+	smallest := &c.inputs[0]
+	smallest.Each(func(member value.Value, score float64) bool {
 		workPerLookup := c.ctx.WorkToFind(c.ctx.Visit(member))
-		text := member.Bytes(nil)
-		sum := numberOrZero(float64(first.weight * score))
+		memberBytes := member.Bytes(nil)
+		sum := numberOrZero(float64(smallest.weight * score))
 		for i := 1; i < len(c.inputs); i++ {
-			in := &c.inputs[i]
+			input := &c.inputs[i]
 			c.ctx.Spend(workPerLookup)
-			other, ok := in.Score(text)
+			other, ok := input.Score(memberBytes)
 			if !ok {
 				return true
 			}
-			sum = c.aggregate(sum, float64(other*in.weight))
+			sum = c.aggregate(sum, float64(other*input.weight))
 		}
-		return visit(text, sum)
+		return visit(memberBytes, sum)
 	})
 }
 
@@ -349,36 +349,36 @@ func (c *zcombination) union() (all []combined) {
 	c.bySize()
 	indexOf := map[string]int{}
 	for i := range c.inputs {
-		in := &c.inputs[i]
-		in.Each(func(member value.Value, score float64) bool {
+		input := &c.inputs[i]
+		input.Each(func(member value.Value, score float64) bool {
 			c.ctx.Visit(member)
 			c.ctx.Spend(call.WorkFind)
-			score = numberOrZero(float64(in.weight * score))
-			text := member.Bytes(nil)
-			if at, found := indexOf[string(text)]; found {
+			score = numberOrZero(float64(input.weight * score))
+			memberBytes := member.Bytes(nil)
+			if at, found := indexOf[string(memberBytes)]; found {
 				all[at].score = c.aggregate(all[at].score, score)
 				return true
 			}
-			indexOf[bigcopy.String(text)] = len(all)
-			all = call.Append(all, combined{text, score})
+			indexOf[bigcopy.String(memberBytes)] = len(all)
+			all = call.Append(all, combined{memberBytes, score})
 			return true
 		})
 	}
 	return all
 }
 
-// diff returns the members of the first input that are in no other.
+// diff returns the members of the first input that are in none of the other inputs.
 func (c *zcombination) diff() (all []combined) {
 	c.inputs[0].Each(func(member value.Value, score float64) bool {
 		workPerLookup := c.ctx.WorkToFind(c.ctx.Visit(member))
-		text := member.Bytes(nil)
+		memberBytes := member.Bytes(nil)
 		for i := range c.inputs[1:] {
 			c.ctx.Spend(workPerLookup)
-			if _, found := c.inputs[1+i].Score(text); found {
+			if _, found := c.inputs[1+i].Score(memberBytes); found {
 				return true
 			}
 		}
-		all = call.Append(all, combined{text, score})
+		all = call.Append(all, combined{memberBytes, score})
 		return true
 	})
 	return all

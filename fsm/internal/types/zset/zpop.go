@@ -29,9 +29,9 @@ func zpopCommands() []*command.Spec {
 
 // zpop says what to pop from a sorted set, and the form of the reply.
 type zpop struct {
-	max     bool // the highest scores, not the lowest
+	max     bool // pop the highest scores, not the lowest
 	count   int  // maximum number of members to pop, at least 1
-	nested  bool // each member with its score is an array
+	nested  bool // the reply has a separate array for each member and its score
 	withKey bool // the reply begins with the key
 }
 
@@ -84,7 +84,7 @@ func zpopFrom(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, p z
 	z.DeleteRange(from, from+n)
 	ctx.DB.PutZSet(key, z, ref.Deadline())
 	if ctx.Result.Effects.Wanted {
-		ctx.Effect(event, key, call.Decimal(n)) // the event has the name of the command
+		ctx.Effect(event, key, call.Decimal(n)) // the event's name is also the name of the command, ZPOPMIN or ZPOPMAX
 	}
 	ctx.TouchedNCompat(key, n)
 	ctx.Event(call.EventZSet, event, key)
@@ -128,14 +128,14 @@ func zmpopCommand(ctx *call.Context) {
 	}
 }
 
-// parseZmpop parses the arguments of ZMPOP and BZMPOP, starting with numkeys at index at, or replies with an error.
-func parseZmpop(ctx *call.Context, at int) (keys [][]byte, p zpop, ok bool) {
-	n, ok := number.ParseInt(ctx.Args[at])
+// parseZmpop parses the arguments of ZMPOP and BZMPOP, starting with numkeys at index numKeysAt, or replies with an error.
+func parseZmpop(ctx *call.Context, numKeysAt int) (keys [][]byte, p zpop, ok bool) {
+	n, ok := number.ParseInt(ctx.Args[numKeysAt])
 	if !ok || n < 1 {
 		ctx.Out.Error(call.ErrNumKeys)
 		return nil, p, false
 	}
-	rest := ctx.Args[at+1:]
+	rest := ctx.Args[numKeysAt+1:]
 	if n >= int64(len(rest)) {
 		ctx.Out.Error(call.ErrSyntax)
 		return nil, p, false

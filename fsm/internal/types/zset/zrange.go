@@ -86,7 +86,7 @@ func zrevrangebyscoreCommand(ctx *call.Context) { runZrange(ctx, zrange{by: bySc
 func zrangebylexCommand(ctx *call.Context)      { runZrange(ctx, zrange{by: byLex}) }
 func zrevrangebylexCommand(ctx *call.Context)   { runZrange(ctx, zrange{by: byLex, reverse: true}) }
 
-// runZrange implements ZRANGE and the older commands that fix some of its options.
+// runZrange implements ZRANGE and the older commands, such as ZRANGEBYSCORE, that have some of its options built in.
 func runZrange(ctx *call.Context, q zrange) {
 	if !parseZrange(ctx, &q, ctx.Args[2:], false) {
 		return
@@ -116,18 +116,18 @@ func zrangestoreCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	first, last, knownLen := 0, 0, 0
+	from, to, knownLen := 0, 0, 0
 	if ref.Found() {
-		first, last = q.ranks(ctx, &source)
-		ctx.SpendElements(ref, last-first, source.Len(), call.WorkStore)
-		ctx.NeedMemory(ctx.DB.Size(ref) / int64(source.Len()) * int64(last-first))
+		from, to = q.ranks(ctx, &source)
+		ctx.SpendElements(ref, to-from, source.Len(), call.WorkStore)
+		ctx.NeedMemory(ctx.DB.Size(ref) / int64(source.Len()) * int64(to-from))
 	}
 	if q.by == byRank {
-		knownLen = last - first
+		knownLen = to - from
 	}
 	result := newZSet(ctx, knownLen, 0)
 	if ref.Found() {
-		source.Range(first, last, q.reverse, func(member value.Value, score float64) bool {
+		source.Range(from, to, q.reverse, func(member value.Value, score float64) bool {
 			result.Set(member.Bytes(ctx.Digits[:]), score, ctx.Parameters.Limits.ZSet)
 			return true
 		})
@@ -217,30 +217,31 @@ func parseZrangeOptions(ctx *call.Context, q *zrange, args [][]byte, store bool)
 }
 
 // parseInterval parses the bounds of an interval, or replies with an error.
-func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Interval, ok bool) {
+func parseInterval(ctx *call.Context, by order, low, high []byte) (interval value.Interval, ok bool) {
 	problem := errScoreRange
 	if by == byScore {
-		in, ok = value.ParseScoreInterval(low, high)
+		interval, ok = value.ParseScoreInterval(low, high)
 		if ok && ctx.Dialect().SortedSets.DecimalBounds {
 			ok = isDecimalBound(low) && isDecimalBound(high)
 		}
 	} else {
-		in, ok = value.ParseLexInterval(low, high)
+		interval, ok = value.ParseLexInterval(low, high)
 		problem = errLexRange
 	}
 	if !ok {
 		ctx.Out.Error(problem)
 	}
-	return in, ok
+	return interval, ok
 }
 
-// isDecimalBound reports whether a valid bound has neither spaces nor a hexadecimal number. Its text ends at a zero byte.
+// isDecimalBound reports whether a bound that has already been parsed contains no spaces and is not hexadecimal. Like the parser, it
+// ignores everything after a zero byte.
 func isDecimalBound(bound []byte) bool {
 	bound, _, _ = bytes.Cut(bound, []byte{0})
 	return !bytes.ContainsAny(bound, "xX \t\n\v\f\r")
 }
 
-// ranks returns the range of ranks that the command selects. to is excluded.
+// ranks returns the ranks [from, to) that the command selects.
 func (q *zrange) ranks(ctx *call.Context, z *value.ZSet) (from, to int) {
 	if q.by == byRank {
 		from, to = clampRanks(q.start, q.stop, z.Len())
@@ -272,24 +273,25 @@ func (q *zrange) ranks(ctx *call.Context, z *value.ZSet) (from, to int) {
 // findRanks is like z.Find, but with a result that depends only on the members and their scores. If the scores differ, the members
 // are not in lexicographic order. The result of a search for a member would then depend on the shape of the tree, which a snapshot
 // does not preserve. So findRanks bisects the ranks instead.
-func findRanks(ctx *call.Context, z *value.ZSet, in value.Interval) (from, to int) {
-	if in.ByScore() || z.Large() == nil || ctx.State.Level < call.LevelSizes {
-		return z.Find(in)
+func findRanks(ctx *call.Context, z *value.ZSet, interval value.Interval) (from, to int) {
+	if interval.ByScore() || z.Large() == nil || ctx.State.Level < call.LevelSizes {
+		return z.Find(interval)
 	}
 	_, lowestScore := z.Nth(0)
 	if _, highestScore := z.Nth(z.Len() - 1); lowestScore == highestScore {
-		return z.Find(in)
+		return z.Find(interval)
 	}
 	name := func(rank int) []byte {
 		member, _ := z.Nth(rank)
 		return member.Bytes(nil)
 	}
-	from = sort.Search(z.Len(), func(rank int) bool { return !in.StartsAfter(name(rank), 0) })
-	to = sort.Search(z.Len(), func(rank int) bool { return in.EndsBefore(name(rank), 0) })
+	from = sort.Search(z.Len(), func(rank int) bool { return !interval.StartsAfter(name(rank), 0) })
+	to = sort.Search(z.Len(), func(rank int) bool { return interval.EndsBefore(name(rank), 0) })
 	return from, max(from, to)
 }
 
-// clampRanks converts a start and a stop, both included and counted from the end if they are negative, to a range of ranks.
+// clampRanks converts the inclusive indexes start and stop to the ranks [from, to) of a sorted set of n members. Negative indexes count
+// from the end.
 func clampRanks(start, stop int64, n int) (from, to int) {
 	if start < 0 {
 		start = max(0, start+int64(n))

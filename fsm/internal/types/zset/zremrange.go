@@ -36,7 +36,7 @@ func zcountCommand(ctx *call.Context)    { zcount(ctx, byScore) }
 func zlexcountCommand(ctx *call.Context) { zcount(ctx, byLex) }
 
 func zcount(ctx *call.Context, by order) {
-	in, ok := parseInterval(ctx, by, ctx.Args[2], ctx.Args[3])
+	interval, ok := parseInterval(ctx, by, ctx.Args[2], ctx.Args[3])
 	if !ok {
 		return
 	}
@@ -46,7 +46,7 @@ func zcount(ctx *call.Context, by order) {
 	}
 	from, to := 0, 0
 	if ref.Found() {
-		from, to = findRanks(ctx, &z, in)
+		from, to = findRanks(ctx, &z, interval)
 	}
 	ctx.Out.Int(int64(to - from))
 }

@@ -80,16 +80,17 @@ func (o *zaddOptions) parse(args [][]byte) (pairs [][]byte) {
 	return nil
 }
 
-// conflict returns an error if the options, and the number of arguments after them, are incompatible.
-func (o *zaddOptions) conflict(args int) string {
+// conflict returns the error to reply with if the options conflict with each other or with argCount, the number of arguments after them.
+// Otherwise it returns "".
+func (o *zaddOptions) conflict(argCount int) string {
 	switch {
-	case args == 0 || args%2 != 0:
+	case argCount == 0 || argCount%2 != 0:
 		return call.ErrSyntax
 	case o.nx && o.xx:
 		return errBothNXXX
 	case o.gt && o.nx, o.lt && o.nx, o.gt && o.lt:
 		return errGTLTNX
-	case o.incr && args > 2:
+	case o.incr && argCount > 2:
 		return errIncrPairs
 	}
 	return ""
@@ -103,7 +104,7 @@ func (o *zaddOptions) next(old float64, found bool, score float64) (next float64
 	if o.incr {
 		score += old
 	}
-	// Only an increment can result in NaN, which passes both comparisons. The caller rejects it.
+	// Only an increment can result in NaN. Both comparisons below are false for NaN, so it is returned, and the caller rejects it.
 	wrongDirection := o.lt && score >= old || o.gt && score <= old
 	if o.nx || wrongDirection {
 		return 0, false
@@ -223,7 +224,7 @@ func zremCommand(ctx *call.Context) {
 	zremoved(ctx, key, z, ref, n, "zrem")
 }
 
-// zremoved stores a sorted set after n members were removed, publishes the event, and replies with the number.
+// zremoved stores a sorted set after n members were removed, publishes the event, and replies with n.
 func zremoved(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, n int, event string) {
 	if n > 0 {
 		ctx.DB.PutZSet(key, z, ref.Deadline())
@@ -377,12 +378,11 @@ func zsetAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.ZSet, ke
 	return z, ref, ok
 }
 
-// newZSet returns an empty sorted set for the given number of members, the longest of which has longest bytes. If they
-// exceed the limits of a listpack, it is large from the start. Clients can see that: a listpack does not distinguish -0
-// from 0.
-func newZSet(ctx *call.Context, members, longest int) value.ZSet {
+// newZSet returns an empty sorted set for the given number of members, of up to maxMemberLen bytes each. If they exceed the limits of a
+// listpack, the set has the large form from the start. Clients can see the difference, because a listpack does not distinguish -0 from 0.
+func newZSet(ctx *call.Context, members, maxMemberLen int) value.ZSet {
 	limits := ctx.Parameters.Limits.ZSet
-	if members > limits.Entries || longest > limits.Value {
+	if members > limits.Entries || maxMemberLen > limits.Value {
 		return value.LargeZSet(ctx.DB.Memory(), value.NewSortedDict(ctx.DB.Memory()))
 	}
 	z := value.NewZSet(ctx.DB.Memory())
