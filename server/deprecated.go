@@ -11,7 +11,7 @@ import (
 // Deprecated: Use [config.Config].
 type Config = config.Config
 
-// Parameter is an earlier name of a type. Its Check is a field that may be nil; Normalize checks a value.
+// Parameter is an earlier name of a type. To check a value, call its Normalize method: Check is a field, and may be nil.
 //
 // Deprecated: Use [parameter.Spec].
 type Parameter = parameter.Spec
@@ -71,7 +71,7 @@ func NewConfig() *config.Config { return config.New() }
 // Deprecated: Use [config.Parameters].
 func Parameters() []*parameter.Spec { return config.Parameters() }
 
-// AnnouncedPort returns the client port that other nodes are told.
+// AnnouncedPort returns the client port that this node announces to other nodes.
 //
 // Deprecated: Use [config.Config.AnnouncedPort].
 func AnnouncedPort(c *config.Config) int64 { return c.AnnouncedPort() }

@@ -1,12 +1,12 @@
-// Package server serves Redis clients. It owns the listeners, the periodic work and the shutdown, and it wires together the packages below
-// internal, which do the rest. A command takes this path:
+// Package server serves Redis clients. It owns the listeners, the periodic work and the shutdown, and it wires together the packages in
+// server/internal, which do the rest. A command takes this path:
 //
-//	bytes → clientconn → session: command table → gates
+//	bytes → clientconn → session: command table → gates (checks of arity, rights, the node's state, and so on)
 //	    command about the connection   its handler in session
 //	    command about the node         its handler in admin or info
 //	    command on data                router → this node's copy of a group (groups), or another node (relayhost)
 //
-// Each of these packages knows only those in later rows:
+// In the following table, a package may import only the packages in the rows below it:
 //
 //	admin, info              the commands about the node and the cluster
 //	changes                  the change feed
@@ -24,7 +24,7 @@
 //  1. Until Attach, commands get -LOADING, as in Redis.
 //  2. Then the Machine has the data from this node's disk, which may be stale. Stale reads are served. Other commands wait for Ready, or
 //     get an error after request-timeout.
-//  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
+//  3. Once Ready is called, the node has everything that the cluster had acknowledged when the node started. All commands are served.
 //
 // Clients see the first two stages only if they last for longer than three seconds.
 package server

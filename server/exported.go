@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// This file contains the exported names that the packages below internal implement.
+// This file contains the exported names that are implemented by the packages in server/internal.
 
 // RedisVersion is the version of Redis that the server reports to clients, unless redis-version selects a different version.
 const RedisVersion = core.RedisVersion
@@ -32,7 +32,7 @@ type (
 	DiskStatus = core.DiskStatus
 	// A KeptCopy is the directory of a data group that was set aside.
 	KeptCopy = core.KeptCopy
-	// Storage is the state of the logs and snapshots of all copies of a node together.
+	// Storage is the combined state of the logs and snapshots of all groups of which this node has a copy.
 	Storage = groups.Storage
 	// Backups is the server's interface to the node's backups.
 	Backups = core.Backups
@@ -40,7 +40,7 @@ type (
 	BackupStatus = core.BackupStatus
 	// Figures holds numbers from INFO, for monitoring.
 	Figures = info.Figures
-	// MachineFigures are the figures of the machines of all copies.
+	// MachineFigures are the figures of the state machines of all groups of which this node has a copy.
 	MachineFigures = info.MachineFigures
 	// MigrationFigures describe a live migration.
 	MigrationFigures = info.MigrationFigures
@@ -52,13 +52,14 @@ type (
 	GroupFigures = info.GroupFigures
 )
 
-// HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the items to the group
-// with the given number, and returns the encoded answer. It never forwards the items again. from is the ID of the sending node, as
-// authenticated by the connection. The call takes ownership of b, because the log entry may still refer to it if the outcome is unknown.
-// HandleForward returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the
-// outcome and the replies from its own log.
-func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
-	return s.groups.HandleForward(ctx, number, from, b)
+// HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the frame's items to
+// the group with the given number, and returns the encoded answer. It never forwards the items again. senderID is the ID of the sending
+// node, as authenticated by the connection. The call takes ownership of frame, because the log entry may still refer to it if the outcome
+// is unknown. HandleForward returns nil if the outcome is unknown, the replies are too long, or a client's items may have changed the state
+// that the groups of a sharded cluster share. At fsm.LevelFailover and above, the sender then gets the outcome and the replies from its own
+// log.
+func (s *Server) HandleForward(ctx context.Context, number int, senderID string, frame []byte) []byte {
+	return s.groups.HandleForward(ctx, number, senderID, frame)
 }
 
 // OpenGroupSnapshot opens a snapshot with everything that a group acknowledged before the call, and returns its size in bytes. If this node
@@ -75,14 +76,14 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 // In a sharded cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
 
-// HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
-func (s *Server) HandleSession(from string, conn net.Conn) { s.relayHost.Serve(from, conn) }
+// HandleSession serves a connection that the node peerID has opened with Cluster.DialSession, until the connection ends.
+func (s *Server) HandleSession(peerID string, conn net.Conn) { s.relayHost.Serve(peerID, conn) }
 
-// Took records an event for LATENCY if it took long enough. The names of events are in package stats.
+// Took records an event for LATENCY if its duration d reaches latency-monitor-threshold. The names of events are in package stats.
 func (s *Server) Took(event string, d time.Duration) { s.node.Stats.Latencies.Add(event, d) }
 
 // SetReplicated sets replicated parameters for the whole cluster, and reports whether it succeeded. This node may not have applied the
-// change yet. It must be called after Attach.
+// change yet when the call returns. SetReplicated must be called after Attach.
 func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
 	return s.groups.Root.TryItem(fsm.SetParameters(settings...))
 }
@@ -99,9 +100,10 @@ func (s *Server) CheckReady(ctx context.Context) error {
 }
 
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
-// sentence for an operator. Anything that cannot be determined counts as unsafe.
+// sentence for an operator. Anything that cannot be determined counts as unsafe, and so does an expired certificate.
 //
-// It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
+// CheckSafeToStop relies only on answers that the other nodes give after the call has begun. It takes three seconds at most, and does not
+// lock the machine.
 func (s *Server) CheckSafeToStop() error {
 	return s.health.CheckSafeToStop()
 }
@@ -118,8 +120,8 @@ func (s *Server) MachineFigures() MachineFigures {
 	return s.families.info.MachineFigures()
 }
 
-// Figures returns the current figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
-// lock the machine.
+// Figures returns the current figures. The figures about keys and memory are derived from the argument, a result of MachineFigures that may
+// be outdated. Figures does not lock the machine.
 func (s *Server) Figures(machine MachineFigures) Figures {
 	return s.families.info.Figures(machine)
 }
@@ -135,7 +137,7 @@ func (s *Server) ShowLoad(m *meter.Meter) (hide func()) {
 	return s.longWork.ShowLoad(m)
 }
 
-// ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
+// ShowReceive is like ShowLoad, but for a snapshot that is being received from the leader. INFO shows it in the fields master_sync_*.
 func (s *Server) ShowReceive(m *meter.Meter) (hide func()) {
 	return s.longWork.ShowReceive(m)
 }

@@ -9,15 +9,15 @@ import (
 // creates a new one. Redis Cluster tools send CLUSTER MEET, and then keep using the same connection.
 //
 //  1. The session that sent MEET ends without closing its connection, and without sending its last replies.
-//  2. Close ends the other sessions in the same way, each between two commands. What clients send meanwhile stays in their sockets.
+//  2. Close ends the other sessions in the same way, each between two commands. Whatever clients send meanwhile stays in their sockets.
 //  3. When the new Server has joined, it starts a session for each connection, and sends those replies.
 //
 // A connection is closed instead if its session has state that refers to the old data, such as a transaction or a subscription.
 
 // A Handover is what a closed Server passes on to the next Server in the process.
 type Handover struct {
-	cluster     string // ID of the old cluster
-	claim       slots.Set
+	cluster     string    // ID of the old cluster
+	claim       slots.Set // slots from CLUSTER ADDSLOTS that are not in the cluster map yet
 	connections []session.KeptConn
 }
 

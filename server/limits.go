@@ -24,8 +24,8 @@ func (l *clientLimits) connOptions() resp.Options {
 	return resp.Options{Limits: &l.input, Received: &l.node.Stats.NetIn, Sent: &l.node.Stats.NetOut, OnClose: l.connClosed, NameLimits: true}
 }
 
-// update applies the parameters that limit the input of clients. Some of them are replicated, so the server's tick calls
-// it.
+// update applies the parameters that limit the input of clients. Some of them are replicated, and can change without a CONFIG SET on this
+// node, so the server's tick also calls update.
 func (l *clientLimits) update() {
 	next := resp.DefaultLimits()
 	next.MaxBulk = l.node.Machine.ProtoMaxBulk()
@@ -35,7 +35,7 @@ func (l *clientLimits) update() {
 	}
 }
 
-// connClosed logs why a connection is closed, and counts the error that the client gets.
+// connClosed logs why a connection is closed, and updates the statistics for a protocol error or a full query buffer.
 func (l *clientLimits) connClosed(c *resp.Conn, e *resp.CloseError) {
 	level := slog.LevelWarn
 	if e.Reason == resp.CloseProtocolError {

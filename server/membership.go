@@ -5,12 +5,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// ticksToLeave is how many ticks after its removal a node disconnects its clients. By then, the client that sent the removal command has
-// received its reply.
+// ticksToLeave is how many ticks a removed node waits before it disconnects its clients. By then, the client that sent the removal command
+// has received its reply.
 const ticksToLeave = 10
 
-// ticksToReset replaces ticksToLeave for clients that have sent CLUSTER NODES. redis-cli sends CLUSTER RESET to a node that it has deleted,
-// on a connection that it opened earlier.
+// ticksToReset replaces ticksToLeave for clients that have sent CLUSTER NODES. Such a client may be redis-cli, which still needs its
+// connection after it has deleted the node, to send CLUSTER RESET.
 const ticksToReset = 100
 
 // noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. Whatever they wait for,

@@ -8,17 +8,17 @@ import (
 	"github.com/redraftdb/redraft/server/internal/procmem"
 )
 
-// newMemoryMonitor returns the monitor that watches the memory of the process. used is groups.Set.UsedMemory.
-func newMemoryMonitor(o Options, used func() int64) *procmem.Monitor {
+// newMemoryMonitor returns the monitor that watches the memory of the process. usedMemory is groups.Set.UsedMemory.
+func newMemoryMonitor(o Options, usedMemory func() int64) *procmem.Monitor {
 	root := o.systemRoot
 	if root == nil {
 		root = os.DirFS("/")
 	}
-	return procmem.New(procmem.Config{Cgroup: cgroup.Find(root).Read, Counted: used, Shared: o.SharedProcess})
+	return procmem.New(procmem.Config{Cgroup: cgroup.Find(root).Read, Counted: usedMemory, Shared: o.SharedProcess})
 }
 
-// DataLimit returns how many bytes the data of a group may take on this node, regardless of maxmemory; 0 if that is unknown. The leader of
-// the group needs to know that; see cluster.Options.DataLimit.
+// DataLimit returns how many bytes a group's data may occupy on this node, regardless of maxmemory, or 0 if that is unknown. The group's
+// leader needs this limit; see cluster.Options.DataLimit.
 func (s *Server) DataLimit(group int) int64 { return s.groups.DataLimit(group) }
 
 // CapacityFigures are the part of Figures about memory limits other than maxmemory.

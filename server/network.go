@@ -18,7 +18,7 @@ type Network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// newLoop returns the event loop for the connections of a network; nil means TCP.
+// newLoop returns the event loop for the connections of a network. A nil network means TCP.
 func newLoop(network Network) (*eventloop.Loop, error) {
 	if network != nil {
 		return eventloop.NewPortable(), nil

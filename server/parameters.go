@@ -44,16 +44,16 @@ func (s *Server) registerParameters(c *config.Config) {
 	c.OnChange("repl-backlog-size", s.node.ApplyBacklog)
 }
 
-// applyInteger returns a function that passes the value of a parameter to set.
-func applyInteger(set func(int64)) func(value string) error {
+// applyInteger returns a function that parses a parameter's value as an integer, and passes it to setValue.
+func applyInteger(setValue func(int64)) func(value string) error {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 64)
-		set(n)
+		setValue(n)
 		return err
 	}
 }
 
-// applyLogLevel sets the level of the log, if Options.LogLevel was given.
+// applyLogLevel sets the minimum level of log messages, if Options.LogLevel was given.
 func (s *Server) applyLogLevel(value string) error {
 	if s.options.LogLevel != nil {
 		s.options.LogLevel.Set(map[string]slog.Level{"debug": slog.LevelDebug, "verbose": slog.LevelInfo - 1,

@@ -6,10 +6,10 @@ import (
 )
 
 // checkRDBVersion warns if this node's file or flags set rdb-version to its default, but the cluster counts the parameter as never set.
-// The operator could not notice otherwise: CONFIG GET shows that value, although DUMP may write a higher version.
-// checkRDBVersion returns false if it cannot tell yet, and has to be called again.
+// Without the warning the operator would not notice, because CONFIG GET shows the configured value even though DUMP may write a higher
+// version. checkRDBVersion returns false if it cannot tell yet, and has to be called again.
 //
-// The node does not set the parameter itself. One node's file would then make DUMP drop field TTLs in the whole cluster, and could
+// The node does not set the parameter itself. If it did, one node's file would make DUMP drop field TTLs in the whole cluster, and could
 // overwrite a CONFIG SET that is in flight.
 func checkRDBVersion(node *core.Node) (done bool) {
 	const name = fsm.ParamRDBVersion

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/admin"
 )
 
-// configuredRenames checks the rename-command lines against the commands, and returns their effect.
+// configuredRenames checks the rename-command lines against the command table, and returns the renames that they define.
 func configuredRenames(c *config.Config, table *command.Table) (*command.Renames, error) {
 	renames, err := command.ParseRenames(c.Get(fsm.ParamRenames), table)
 	if err != nil {

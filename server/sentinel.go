@@ -113,15 +113,15 @@ func (p *sentinelPort) View() sentinel.View {
 	case c.Removed(core.RootGroup):
 		return sentinel.View{Map: topology.Map{Self: s.node.ID}}
 	}
-	changed := c.LeaderChanged(core.RootGroup) // before Topology, so that no change is missed
+	changed := c.LeaderChanged(core.RootGroup) // before RootTopology, so that no change is missed
 	return sentinel.View{Map: s.leaders.RootTopology(), Silence: c.Status(core.RootGroup).Contact, Changed: changed}
 }
 
 // refreshWait is how long clients wait for a refresh, counted from its start. Some clients give a Sentinel only 100 ms to answer.
 const refreshWait = 50 * time.Millisecond
 
-// Refresh implements sentinel.Node. Callers share one refresh. It continues in the background after refreshWait, so that a
-// distant node does not count as down.
+// Refresh implements sentinel.Node. Callers share one refresh. They wait for refreshWait at most, but the refresh continues in the
+// background, so that a distant node does not count as down.
 func (p *sentinelPort) Refresh() {
 	s := p.srv
 	if !s.node.Ready.Load() || s.node.Leads() {
@@ -151,7 +151,7 @@ func (p *sentinelPort) Transfer(ctx context.Context, term uint64, id string) err
 	return p.srv.node.Cluster().RequestTransfer(ctx, core.RootGroup, term, id)
 }
 
-// Access implements sentinel.Node. Without a password of its own, the Sentinel port follows the port for clients: it has the same
+// Access implements sentinel.Node. Unless sentinel-password is set, the Sentinel port follows the rules of the client port: it has the same
 // protected mode, and allows a failover only if a client without a password may send RAFT TRANSFER there.
 func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
 	s := p.srv

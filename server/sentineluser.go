@@ -12,8 +12,8 @@ import (
 
 // sentinelUser is a client of the Sentinel port that has logged in as a user of the cluster. It implements sentinel.User.
 //
-// The port answers without a leader, and while the node starts, so a login may have been checked against outdated users. Therefore the
-// password is checked again whenever the user has changed.
+// The port answers even when there is no leader or the node is still starting, so a login may have been checked against outdated users.
+// Therefore the password is checked again whenever the user has changed.
 type sentinelUser struct {
 	node     *core.Node
 	rules    *acl.User // the version of the user that last accepted the password

@@ -40,7 +40,7 @@ type Options struct {
 	Config *config.Config
 	// Log receives messages for the operator; nil means no log.
 	Log *slog.Logger
-	// LogLevel, if not nil, follows the parameter loglevel.
+	// LogLevel, if not nil, is kept in sync with the loglevel parameter.
 	LogLevel *slog.LevelVar
 	// Version is the version of redraft for INFO.
 	Version string
@@ -53,21 +53,22 @@ type Options struct {
 	// WaitReason, if not nil, says in one line why the node cannot join its cluster yet, or returns "". Any goroutine may call it. Errors,
 	// CheckReady and INFO show the reason, even to clients without a password.
 	WaitReason func() string
-	// Shutdown is called for the command SHUTDOWN. save requests a snapshot first, and now requests a stop without waiting for another
-	// leader. It makes the process exit, but returns immediately. An error is the reply to the client.
-	Shutdown func(save bool, now bool) error
+	// Shutdown is called for the command SHUTDOWN. If save is true, the node takes a snapshot first. If immediate is true, it stops without
+	// waiting for another leader. Shutdown makes the process exit, but does not wait for that. If it returns an error, the client gets that
+	// error as its reply.
+	Shutdown func(save bool, immediate bool) error
 	// Backups are the backups of the node; nil means that RAFT BACKUP is refused.
 	Backups Backups
 	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own cluster. It
 	// restarts the node so that it joins, but returns immediately. An error says why the node cannot join. If Join is nil, the command is
 	// refused.
 	Join func(addr string) error
-	// Meet is called for CLUSTER MEET with the client address and the cluster address of another node. It returns when that node is a
-	// member of this cluster. Alternatively it returns leave, which ends this Server so that the node joins the other cluster; see
+	// Meet is called for CLUSTER MEET with the client address and the cluster address of another node. It either returns once that node is
+	// a member of this cluster, or returns a leave function, which stops this Server so that this node can join the other cluster; see
 	// Handover. If Meet is nil, the command is refused.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
-	// Events calls the function each for every event of INFO events, the oldest first; nil means that there are none.
-	Events func(each func(number uint64, at time.Time, kind, text string))
+	// Events calls visit for each event that INFO events shows, oldest first; nil means that there are none.
+	Events func(visit func(number uint64, at time.Time, kind, text string))
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
 	// are not available for clients.
 	PeerFiles int
@@ -77,11 +78,11 @@ type Options struct {
 	// Disk is used to modify the files of the change feed. The zero value uses the real file system.
 	Disk fileutil.Disk
 	// Fatal receives the first panic in any of the server's goroutines, as a *panics.Error. By then the server has disconnected its
-	// clients, and it must be closed. Fatal must not wait for that. If Fatal is nil, a panic crashes the process.
+	// clients. The server must still be closed, but Fatal must not wait for Close. If Fatal is nil, a panic crashes the process.
 	Fatal func(error)
-	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use at New
-	// then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients.
-	// The server also leaves the garbage collector and the limit of the cgroup to the program.
+	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use when New
+	// is called then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients. The server
+	// also leaves it to the program to tune the garbage collector and to stay within the cgroup's memory limit.
 	SharedProcess bool
 
 	systemRoot fs.FS // contains /proc and the cgroups; nil except in tests
@@ -212,8 +213,8 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 	return nil
 }
 
-// KeepChanges lets a server keep the change feed of a cluster below a data directory. It is called once, before the Machine applies an entry
-// of that cluster. Without it, RAFT CHANGES is refused.
+// KeepChanges makes a server store the change feed of a cluster under the data directory dir. It is called once, before the Machine applies
+// an entry of that cluster. Without it, RAFT CHANGES is refused.
 func KeepChanges(s *Server, dir, clusterID string) {
 	s.families.changes.Open(s.options.Disk, dir, clusterID)
 }
@@ -244,7 +245,8 @@ func (s *Server) Ready() {
 	s.sentinel.nodeReady()
 }
 
-// heapBytes returns the size of the live objects in the Go heap. Garbage would make it vary by megabytes from one start to the next.
+// heapBytes returns the size of the live objects in the Go heap. It collects garbage first, or the result would vary by megabytes from one
+// start to the next.
 func heapBytes() int64 {
 	runtime.GC()
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}

@@ -13,8 +13,8 @@ import (
 // This file shuts a Server down, either through Close or after a panic.
 //
 // Every goroutine that runs the server's code defers panics.Catch with core.Node.Fatal. After a panic nothing in the server can be trusted.
-// So its clients are disconnected before anything that waits for the goroutine continues, and no client gets a reply built from half a
-// result.
+// So its clients are disconnected before any code that waits for the panicking goroutine can continue. That way no client gets a reply
+// built from a partial result.
 
 // abortWait is how long Close waits for goroutines after it has cancelled everything that they wait for. They need that long only if they
 // are stuck, for example on a lock that a panic left locked.
@@ -33,9 +33,9 @@ func (s *Server) prepareShutdown() {
 	s.node.Grace, s.shutdown.abort = context.WithCancel(context.Background())
 	s.shutdown.ended = make(chan struct{})
 	if fatal := s.options.Fatal; fatal != nil {
-		var first sync.Once
+		var firstPanic sync.Once
 		s.node.SetFatal(func(err error) {
-			first.Do(func() {
+			firstPanic.Do(func() {
 				s.halt()
 				fatal(err)
 			})

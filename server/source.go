@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/migrator"
 )
 
-// This file connects the server to a live migration, in which the cluster follows a Redis server, its source (package migrator).
+// This file connects the server to a live migration, in which the cluster follows a Redis server, called the source (package migrator).
 
 // newMigrator returns the Migrator, which follows the source while this node leads.
 func (s *Server) newMigrator() *migrator.Migrator {

@@ -11,8 +11,8 @@ import (
 const (
 	// tickEvery is the interval of the periodic work, as with the default hz of Redis.
 	tickEvery = 100 * time.Millisecond
-	// idleTickEvery is the interval while doPeriodicWork reports that the server is not busy, or the work is paused. Waking up is
-	// most of what an idle node costs.
+	// idleTickEvery is the interval while doPeriodicWork reports that the server is not busy, or the work is paused. Wake-ups account for
+	// most of the CPU time of an idle node.
 	idleTickEvery = 200 * time.Millisecond
 )
 
@@ -29,7 +29,7 @@ type tickState struct {
 func (s *Server) tick() {
 	timer := time.NewTimer(tickEvery)
 	defer timer.Stop()
-	defer s.node.Memory.SetPercent(0) // the process may keep running without this server
+	defer s.node.Memory.SetPercent(0) // restore Go's soft memory limit: the process may keep running without this server
 	var state tickState
 	for {
 		select {
@@ -89,7 +89,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		if s.node.Settings.TLS.Current() != nil {
 			s.node.StartTask(&state.checkingTLS, func() { s.node.Settings.TLS.Check(now) })
 		}
-		s.node.Stats.Costs.HotKeys.Active() // ends a measurement whose time is over
+		s.node.Stats.Costs.HotKeys.Active() // called for its side effect: it ends a measurement whose time is up
 		for _, g := range s.groups.HostedGroups() {
 			g.DropOrphanedWaiters()
 			g.WatchReplicas()

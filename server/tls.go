@@ -13,8 +13,8 @@ func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
 	return nil, nil
 }
 
-// JoinTLS returns the configuration for the connection to the client port of a member, to join its cluster; nil without
-// tls-replication.
+// JoinTLS returns the TLS configuration for connecting to another server's client port, either to join its cluster or to migrate from it.
+// It returns nil without tls-replication.
 func (s *Server) JoinTLS() *tls.Config {
 	if certs := s.node.Settings.TLS.Current(); certs != nil && s.node.Config.Bool("tls-replication") {
 		return certs.Connector
@@ -22,7 +22,8 @@ func (s *Server) JoinTLS() *tls.Config {
 	return nil
 }
 
-// CertificateExpiry returns when the certificates that a server has loaded expire, by the name of their parameter. It is empty without TLS.
+// CertificateExpiry returns the expiry times of the certificates that a server has loaded, keyed by parameter name. The map is empty
+// without TLS.
 func CertificateExpiry(s *Server) map[string]time.Time {
 	expiry := map[string]time.Time{}
 	for _, e := range s.node.Settings.TLS.Expiries() {

@@ -40,7 +40,7 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	users := onlyDefaultUser(c)
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
-		// Split only at ASCII white space, because patterns may contain other kinds.
+		// Split only at ASCII white space, because ACL patterns may contain other kinds of white space.
 		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) })
 		if len(words) == 0 {
 			continue
@@ -85,7 +85,8 @@ func (s *Server) UsersDiffer() bool {
 	return err == nil && users != nil && comparableText(s.node, users) != comparableText(s.node, s.node.Machine.Access().Users)
 }
 
-// comparableText describes users without the flag that ACL SAVE adds to all of them with redis-version 8.6.
+// comparableText returns users as text for comparison. It leaves out the sanitize-payload flag, which ACL SAVE adds to every user with
+// redis-version 8.6.
 func comparableText(node *core.Node, users *acl.Users) string {
 	level, _ := node.Machine.FeatureLevels()
 	return strings.ReplaceAll(acl.Notation{Table: node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
@@ -105,7 +106,7 @@ func (s *Server) HasNoPassword(user string) bool {
 	return u != nil && u.NoPass()
 }
 
-// loadConfiguredAccess sets ConfiguredAccess and ConfiguredRenames.
+// loadConfiguredAccess sets the node's Start.ConfiguredAccess and Start.ConfiguredRenames from the configuration.
 func (s *Server) loadConfiguredAccess() error {
 	users, err := s.ConfiguredUsers()
 	if users == nil {

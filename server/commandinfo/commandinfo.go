@@ -142,12 +142,12 @@ func writeFields(out reply.Sink, fields []docsField) {
 	}
 }
 
-// textField appends a text field, unless it is empty.
-func textField(fields []docsField, out reply.Sink, name, text string) []docsField {
-	if text == "" {
+// textField appends a text field to fields, unless value is empty.
+func textField(fields []docsField, out reply.Sink, name, value string) []docsField {
+	if value == "" {
 		return fields
 	}
-	return append(fields, docsField{name, func() { out.Text(text) }})
+	return append(fields, docsField{name, func() { out.Text(value) }})
 }
 
 // WriteDocs writes the reply to COMMAND DOCS for one command.

@@ -2,7 +2,7 @@ package commandinfo
 
 import "strings"
 
-// QuotedBytes is how many bytes of a client's arguments an error quotes.
+// QuotedBytes limits how many bytes of a client's arguments are quoted in an error.
 const QuotedBytes = 128
 
 // UnknownCommand returns the error for a command that does not exist. It quotes the command and its first few arguments.
@@ -19,12 +19,12 @@ func UnknownCommand(args [][]byte) string {
 	return b.String()
 }
 
-// UnknownSubcommand returns the error for a word that is not a subcommand of a container.
+// UnknownSubcommand returns the error for a word that is not a subcommand of a container command, such as CONFIG.
 func UnknownSubcommand(container string, word []byte) string {
 	return "ERR unknown subcommand '" + CText(word, QuotedBytes) + "'. Try " + strings.ToUpper(container) + " HELP."
 }
 
-// CText returns at most n bytes of b, and nothing from the first NUL on, like C's %.*s format.
+// CText returns at most n bytes of b, stopping at the first NUL, like C's %.*s format.
 func CText(b []byte, n int) string {
 	if len(b) > n {
 		b = b[:n]

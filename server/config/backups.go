@@ -30,13 +30,13 @@ func backupParameters() []*parameter.Spec {
 	}
 }
 
-// checkFileName checks dbfilename. The names of the data directory's own files are rejected.
+// checkFileName checks dbfilename. It rejects paths, and names that could clash with the node's own files in the data directory.
 func checkFileName(value string) (string, error) {
 	if strings.ContainsAny(value, `/\`) || value == "." || value == ".." {
 		return "", errors.New("dbfilename can't be a path, just a filename")
 	}
-	for _, own := range []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp"} {
-		if strings.HasPrefix(value, own) {
+	for _, reserved := range []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp"} {
+		if strings.HasPrefix(value, reserved) {
 			return "", errors.New("the data directory has a file of its own with such a name")
 		}
 	}
@@ -51,7 +51,7 @@ type Schedule struct {
 
 var errSchedule = errors.New("argument must be an interval of at least 1s, such as 30m or 6h, or times of day, such as 03:00 15:00")
 
-// ParseSchedule reads backup-schedule.
+// ParseSchedule parses the value of backup-schedule.
 func ParseSchedule(value string) (Schedule, error) {
 	words := strings.Fields(value)
 	if interval, err := time.ParseDuration(strings.Join(words, " ")); err == nil && interval >= time.Second && interval%time.Second == 0 {
@@ -73,8 +73,8 @@ func checkSchedule(value string) (string, error) {
 	return value, err
 }
 
-// Last returns the last time of the schedule that is not after now, or zero if there is none. An interval that divides a day is
-// counted from midnight in UTC.
+// Last returns the latest scheduled time at or before now, or the zero time if there is none. An interval that divides a day is counted
+// from midnight in UTC.
 func (s Schedule) Last(now time.Time) (last time.Time) {
 	const day = 24 * time.Hour
 	if s.interval > 0 {

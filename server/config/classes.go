@@ -26,7 +26,7 @@ func (c Class) String() string {
 	return [...]string{"In force", "Overridden", "Accepted without effect", "Refused", "Invalid"}[c]
 }
 
-// commandLine is the source of flags.
+// commandLine is the Directive.Source of a flag.
 const commandLine = "command line"
 
 // Directive is a line of a file, or a flag.
@@ -76,7 +76,8 @@ func (d *Directive) problem() error {
 // Report lists the classified directives from a file and from flags, in the order in which they were read.
 type Report []*Directive
 
-// Classify returns what r has read so far. The class of a directive can depend on other parameters, so call it after all are set.
+// Classify returns the directives that r has read so far, each with its class. The class of a directive can depend on other parameters, so
+// call Classify after all parameters are set.
 func (r *Reader) Classify() Report {
 	var report Report
 	overriddenAt := map[*parameter.Spec]string{}
@@ -100,8 +101,8 @@ func (r *Reader) Classify() Report {
 	return report
 }
 
-// classify classifies a valid directive that nothing overrides. If it sets a constant to its actual value, classify stores that
-// value, so that Config.Given reports the constant.
+// classify classifies a valid directive that nothing overrides. If the directive sets a constant (see constants) to its actual value,
+// classify stores that value, so that Config.Given reports the constant.
 func (r *Reader) classify(d *Directive) {
 	c, p := r.config, d.Parameter
 	switch {
@@ -119,7 +120,8 @@ func (r *Reader) classify(d *Directive) {
 	}
 }
 
-// classifyEmptySave classifies `save ""`. In Redis it keeps all data off the disk unless there is `appendonly yes`.
+// classifyEmptySave classifies `save ""`. In Redis that line keeps all data off the disk unless `appendonly yes` is set. A node always
+// writes to disk, so the class depends on appendonly.
 func (r Report) classifyEmptySave() {
 	save, appendonly := r.last("save"), r.last("appendonly")
 	switch {

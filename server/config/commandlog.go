@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// trafficParameters returns the parameters of COMMANDLOG that SLOWLOG does not have, and the parameter of CLUSTER SLOT-STATS.
+// trafficParameters returns the COMMANDLOG parameters that have no SLOWLOG equivalent, and the parameter of CLUSTER SLOT-STATS.
 func trafficParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "commandlog-request-larger-than", Kind: parameter.Int, Default: "1048576", Min: -1, Max: max64, Usage: "bytes",

@@ -8,7 +8,7 @@
 //  3. Changes and Apply execute CONFIG SET at runtime.
 //
 // The table includes every directive of Redis 5 to 8.6, and of Valkey up to 9.1. [Reader.Classify] puts each line and flag into a [Class]:
-// in force, without effect, or refused.
+// in force, overridden, without effect, refused, or invalid.
 //
 // Most parameters belong to one node. A replicated parameter belongs to the cluster: its value in a Config applies only to a new cluster
 // (InitialSettings), and Current returns the value that is in effect.
@@ -72,8 +72,8 @@ func (c *Config) Lookup(name string) (*parameter.Spec, bool) {
 	return p, ok
 }
 
-// Set sets a parameter, even an immutable one. It rejects a value that would have no effect. It does not call the registered functions. The
-// error names the parameter.
+// Set sets a parameter, even an immutable one. For a constant, it rejects any value but the actual one. It does not call the registered
+// functions. The error names the parameter.
 func (c *Config) Set(name, value string) error {
 	p, ok := c.Lookup(name)
 	if !ok {
@@ -166,13 +166,14 @@ func (c *Config) InitialSettings() []fsm.Setting {
 
 // Cluster provides the values of the replicated parameters. *fsm.Machine implements it.
 type Cluster interface {
-	// Setting returns a value. ok is false if the cluster has none, and each node uses its own (parameter.OwnFirst).
+	// Setting returns the cluster's value of a parameter. ok is false if the cluster has no value, in which case each node uses its own
+	// (parameter.OwnFirst).
 	Setting(name string) (value string, ok bool)
 	FeatureLevels() (current, newest uint64)
 }
 
-// ReplicatedFrom makes Current take the values of replicated parameters from cl. It is called once, before other goroutines use c.
-func (c *Config) ReplicatedFrom(cl Cluster) { c.cluster = cl }
+// ReplicatedFrom makes Current take the values of replicated parameters from cluster. It is called once, before other goroutines use c.
+func (c *Config) ReplicatedFrom(cluster Cluster) { c.cluster = cluster }
 
 // Current returns the value that is in effect: the cluster's value for a replicated parameter, and this node's value for any other.
 func (c *Config) Current(p *parameter.Spec) string {
@@ -201,8 +202,8 @@ func (c *Config) setByCluster(p *parameter.Spec) bool {
 	return p.Is(parameter.Replicated)
 }
 
-// Match returns names and current values for CONFIG GET: name, value, name, value … A name that is not a pattern is looked up,
-// hidden parameters included. Each name is returned once.
+// Match returns names and current values for CONFIG GET: name, value, name, value … An argument without wildcards is looked up directly, so
+// it also finds hidden parameters. Each name is returned once.
 func (c *Config) Match(patterns [][]byte) []string {
 	var pairs []string
 	done := map[string]bool{}
@@ -222,7 +223,8 @@ func (c *Config) Match(patterns [][]byte) []string {
 		}
 		for _, p := range c.table {
 			for _, name := range p.Names() {
-				// Exporters recognize passwords by the parameter's name, and would not redact them under an alias.
+				// Exporters recognize passwords by the parameter's name, and would not redact them under an alias. So a pattern does not
+				// match the alias of a sensitive parameter.
 				sensitiveAlias := p.Is(parameter.Sensitive) && name != p.Name
 				hidden := p.Is(parameter.Hidden) || sensitiveAlias
 				if !hidden && glob.Match([]byte(text), []byte(name)) {

@@ -57,7 +57,7 @@ func constant(name string, kind parameter.Kind, value, reason string, aliases ..
 		Accepted: []string{value}, Reason: reason, Help: "always " + shown + ": " + reason}
 }
 
-// enumConstant declares a constant for which Redis has a list of words. The first of values is the actual one.
+// enumConstant declares a constant that is an enum in Redis. values lists the words that Redis accepts, and values[0] is the actual value.
 func enumConstant(name, reason string, values ...string) *parameter.Spec {
 	p := constant(name, parameter.Enum, values[0], reason)
 	p.Values = values

@@ -9,7 +9,8 @@ import (
 // SecretVariable is the environment variable from which the redraft command takes the cluster secret, if no parameter gives one.
 const SecretVariable = "REDRAFT_CLUSTER_SECRET"
 
-// FromMap returns a Config with values for some parameters, by name, as Set takes them. The error names each value that is rejected.
+// FromMap returns a Config in which the given parameters are set. values maps names to values, in the form that Set takes. The error names
+// each value that is rejected.
 func FromMap(values map[string]string) (*Config, error) {
 	c := New()
 	var problems []error

@@ -27,7 +27,8 @@ var (
 // maxFileBytes limits the size of one configuration file.
 const maxFileBytes = 64 << 20
 
-// maxSuggestions limits the directives that may get a suggestion. Finding one is slow, and a wrong file may have millions of lines.
+// maxSuggestions is the number of directives after which the Reader stops calling Suggest. Finding a suggestion is slow, and a file that
+// was passed by mistake may have millions of lines.
 const maxSuggestions = 1000
 
 // Reader sets the parameters of a Config from a file and from flags, and remembers each directive. It continues after a mistake, so that
@@ -55,9 +56,9 @@ func (c *Config) Load(path string) error {
 	return r.Classify().Err()
 }
 
-// File reads a configuration file in the syntax of redis.conf. Each line is a parameter and its value, whose words are
-// separated by spaces and quoted if necessary; lines that start with "#" are comments. It returns an error only if it cannot read
-// the file.
+// File reads a configuration file in the syntax of redis.conf. Each line is a parameter and its value, whose words are separated by spaces
+// and quoted if necessary; lines that start with "#" are comments. File returns an error only if the file cannot be read, is not text, or
+// includes itself. Classify reports mistakes in individual lines.
 func (r *Reader) File(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -116,7 +117,8 @@ func (r *Reader) readLine(source, line string) {
 	}
 }
 
-// markUnknown marks a directive whose name is unknown. advice follows the error, unless Suggest has something better.
+// markUnknown marks a directive whose name is unknown. The message is err followed by the result of Suggest, or by advice if there is no
+// suggestion.
 func (r *Reader) markUnknown(d *Directive, err error, advice string) {
 	if r.Suggest != nil && len(r.directives) <= maxSuggestions {
 		advice = cmp.Or(r.Suggest(d.Name), advice)
@@ -148,7 +150,8 @@ func (r *Reader) Flags(flags []Flag) {
 	}
 }
 
-// flagWords splits the value of a flag. If it is one word and a space, the second word is empty, as in --rename-command KEYS "".
+// flagWords splits the value of a flag. If the value is one word followed by a space, flagWords adds an empty second word, as in
+// --rename-command KEYS "".
 func flagWords(value string) []string {
 	words := strings.Fields(value)
 	if len(words) == 1 && strings.HasSuffix(value, " ") {
@@ -171,7 +174,7 @@ func (r *Reader) set(d *Directive, words []string) {
 		if r.seen[p.Name] && !p.Is(parameter.Partial) {
 			value = c.Get(p.Name) + "\n" + value
 		}
-		d.overrides = !r.seen[p.Name] && p.Accepted == nil // each line of a refused directive is reported
+		d.overrides = !r.seen[p.Name] && p.Accepted == nil // lines of a refused directive never override, so each is reported
 	case accumulates(p) && r.seen[p.Name] && value != "":
 		value = strings.TrimSpace(c.Get(p.Name) + " " + value)
 	default:

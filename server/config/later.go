@@ -87,7 +87,7 @@ func laterClusterConstants() []*parameter.Spec {
 	}
 }
 
-// laterHiddenConstants lists the constants that CONFIG GET * on those servers does not show.
+// laterHiddenConstants lists the constants that CONFIG GET * does not show in those versions of Redis and Valkey.
 func laterHiddenConstants() []*parameter.Spec {
 	const forTests = "it serves the tests of Valkey"
 	const copies = "the node decides when it copies a reply"

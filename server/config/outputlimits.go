@@ -52,7 +52,8 @@ var (
 	errLimitNumber = errors.New("Error in hard, soft or soft_seconds setting in buffer limit configuration.")
 )
 
-// ParseOutputLimits reads client-output-buffer-limit: classes with their limits. The last limit of a class counts.
+// ParseOutputLimits parses the value of client-output-buffer-limit: a list of classes, each followed by its limits. If a class appears more
+// than once, its last limits apply.
 func ParseOutputLimits(value string) (l OutputLimits, err error) {
 	words := strings.Fields(value)
 	if len(words)%4 != 0 {

@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// replicaReadOnly declares the parameter by which clients learn whether a follower accepts writes. In a file it does not change
-// replica-writes, because Redis' stock file has `replica-read-only yes`.
+// replicaReadOnly declares the parameter by which clients learn whether a follower accepts writes. Setting it in a file does not change
+// replica-writes, because Redis' stock file has `replica-read-only yes`, which would turn off forwarding.
 func replicaReadOnly() *parameter.Spec {
 	p := constant("replica-read-only", parameter.Bool, "no",
 		"replica-writes and cluster-enabled say what a follower does with a write; `replica-writes readonly` refuses it", "slave-read-only")

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// includeDirective is not a parameter: the Reader executes it.
+// includeDirective is the name of the include directive. It is not a real parameter: the Reader executes it instead of storing a value.
 const includeDirective = "include"
 
 // redisFileParameters lists the directives that name other files of a Redis installation.

@@ -17,8 +17,8 @@ func withRefusal(p *parameter.Spec, when, advice string, applies func(value stri
 	return p
 }
 
-// cacheRefusal refuses `appendonly no` together with `save ""`. `appendonly no` alone is the default in Redis, which still writes
-// snapshots.
+// cacheRefusal refuses `appendonly no` together with `save ""`. `appendonly no` alone is not refused: it is the default in Redis, which
+// then still writes snapshots.
 func cacheRefusal() *parameter.Refusal {
 	return &parameter.Refusal{When: "`no`, together with `save \"\"`",
 		Applies: func(_ string, s parameter.Settings) bool { return s.Given("save") && s.Get("save") == "" },
@@ -35,7 +35,7 @@ func unsupported() []*parameter.Spec {
 	}
 	refused := func(name, reason, advice string) *parameter.Spec {
 		p := withRefusal(directive(name, "refused: "+reason), "always", reason+". "+advice, nil)
-		p.Line = func(words []string) string { return strings.Join(words, " ") } // each line counts
+		p.Line = func(words []string) string { return strings.Join(words, " ") } // so that each line is reported
 		return p
 	}
 	const obsolete = "Redis 7 ignores it too"

@@ -75,7 +75,7 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 		if !c.differs(file.config, p) {
 			continue
 		}
-		if accumulates(p) && file.config.Given(p.Name) && c.valueToSave(p) != "" { // an included file has begun the list
+		if accumulates(p) && file.config.Given(p.Name) && c.valueToSave(p) != "" { // clear the list that an included file has begun
 			lines = append(lines, formatLine(p.Name, ""))
 		}
 		lines = append(lines, formatLine(p.Name, c.valueToSave(p)))
@@ -89,16 +89,17 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 	return lines, nil
 }
 
-// differs reports whether CONFIG REWRITE has to write a parameter, because file has a value that differs from the current one.
-func (c *Config) differs(file *Config, p *parameter.Spec) bool {
-	if p.Is(parameter.Explicit) && c.wasSet(p) && !file.Given(p.Name) {
+// differs reports whether CONFIG REWRITE has to write a parameter, because its value in fileConfig differs from the current one, or because
+// it is a parameter.Explicit parameter that was set and is missing from fileConfig.
+func (c *Config) differs(fileConfig *Config, p *parameter.Spec) bool {
+	if p.Is(parameter.Explicit) && c.wasSet(p) && !fileConfig.Given(p.Name) {
 		return true
 	}
-	return p.Accepted == nil && !p.Is(parameter.Secret) && file.Get(p.Name) != c.valueToSave(p)
+	return p.Accepted == nil && !p.Is(parameter.Secret) && fileConfig.Get(p.Name) != c.valueToSave(p)
 }
 
-// valueToSave returns the value that CONFIG REWRITE writes. That is the value in effect, except that bind is saved without an address
-// family that the node has added. The node decides at each start whether it still needs that family.
+// valueToSave returns the value that CONFIG REWRITE writes. That is the value in effect, except that bind is saved without any address
+// family that the node has added by itself. The node decides at each start whether it still needs that family.
 func (c *Config) valueToSave(p *parameter.Spec) string {
 	if p.Name != "bind" {
 		return c.Current(p)
@@ -108,7 +109,7 @@ func (c *Config) valueToSave(p *parameter.Spec) string {
 	return c.unadjusted(p.Name)
 }
 
-// readText reads the text of a file into a new Config. It returns an error for the first line that is invalid.
+// readText reads the text of a file into a new Config, and returns its Reader. It returns an error for the first line that is invalid.
 func readText(text []byte) (*Reader, error) {
 	r := New().NewReader()
 	r.readLines("line ", string(text))
@@ -148,8 +149,8 @@ func formatLine(name, value string) string {
 	return string(line)
 }
 
-// ReplaceFile replaces the content of a file and syncs it to disk, or leaves the file as it was on an error. A new file has the permissions
-// in mode.
+// ReplaceFile replaces the content of a file atomically, and syncs it to disk. After an error the file is unchanged, unless only the final
+// sync of the directory failed. An existing file keeps its permissions, and a new file gets mode.
 func ReplaceFile(path string, content []byte, mode fs.FileMode) (err error) {
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()

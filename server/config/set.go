@@ -18,8 +18,9 @@ type callback struct {
 // OnChange registers a function that applies a parameter's new value, before the value is stored. An error rejects the value. ApplyAll
 // calls the function once at startup, even for a default value. Functions must be registered before that.
 //
-// A parameter has at most one function, and a replicated one has none, except for the node's own value of a parameter with the flag
-// OwnFirst. OnChange panics otherwise, and if name is not the name of a parameter.
+// A parameter may have at most one function. A replicated parameter may not have a function unless it has the flag parameter.OwnFirst, in
+// which case the function applies the node's own value. OnChange panics if these rules are broken, or if name is not the name of a
+// parameter.
 func (c *Config) OnChange(name string, apply func(value string) error) {
 	c.register(name, &callback{one: apply})
 }
@@ -35,9 +36,9 @@ func (c *Config) OnChangeTogether(apply func() error, names ...string) {
 
 func (c *Config) register(name string, f *callback) {
 	p := c.byName[name]
-	known := p != nil && p.Name == name
-	onlyReplicated := known && p.Is(parameter.Replicated) && !p.Is(parameter.OwnFirst)
-	if !known || onlyReplicated || c.callbacks[name] != nil {
+	isParameter := p != nil && p.Name == name
+	onlyReplicated := isParameter && p.Is(parameter.Replicated) && !p.Is(parameter.OwnFirst)
+	if !isParameter || onlyReplicated || c.callbacks[name] != nil {
 		panic("config: cannot register a function for " + name)
 	}
 	c.callbacks[name] = f
@@ -89,7 +90,7 @@ func (c *Config) Changes(args [][]byte) ([]Change, error) {
 	return changes, nil
 }
 
-// check puts the value into its canonical form. An immutable parameter may be set to the value that it has.
+// check puts the value into its canonical form. An immutable parameter may be set only to its current value.
 func (ch *Change) check() error {
 	value, err := ch.Parameter.Update(ch.old, ch.Value)
 	if ch.Parameter.Is(parameter.Immutable) && (err != nil || value != ch.old) {
@@ -99,8 +100,8 @@ func (ch *Change) check() error {
 	return err
 }
 
-// CheckLevel returns an error if the cluster lacks the feature level for one of the changes. The machine decides whether it accepts a
-// value; CheckLevel only explains why it does not.
+// CheckLevel returns an error if the cluster lacks the feature level for one of the changes. It is the state machine that accepts or
+// rejects a value; CheckLevel only explains a rejection.
 func (c *Config) CheckLevel(changes []Change) error {
 	if c.cluster == nil {
 		return nil
@@ -119,7 +120,8 @@ func (ch *Change) failed(err error) error {
 }
 
 // Apply stores the new values of this node's parameters and applies them. Changes that are Replicated are left to the caller. If Apply
-// fails, or the caller fails to apply those, the caller must call Revert. Only one goroutine at a time may do all this.
+// fails, or the caller fails to apply the replicated changes, the caller must call Revert. Only one goroutine at a time may run this
+// sequence.
 func (c *Config) Apply(changes []Change) error {
 	for _, ch := range changes {
 		if err := c.applyOne(ch, ch.Value); err != nil {

@@ -46,8 +46,8 @@ func timeoutParameters() []*parameter.Spec {
 	return list
 }
 
-// AdjustTimeouts fills in the timeouts that were not set from the profile, and adjusts them to fit the timeouts that were set. Call it
-// after reading the file and the flags. It returns an error if the timeouts that were set contradict each other.
+// AdjustTimeouts gives each timeout that was not set its value from the profile, and adjusts that value to fit the timeouts that were set.
+// Call it after reading the file and the flags. It returns an error if the timeouts that were set contradict each other.
 func (c *Config) AdjustTimeouts() error {
 	for _, t := range timeouts() {
 		if !c.Given(t.name) && c.Get("profile") == profileWAN {

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/identity"
 )
 
-// tlsParameters lists Redis' directives for TLS. The files are read again whenever CONFIG SET sets any of them, even to the same name. That
-// is how a renewed certificate takes effect for new connections.
+// tlsParameters lists Redis' directives for TLS. The files are read again whenever CONFIG SET sets any of these directives except
+// tls-auto-reload-interval, even to its current value. That is how a renewed certificate takes effect for new connections.
 func tlsParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "tls-cert-file", Usage: "path",
@@ -74,7 +74,8 @@ var (
 	errReplicaTLS    = errors.New("tls-replication needs tls-cluster, because nodes replicate through the cluster port")
 )
 
-// TLS reads the files that the parameters name. It returns nil, and reads nothing, if no port uses TLS.
+// TLS reads the certificate, key and CA files, and returns the resulting configurations. It returns nil, and reads nothing, if no port uses
+// TLS.
 func (c *Config) TLS() (*TLS, error) {
 	cluster, replication := c.Bool("tls-cluster"), c.Bool("tls-replication")
 	clients, https := c.Int("tls-port") != 0, c.Bool("http-tls")
@@ -93,7 +94,7 @@ func (c *Config) TLS() (*TLS, error) {
 	case verifiesPeers && !hasCA:
 		return nil, errNoCA
 	}
-	own, err := identity.Load(identity.Options{
+	nodeIdentity, err := identity.Load(identity.Options{
 		Own:    identity.Pair{Cert: c.Get("tls-cert-file"), Key: c.Get("tls-key-file"), Pass: c.Get("tls-key-file-pass")},
 		Client: identity.Pair{Cert: c.Get("tls-client-cert-file"), Key: c.Get("tls-client-key-file"), Pass: c.Get("tls-client-key-file-pass")},
 		CAFile: c.Get("tls-ca-cert-file"), CADir: c.Get("tls-ca-cert-dir"),
@@ -103,13 +104,13 @@ func (c *Config) TLS() (*TLS, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &TLS{Clients: own.ServerConfig(auth), Identity: own}
+	t := &TLS{Clients: nodeIdentity.ServerConfig(auth), Identity: nodeIdentity}
 	if https {
-		t.HTTP = own.ServerConfig(identity.AuthNone)
+		t.HTTP = nodeIdentity.ServerConfig(identity.AuthNone)
 	}
 	if cluster {
-		t.Nodes = own.ServerConfig(identity.AuthRequired)
-		t.Connector = own.ClientConfig("")
+		t.Nodes = nodeIdentity.ServerConfig(identity.AuthRequired)
+		t.Connector = nodeIdentity.ClientConfig("")
 		t.Nodes.SessionTicketsDisabled = true
 	}
 	return t, nil

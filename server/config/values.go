@@ -16,7 +16,8 @@ import (
 	"github.com/redraftdb/redraft/server/consistency"
 )
 
-// SavePoint asks for a snapshot when the last one is at least After old and there have been at least Changes writes since then.
+// SavePoint asks for a snapshot once the duration After has passed since the last snapshot, and there have been at least Changes writes
+// since then.
 type SavePoint struct {
 	After   time.Duration
 	Changes uint64
@@ -24,7 +25,7 @@ type SavePoint struct {
 
 var errSavePoints = errors.New("Invalid save parameters")
 
-// ParseSavePoints reads save: seconds and changes, for each save point.
+// ParseSavePoints parses the value of the save parameter: two numbers, seconds and changes, for each save point.
 func ParseSavePoints(value string) ([]SavePoint, error) {
 	words := strings.Fields(value)
 	if len(words)%2 != 0 {
@@ -51,7 +52,7 @@ func checkSavePoints(value string) (string, error) {
 	return strings.Join(words, " "), err
 }
 
-// Percentile is one of latency-tracking-info-percentiles, from 0 to 100.
+// Percentile is an element of latency-tracking-info-percentiles, from 0 to 100.
 type Percentile float64
 
 // String returns the percentile with up to six decimal places, as Redis writes it.
@@ -148,8 +149,8 @@ func checkMaxLog(value string) (string, error) {
 
 var errJoin = errors.New("argument must be host:port, or several of them separated by commas")
 
-// checkJoin checks join: host:port[,host:port…], or host and port in two words as in replicaof of redis.conf. "no one" means
-// none.
+// checkJoin checks the join parameter: host:port[,host:port…], or host and port as two words, like replicaof in redis.conf. "no one" is the
+// same as an empty value.
 func checkJoin(value string) (string, error) {
 	words := strings.Fields(value)
 	switch {
@@ -190,8 +191,8 @@ func checkHost(host string) (string, error) {
 	return host, nil
 }
 
-// AnnouncedPort returns the client port that this node announces to other nodes and their clients. As in Redis, it is the TLS
-// port if that is the only one, or if nodes use TLS themselves.
+// AnnouncedPort returns the client port that this node announces to other nodes and their clients. As in Redis, it is the TLS port if that
+// is the only one, or if tls-replication is set and there is a TLS port.
 func (c *Config) AnnouncedPort() int64 {
 	if c.Int("port") == 0 || c.Bool("tls-replication") && c.Int("tls-port") != 0 {
 		return c.Int("tls-port")

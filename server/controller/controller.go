@@ -6,8 +6,12 @@
 //     unready.go). Before the node leaves the group, it moves the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement, and logs what they wait for (planner.go, waits.go).
 //
-// The Controller works in rounds. A round compares the map with the actual state, and takes the next step. It remembers nothing that a
-// successor would need, so a node may stop at any moment. In a cluster that is not sharded, the Controller has no timer.
+// A mover moves slots from its group to other groups (package mover). The shared state is what every data group copies from group 0, such
+// as the replicated parameters and the users.
+//
+// The Controller works in rounds. A round compares the map with the actual state, and takes the next step. The Controller remembers nothing
+// that another node would need to continue its work, so a node may stop at any moment. In a cluster that is not sharded, the Controller
+// normally has no timer, unless cluster-auto-balance is set.
 package controller
 
 import (
@@ -52,7 +56,7 @@ type GroupOptions struct {
 	// Create allows this node to create the group's log, with InitialItems, if it has no directory for the group.
 	Create       bool
 	InitialItems func() [][]byte
-	// Members returns the IDs of the nodes to ask when this one joins or recovers.
+	// Members returns the IDs of the nodes to contact when this node joins the group or recovers.
 	Members func() []string
 	// Admit is called on the leader before a node joins. After an error that node asks again.
 	Admit func(id string) error
@@ -61,11 +65,11 @@ type GroupOptions struct {
 // A Copy is the server's side of this node's copy of a data group.
 type Copy struct {
 	Machine *fsm.Machine // new and empty
-	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
-	// may be called more than once.
+	// Serve lets sessions use the copy. It is called at most once. Withdraw takes the copy out of use for good, whether or not Serve was
+	// called. Withdraw may be called more than once.
 	Serve, Withdraw func()
-	// Vacate makes sessions relay their commands, and ends the wait of those that are blocked in the copy. It does not block. It is called
-	// until it returns true, which means that no command is running or waiting there. Resume undoes it.
+	// Vacate makes sessions relay their commands, and wakes the sessions that are blocked on the copy. It does not block. It is called
+	// repeatedly until it returns true, which means that no command is running or waiting on the copy. Resume undoes it.
 	Vacate func() (done bool)
 	Resume func()
 }
@@ -111,7 +115,8 @@ type Config struct {
 	// Ready reports whether this node has applied everything that group 0 had committed when the node started, serves clients, and is not
 	// shutting down.
 	Ready func() bool
-	// PeerUnready asks another node, and reports whether it answers that it is not Ready. A nil function always reports false.
+	// PeerUnready asks another node whether it is Ready, and returns true only if that node answers no. A nil function always reports
+	// false.
 	PeerUnready func(ctx context.Context, id string) bool
 	// View returns the state of a group that is open.
 	View func(group int) View
@@ -134,10 +139,10 @@ type Controller struct {
 	copies    copySet
 	rootMover *mover.Mover
 	caughtUp  atomic.Bool // CaughtUp has returned true
-	planning  planning    // only plan uses it
+	planning  planning    // used only by the plan method
 
 	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
-	promotion   atomic.Pointer[promotion] // nil if there was none, or this node should remain a master
+	promotion   atomic.Pointer[promotion] // the election that made this node a master; nil if none, or if it should remain one
 }
 
 // copySet holds this node's copies of data groups.
@@ -160,8 +165,8 @@ func New(config Config) *Controller {
 	return c
 }
 
-// Wake must be called after the result of Config.Map or Config.Ready, or the shared state, has changed. It does not block, and may be
-// called under a machine's lock.
+// Wake triggers a new round. It must be called after a change to the shared state, or to the result of Config.Map or Config.Ready. It does
+// not block, and may be called under a machine's lock.
 func (c *Controller) Wake() {
 	c.wake.raise()
 	c.rootMover.Wake()
@@ -187,8 +192,8 @@ func (c *Controller) Mover(group int) *mover.Mover {
 	return nil
 }
 
-// CaughtUp reports whether this node has caught up, since it started, with each group that has slots and in which it votes. Once it has
-// returned true, it always does. It must not be called before Config.Ready returns true.
+// CaughtUp reports whether this node has caught up, since it started, with every group that has slots and in which this node is a voter.
+// Once it has returned true, it always does. It must not be called before Config.Ready returns true.
 func (c *Controller) CaughtUp() bool {
 	if c.caughtUp.Load() {
 		return true
@@ -212,7 +217,7 @@ func (c *Controller) CaughtUp() bool {
 func (c *Controller) Run(ctx context.Context) {
 	h := &host{Controller: c}
 	defer h.running.Wait()
-	defer panics.Catch(c.Fatal, nil) // before the wait, which lasts until ctx ends
+	defer panics.Catch(c.Fatal, nil) // must run before the deferred Wait, which blocks until ctx ends
 	for _, number := range c.Cluster.StoredGroups() {
 		h.start(ctx, number, false)
 	}
@@ -289,7 +294,7 @@ func (c *Controller) apply(ctx context.Context, group int, item []byte) error {
 	})
 }
 
-// change changes the cluster map, and returns when this node has the result.
+// change changes the cluster map, and waits until this node has applied the change.
 func (c *Controller) change(ctx context.Context, change clustermap.Change) error {
 	if err := c.apply(ctx, 0, fsm.ChangeMap(change)); err != nil {
 		return err

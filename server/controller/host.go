@@ -22,8 +22,8 @@ type host struct {
 
 // round takes the next steps as a host, and as the leader of group 0.
 //
-// The node must be ready. Before that, its map may be older than the one for which it has opened a copy. Such a map may lack the group or
-// the membership, and the node would delete data that it has acknowledged.
+// The node must be ready. Until then, its map may be older than the map that made it open a copy. Such a map may lack the group, or not
+// list the node as a member, and the node would delete data that it has acknowledged.
 func (h *host) round(ctx context.Context) {
 	if !h.moverStarted {
 		h.moverStarted = true
@@ -38,7 +38,8 @@ func (h *host) round(ctx context.Context) {
 	h.planning.note(h.Log, "the groups cannot be rearranged", err)
 }
 
-// dropCopies deletes the copies that the map does not assign to this node, and those that have to join their group again.
+// dropCopies deletes the copies that the map does not assign to this node, and the copies that were removed from their Raft group and have
+// to join it again.
 func (h *host) dropCopies(m *clustermap.Map) (err error) {
 	for _, number := range slices.Sorted(maps.Keys(h.copies.byGroup)) {
 		hc, g := h.copies.byGroup[number], m.Group(number)
@@ -110,7 +111,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		return h.change(ctx, clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})
 	}
 	self := placement.Node{ID: h.NodeID, Up: true, Voter: h.View(0).member(h.NodeID).Voter, ReadOnlyReplica: h.ReadOnlyReplica}
-	if !placement.WantsHome(m, self) || len(h.UnknownGroups()) > 0 { // a new group could get the number of an unknown one
+	if !placement.WantsHome(m, self) || len(h.UnknownGroups()) > 0 { // a new group could reuse an unknown group's number
 		return nil
 	}
 	// The change has no IfEpoch, because all nodes add their groups at the same moment. A group that is added late has no slots, and the
@@ -122,9 +123,11 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 //
 //   - An earlier process of this node was supposed to create the group's log.
 //   - This node has lost its copy, and the other voters do not form a majority.
-//   - Half of the voters were removed from the cluster. The planner cannot see that if one of them became a voter after the last report.
+//   - At least half of the voters were removed from the cluster. The planner cannot see that if one of them became a voter after the
+//     group's last report.
 //
-// Such a group cannot be sealed. It is dropped without a seal (clustermap.Step.DropUnsealed), and its home node adds another one.
+// Such a group cannot be sealed, that is, record in its log that it will never take slots again. It is dropped without a seal
+// (clustermap.Step.DropUnsealed), and its home node adds a new group.
 func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation
@@ -133,7 +136,8 @@ func (h *host) lost(g *clustermap.Group) bool {
 		return false
 	}
 	if hc := h.copies.byGroup[g.Number]; hc != nil {
-		// Another member may have an older configuration than the map, and a group that needs a seal must not be dropped by mistake.
+		// A group that needs a seal must not be dropped by mistake, so only its last reported leader may judge it. Any other member's Raft
+		// configuration may be older than the map.
 		mayJudge := g.Status.Leader == h.NodeID || !g.NeedsSeal()
 		return hc.mover.Load() != nil && mayJudge && h.votersGone(g.Number)
 	}
@@ -157,9 +161,9 @@ func (h *host) votersGone(number int) bool {
 	return v.Leader == "" && gone > 0 && 2*gone >= voters
 }
 
-// start starts the goroutine of a copy. With create, this node may create the group's log.
-func (h *host) start(ctx context.Context, number int, create bool) {
-	hc := &hostedCopy{Controller: h.Controller, number: number, create: create, log: h.Log.With("group", number), wake: newSignal(),
+// start starts the goroutine of a copy. If mayCreate is true, this node may create the group's log.
+func (h *host) start(ctx context.Context, number int, mayCreate bool) {
+	hc := &hostedCopy{Controller: h.Controller, number: number, create: mayCreate, log: h.Log.With("group", number), wake: newSignal(),
 		done: make(chan struct{})}
 	ctx, hc.cancel = context.WithCancel(ctx)
 	h.copies.mu.Lock()

@@ -31,7 +31,7 @@ type hostedCopy struct {
 	mover   atomic.Pointer[mover.Mover]
 	keptIn  atomic.Uint64 // the last term in which this node, as the leader, decided not to pass the group on
 
-	// The goroutine owns the rest until done is closed.
+	// The copy's goroutine owns the remaining fields until done is closed.
 	copy      Copy
 	reported  time.Time // time of the last report
 	claims    claimBackoff
@@ -49,7 +49,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	}
 	var moving sync.WaitGroup
 	defer moving.Wait()
-	defer panics.Catch(hc.Fatal, nil) // before the wait, which lasts until ctx ends
+	defer panics.Catch(hc.Fatal, nil) // must run before the deferred Wait, which blocks until ctx ends
 	var p pace
 	var catchingUp, leading, leaving, passing problem
 	isLeader := false
@@ -96,7 +96,7 @@ func (hc *hostedCopy) group() *clustermap.Group {
 	return hc.Map().Group(hc.number)
 }
 
-// open returns true once Raft is running, or false when ctx ends.
+// open opens the copy, and retries after each failure. It returns true once Raft is running, or false when ctx ends.
 func (hc *hostedCopy) open(ctx context.Context) bool {
 	var opening problem
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, warnAfter) {
@@ -116,7 +116,8 @@ func (hc *hostedCopy) open(ctx context.Context) bool {
 	}
 }
 
-// initialItems returns the shared state, if it fits into one item. Otherwise the leader copies it before its first report.
+// initialItems returns the shared state, if it fits into one item. Otherwise it returns nil, and the leader copies the state before its
+// first report.
 func (hc *hostedCopy) initialItems() [][]byte {
 	if item, _ := hc.Root.SharedItem(); len(item) <= hc.MaxItem {
 		return [][]byte{item}

@@ -13,8 +13,8 @@ import (
 
 // This file contains the steps that the leader of a data group takes.
 
-// copyAndReport copies the shared state into the group, and reports the group's status. The first report is made only after that copy
-// has succeeded, so a group that has made a report has the shared state.
+// copyAndReport copies the shared state into the group, and reports the group's status. The first report is made only after the state has
+// been copied, so a group that has made a report has the shared state.
 func (hc *hostedCopy) copyAndReport(ctx context.Context, g *clustermap.Group) error {
 	err := hc.copyShared(ctx)
 	if err != nil && g.Founder != 0 {
@@ -31,8 +31,8 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 	return hc.Root.ProposeInParts("shared-"+rand.Text(), item, hc.MaxItem, func(part []byte) error { return hc.apply(ctx, hc.number, part) })
 }
 
-// A change in a group's size alone is reported only if it is at least one eighth and at least minReportedBytes, and the last report is
-// at least bytesInterval old.
+// If only a group's size has changed, the leader reports it once the change is at least one eighth of the reported size and at least
+// minReportedBytes, and the last report is at least bytesInterval old. With maxmemory, it may report sooner; see affectsShares.
 const (
 	minReportedBytes = 256 << 10
 	bytesInterval    = 3 * time.Second
@@ -55,7 +55,8 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	if !worthReporting(g.Status, current, age) && !affectsShares(current.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
 		return nil
 	}
-	if current.Sealed { // the group is dropped next. After a power failure, no node would replay its log to rebuild the feed
+	// A sealed group is dropped next, so sync its change feed now. After a power failure, no node would replay its log to rebuild the feed.
+	if current.Sealed {
 		fsm.ChangeFeedOf(hc.copy.Machine).Sync()
 	}
 	hc.reported = time.Now()
@@ -70,14 +71,14 @@ func worthReporting(old, current clustermap.Status, age time.Duration) bool {
 	return age >= bytesInterval && max(current.Bytes-old.Bytes, old.Bytes-current.Bytes) >= max(minReportedBytes, old.Bytes/8)
 }
 
-// affectsShares reports whether a change of a group's size is large enough to matter to the leaders of other groups, which divide maxmemory
-// by the reported sizes. limit is maxmemory, and age the time since this node's last report.
-func affectsShares(change, limit int64, age time.Duration) bool {
-	return limit > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, limit/64)
+// affectsShares reports whether a change of a group's size is large enough to matter to the leaders of other groups, which use the reported
+// sizes to divide maxmemory among the groups. age is the time since this node's last report.
+func affectsShares(change, maxmemory int64, age time.Duration) bool {
+	return maxmemory > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, maxmemory/64)
 }
 
-// surplus returns a node that should be removed from a group now, or an empty string. A voter stays until all members are voters, so that
-// the group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
+// surplus returns a node that should be removed from a group now, or an empty string. A surplus voter stays until all the members that the
+// map lists are voters, so that the group never has fewer copies than before. Nodes that are down are chosen first, and the leader last.
 func surplus(g *clustermap.Group, v View) (id string) {
 	allVoters := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
 	for _, m := range v.Members {
@@ -92,7 +93,7 @@ func surplus(g *clustermap.Group, v View) (id string) {
 	return id
 }
 
-// departed returns the steps for the leaving nodes that are not in a group's configuration.
+// departed returns a Left step for each leaving node that is already gone from the group's Raft configuration.
 func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
 	for _, id := range g.Leaving {
 		if v.member(id).ID == "" {
@@ -109,7 +110,8 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 		hc.leaveWait = leaveWait{}
 		return nil
 	}
-	if err := hc.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
+	// Get the latest map first: an earlier leader may have admitted a node based on a newer map than this node has.
+	if err := hc.catchUp(ctx, 0); err != nil {
 		return err
 	}
 	m := hc.Map()
@@ -118,7 +120,8 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 		return nil
 	}
 	if steps := departed(g, v); steps != nil {
-		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
+		// The nodes delete their copies after these steps. So commit an empty entry first, which proves that the configuration without
+		// those nodes is committed.
 		err := withStepTimeout(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
 		current := hc.View(hc.number)
 		joined := slices.ContainsFunc(steps, func(s clustermap.Step) bool { return current.member(s.Left.Node).ID != "" })

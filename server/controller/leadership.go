@@ -14,15 +14,16 @@ import (
 // commands get no MOVED. If the cluster gains a master while those in the list stay masters, the client misses keys and cannot notice. So
 // in cluster mode only an operator adds a master:
 //
-//  1. A node asks for a group with slots only during RAFT SPREAD, or after CLUSTER FAILOVER (requestLeadership).
+//  1. A node asks to lead a group with slots only during RAFT SPREAD, or after CLUSTER FAILOVER (requestLeadership).
 //  2. A node that is not a master and wins an election passes the group on to a member that is a master, if there is one (passToMaster).
 //  3. In a group that has replicas from CLUSTER REPLICATE, one of those replicas or the home node replaces a failed master, as in Redis. It
 //     does so before clients learn of the election (Interim).
 //
-// Package server does the rest: these commands wait for step 2 (MayPass). A former master scans all slots, and refuses to count or flush.
+// Package server does the rest: SCAN, FLUSHALL and the like wait for step 2 (MayPass). A former master scans all slots, and refuses to
+// count or flush keys.
 
-// Ranks say which member should lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
-// Cluster. Other members usually already lead a group of their own.
+// Ranks say which member should lead a group. While the home node is down, a node that was sent CLUSTER REPLICATE takes its place, as in
+// Redis Cluster. Other members rank lowest, because they usually already lead a group of their own.
 const (
 	otherRank = iota
 	replicaRank
@@ -40,8 +41,8 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 	return otherRank
 }
 
-// requestLeadership asks a lower-ranked leader to transfer the leadership to this node. This node asks, because only it knows that it is
-// ready for clients.
+// requestLeadership asks a lower-ranked leader to transfer the leadership to this node. The request has to come from this node, because
+// only this node knows whether it is ready for clients.
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
@@ -51,14 +52,14 @@ func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, 
 		return nil
 	}
 	if !asked && !interim && !g.Slots.IsEmpty() && hc.inClusterMode(ctx) {
-		hc.claims.made(time.Now()) // so the query to the other nodes is not repeated in every round either
+		hc.claims.made(time.Now()) // back off here too, so that inClusterMode does not query the other nodes in every round
 		if !hc.election.declined {
 			hc.election.declined = true
 			hc.log.Info("this node leaves a group to its present leader, because of cluster mode: RAFT SPREAD balances the leaders again")
 		}
 		return nil
 	}
-	if err := hc.catchUp(ctx, hc.number); err != nil { // writes wait while the leader brings this node up to date
+	if err := hc.catchUp(ctx, hc.number); err != nil { // catch up first, or writes would wait for that during the transfer
 		return err
 	}
 	hc.claims.made(time.Now())
@@ -94,9 +95,9 @@ func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
 	return slices.ContainsFunc(g.Members, func(id string) bool { return rank(m, g, id) == replicaRank })
 }
 
-// Interim reports whether the leader of a term may be about to pass a group on to its home or a replica: the group has replicas, or an
-// operator removes its last leader. Clients should not learn of such a leader. This state ends when the leader reports to the map, which it
-// does after successorTime at the latest.
+// Interim reports whether the leader of a term may be about to pass a group on to its home node or a replica. That is the case if the
+// leader has the lowest rank, and either the group has replicas or an operator is draining its previous leader. Clients should not learn of
+// such a leader. This state ends when the leader reports to the map, which it does after successorTime at the latest.
 func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
 	inherited := m.Role(g.Status.Leader).Draining && g.Home != "" && !m.Role(g.Home).Draining
 	hasPreferredLeader := hasReplicas(m, g) || inherited
@@ -109,20 +110,20 @@ type election struct {
 	at        time.Time
 	pass      bool   // the group should be passed on to a master
 	claimedIn uint64 // the term in which this node last asked for the leadership
-	declined  bool   // a log message has said that this node is not asking
+	declined  bool   // this node has logged that it is not asking for the leadership
 }
 
 const (
-	// successorTime is how long an interim leader waits for the home or a replica to ask for the leadership.
+	// successorTime is how long an interim leader waits for the home node or a replica to ask for the leadership.
 	successorTime = time.Second
-	// passPause is the delay before the first member of a group passes it on, and the additional delay for each further member. By then the
-	// map shows the other elections that the same failure caused.
+	// passPause is how long an election winner waits before it passes the group on, multiplied by its position (from 1) among the members,
+	// sorted by ID. By then the map shows the other elections that the same failure caused.
 	passPause = 500 * time.Millisecond
 	// newMasterTime is how long a node counts as a new master, and tries to pass its groups on.
 	newMasterTime = 10 * time.Second
 )
 
-// A promotion is an election that has given slots to a node that had none.
+// A promotion is an election that made a node a master: the node won a group with slots, and led no such group before.
 type promotion struct {
 	at             time.Time
 	previousLeader string // the group's previous leader
@@ -131,7 +132,8 @@ type promotion struct {
 // isRecent reports whether the node is a new master. p may be nil.
 func (p *promotion) isRecent() bool { return p != nil && time.Since(p.at) < newMasterTime }
 
-// noteElection is called in each round of a leader, before its report.
+// noteElection records an election that this node has just won, and decides whether to pass the group on. The leader calls it in each
+// round, before it reports the group's status.
 func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	m := hc.Map()
 	e := &hc.election

@@ -8,13 +8,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// A node that is about to leave a data group first moves its sessions off its copy, and says so in the map. The leader waits for that.
+// A node that is about to leave a data group first moves its sessions off its copy, and records that in the map. The leader waits for that
+// record before it removes the node.
 
-// leaveTimeout is how long a leader waits for a leaving node that is up to vacate its copy.
+// leaveTimeout is how long a leader waits for a leaving node to vacate its copy, unless the node is down.
 const leaveTimeout = 15 * time.Second
 
-// vacate moves the sessions off the copy while this node is not a member of g, and lets them return if it becomes one again. It reports
-// whether all sessions are off the copy.
+// vacate moves the sessions off the copy while this node is not a member of g, and lets them return if the node becomes a member again. It
+// reports whether all sessions are off the copy.
 func (hc *hostedCopy) vacate(g *clustermap.Group) (done bool) {
 	if !slices.Contains(g.Members, hc.NodeID) {
 		hc.vacating = true

@@ -31,13 +31,13 @@ type pace struct{ pause time.Duration }
 // slowest reports whether the last event was a long time ago.
 func (p *pace) slowest() bool { return p.pause == longestPause }
 
-// wait returns after an event on one of the channels, or when ctx ends. With timed, it also returns after the pause.
+// wait returns after an event on one of the channels, or when ctx ends. If timed is true, it also returns when the pause is over.
 func (p *pace) wait(ctx context.Context, wake, elected <-chan struct{}, timed bool) {
 	var pauseOver <-chan time.Time
 	if timed {
 		p.pause = min(max(2*p.pause, shortestPause), longestPause)
 		now := time.Now()
-		pauseOver = time.After(now.Truncate(p.pause).Add(p.pause).Sub(now)) // together with the other periodic tasks of the process
+		pauseOver = time.After(now.Truncate(p.pause).Add(p.pause).Sub(now)) // aligned, so that the process's periodic tasks wake together
 	}
 	select {
 	case <-wake:
@@ -58,16 +58,16 @@ type problem struct {
 	warned bool
 }
 
-// note records the result of the step. It logs text as a warning once the step has failed for warnAfter.
-func (p *problem) note(log *slog.Logger, text string, err error) {
+// note records the result of the step. It logs message as a warning once the step has failed for warnAfter.
+func (p *problem) note(log *slog.Logger, message string, err error) {
 	switch {
 	case err == nil:
 		*p = problem{}
 	case p.since.IsZero():
 		p.since = time.Now()
-		log.Debug(text, "error", err)
+		log.Debug(message, "error", err)
 	case !p.warned && time.Since(p.since) >= warnAfter:
 		p.warned = true
-		log.Warn(text+"; this node keeps trying", "error", err)
+		log.Warn(message+"; this node keeps trying", "error", err)
 	}
 }

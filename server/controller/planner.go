@@ -69,8 +69,8 @@ func (c *Controller) plan(ctx context.Context) error {
 
 // nodes returns the members of group 0 for package placement.
 //
-// A node counts as a read-only replica if it has no vote, no role and no copy of a data group. Every other node soon adds a home group, or
-// has a role.
+// A node counts as a read-only replica if it has no vote, no role and no copy of a data group. That is a safe guess, because any other node
+// either has a role or soon adds a home group.
 func nodes(m *clustermap.Map, v View) []placement.Node {
 	list := make([]placement.Node, len(v.Members))
 	for i, n := range v.Members {
@@ -90,7 +90,7 @@ func (c *Controller) canTake(m *clustermap.Map, number int) bool {
 		!slices.ContainsFunc(nodes(m, c.View(0)), func(n placement.Node) bool { return n.Up && placement.WantsHome(m, n) })
 }
 
-// IsPlaced reports whether a node has a role, or a copy of a data group.
+// IsPlaced reports whether a node has a role other than the default, or a copy of a data group.
 func IsPlaced(m *clustermap.Map, id string) bool {
 	return m.Role(id) != clustermap.Role{Node: id} || len(hostedBy(m, id)) > 0
 }
@@ -126,8 +126,8 @@ func (c *Controller) CheckSpread() error {
 
 // CheckRemove returns an error if a node must not be removed from the cluster now. It must be called on the leader of group 0.
 //
-// A running node has to leave its data groups first. A node that is down may be removed if each of its groups has a majority without it.
-// Otherwise the group needs that node to come back, and a removed node cannot come back.
+// A running node has to leave its data groups first. A node that is down may be removed if each of its groups that owns slots has a
+// majority without it. Otherwise the group needs that node to come back, and a removed node cannot come back.
 func (c *Controller) CheckRemove(id string) error {
 	m, v := c.Map(), c.View(0)
 	hosted := hostedBy(m, id)

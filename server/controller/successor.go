@@ -12,8 +12,8 @@ import (
 const successorTimeout = 10 * time.Second
 
 // successorWait keeps the slots of a removed node in their group until its replacement can adopt them. With bootstrap-expect, the
-// replacement becomes a voter a moment after the removal. Until then it looks like a read-only replica, and the slots would move to the
-// others.
+// replacement becomes a voter a moment after the removal. Until then the replacement looks like a read-only replica, so without this wait
+// the slots would move to other groups.
 type successorWait struct {
 	since time.Time // zero while there is nothing to wait for
 }

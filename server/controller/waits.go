@@ -34,8 +34,8 @@ func (c *Controller) waits(m *clustermap.Map, v View) []placement.Wait {
 
 // A waitLog warns once about each wait that has lasted for warnAfter.
 type waitLog struct {
-	since  map[placement.Wait]time.Time // the current waits
-	warned []placement.Wait             // the waits reported since there was last nothing to wait for
+	since  map[placement.Wait]time.Time // when each of the current waits began
+	warned []placement.Wait             // the waits that have been logged; cleared when there are no waits
 }
 
 // note records the current waits.
@@ -65,7 +65,8 @@ const (
 	longestRetryPause  = 30 * time.Second
 )
 
-// A retryPause spaces out the plans for moves that keep failing. The pause doubles, until an operator's request ends the failure.
+// A retryPause spaces out the plans for moves that keep failing. The pause doubles with each failure, and is reset when an operator's
+// request clears the failure in the map.
 type retryPause struct {
 	failure uint64 // the epoch of the last failure
 	pause   time.Duration

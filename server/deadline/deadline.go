@@ -12,7 +12,8 @@ import (
 //
 // The session calls Begin and End around each request. Cancel ends the current request and all later ones; any goroutine may call it.
 //
-// Pass on the result of Begin, never the Context itself. Its Done and Err describe the current request, so its error can return to nil.
+// Pass on the result of Begin, never the Context itself. The Context's own Done and Err describe the current request, so Err can go back to
+// nil, which package context does not allow.
 type Context struct {
 	timer      *time.Timer
 	beforeWait func()
@@ -35,8 +36,8 @@ type shared struct {
 	err  error // guarded by Context.mu
 }
 
-// New returns a Context without a request. Each call of Done calls beforeWait first, because its caller is about to wait. So
-// beforeWait may run on any goroutine.
+// New returns a Context without a request. Every call to Done first calls beforeWait, because the caller of Done is about to wait.
+// beforeWait may therefore run on any goroutine.
 func New(beforeWait func()) *Context {
 	c := &Context{beforeWait: beforeWait, idle: true}
 	c.current = &shared{Context: c, done: make(chan struct{})}
@@ -50,8 +51,8 @@ func (c *Context) OnExpiry(f func()) { c.expired = f }
 
 // Begin starts a request with a timeout and returns its context. Later requests may share that context.
 //
-// The timer may still be set for an earlier request. In that case Begin leaves it alone: when it fires too early, expire sets it again. So
-// most requests do not touch it.
+// The timer may still be set for an earlier request. In that case Begin leaves it alone: when the timer fires too early, expire sets it
+// again. So most requests do not touch the timer.
 func (c *Context) Begin(timeout time.Duration) context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()

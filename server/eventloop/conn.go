@@ -23,14 +23,15 @@ type Conn struct {
 type state int
 
 const (
-	served         state = iota // its turn is not over, or Start has not been called
-	servedNotified              // like served, and something has arrived since
+	served         state = iota // its turn is in progress, or Start has not been called
+	servedNotified              // like served, but something has arrived since the turn began
 	queued                      // it is waiting for its turn
 	resting                     // nothing has arrived since its last turn
 	removed
 )
 
-// Add returns a connection. It gets turns after Start. serve reads what has arrived, without waiting for more, and calls Rearm or Remove.
+// Add adds a connection to the loop. The connection gets turns once Start is called. In each turn, serve must read what has arrived,
+// without waiting for more, and then call Rearm or Remove, unless it postpones its work with Defer or Suspend.
 func (l *Loop) Add(serve func(w *Worker)) *Conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,13 +82,13 @@ func (c *Conn) announce() {
 	c.loop.wakeWorkerIfNeeded()
 }
 
-// Rearm allows the next turn. That turn starts when something arrives, or immediately if more is true or something has arrived since the
-// turn began. It may begin before serve returns, so serve needs its own lock.
-func (c *Conn) Rearm(more bool) {
+// Rearm allows the next turn. That turn starts when something arrives, or immediately if hasMoreWork is true or something has arrived since
+// the current turn began. The next turn may begin before serve returns, so serve needs its own lock.
+func (c *Conn) Rearm(hasMoreWork bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	// A disconnected client needs another turn, because no further event will announce the end of its input.
-	if more || c.disconnected || c.state == servedNotified {
+	if hasMoreWork || c.disconnected || c.state == servedNotified {
 		c.enqueue()
 		c.loop.wakeWorkerIfNeeded()
 	} else {
@@ -95,8 +96,10 @@ func (c *Conn) Rearm(more bool) {
 	}
 }
 
-// Defer postpones the rest of the turn until all connections of the round have had theirs. Then serve is called again, in the same order.
-// Defer returns false, and does nothing, if this is the only connection in the round. The loop does not poll while a turn is deferred.
+// Defer postpones the rest of the turn until all connections of the round have had their turns. A round consists of the connections that
+// were ready after the last poll. Then serve is called again for each deferred connection, in the order of the Defer calls. Defer returns
+// false, and does nothing, if no other connection of the round is waiting or deferred, or if the loop has no poller. The loop does not poll
+// while a turn is deferred.
 func (c *Conn) Defer() bool {
 	l := c.loop
 	l.mu.Lock()
@@ -108,8 +111,8 @@ func (c *Conn) Defer() bool {
 	return true
 }
 
-// Suspend is like Rearm, but for a connection that is waiting for something other than its client, and cannot end before that happens. Only
-// a new event triggers the next turn.
+// Suspend is like Rearm, but for a connection that is waiting for something other than its client, and cannot finish until that wait is
+// over. Only a new event or Resume triggers the next turn, even if the client has already disconnected.
 func (c *Conn) Suspend() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
@@ -152,8 +155,8 @@ func (c *Conn) Arrivals() <-chan struct{} {
 	return c.arrivals
 }
 
-// event queues the connection, because something has arrived or the client has disconnected. During a turn, Rearm does that. The caller
-// holds the mutex.
+// event queues the connection, because something has arrived or the client has disconnected. If the connection is in the middle of a turn,
+// Rearm queues it later. The caller holds the mutex.
 func (c *Conn) event(disconnected bool) {
 	c.disconnected = c.disconnected || disconnected
 	c.input = true
@@ -171,7 +174,7 @@ func (c *Conn) schedule() {
 	}
 }
 
-// enqueue lets the connection wait for its turn. The caller holds the mutex.
+// enqueue adds the connection to the queue of those waiting for a turn. The caller holds the mutex.
 func (c *Conn) enqueue() {
 	c.state = queued
 	c.loop.ready.push(c)

@@ -75,7 +75,7 @@ func newLoop(p *poller) *Loop {
 // PollsSockets reports whether the loop can serve a syscall.Conn that is not a Notifier.
 func (l *Loop) PollsSockets() bool { return l.poller != nil }
 
-// Close stops the workers, and waits until they have served the current connections.
+// Close stops the workers, and waits until they have finished their current turns.
 func (l *Loop) Close() {
 	l.mu.Lock()
 	l.closed = true
@@ -91,8 +91,8 @@ func (l *Loop) Close() {
 	l.timer.Stop()
 }
 
-// wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody is polling. If a worker is
-// already waking up, it does nothing. The caller holds the mutex.
+// wakeWorkerIfNeeded wakes or starts a worker, if the limit allows another active worker and there is work to do: a connection is waiting,
+// or nobody is polling. It does nothing if a worker is already waking up. The caller holds the mutex.
 func (l *Loop) wakeWorkerIfNeeded() {
 	nothingToDo := l.ready.length+l.deferred.length == 0 && l.polling
 	if l.waking > 0 || len(l.active) >= l.limit || nothingToDo || l.closed {
@@ -109,8 +109,8 @@ func (l *Loop) wakeWorkerIfNeeded() {
 	l.workers.Go(w.run)
 }
 
-// watch is called every watchEvery while there are active workers. A worker that is still in the same turn as at the last call no longer
-// counts as active.
+// watch is called every watchEvery while there are active workers. A worker that is still in the same turn as at the previous call stops
+// counting as active, so that another worker can take over.
 func (l *Loop) watch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,8 +140,8 @@ type Worker struct {
 // HasInput reports whether something may have arrived on the connection between the start of its last turn and the start of this one.
 func (w *Worker) HasInput() bool { return w.input }
 
-// HandOff lets another worker continue the loop, because this one is about to wait for something. It may be called more than once. A nil
-// Worker does nothing.
+// HandOff lets another worker continue the loop, because this one is about to wait for something. It may be called more than once. On a nil
+// Worker it does nothing.
 func (w *Worker) HandOff() {
 	if w == nil {
 		return
