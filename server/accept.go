@@ -93,16 +93,16 @@ func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serv
 			return
 		}
 		if err != nil {
-			continue // AcceptConn waits before it tries again
+			continue // no busy loop: AcceptConn backs off after an error
 		}
 		serve(conn)
 	}
 }
 
-// rejectTimeout is how long a rejected client may take to read the error, if its connection has no buffer.
+// rejectTimeout is how long a rejected client may take to read the error. It matters only for connections that do not buffer writes.
 const rejectTimeout = 500 * time.Millisecond
 
-// rejectClient closes a connection for which maxclients has no room.
+// rejectClient closes a connection that would exceed maxclients. Unless the client uses TLS, it is sent an error first.
 func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 	s.node.Stats.CountRejected(errs.MaxClients)
 	reject := func() {
@@ -116,7 +116,7 @@ func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 	if _, mayWait := conn.(*pump.Conn); mayWait {
 		s.node.Go(reject)
 	} else {
-		reject() // the error fits into the buffer of a socket
+		reject() // does not block: the error fits into the socket's buffer
 	}
 }
 

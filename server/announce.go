@@ -22,8 +22,8 @@ type announcer struct {
 // announceItem returns the item that corrects this node's client port in the node table of the cluster, or nil if the port is right. At
 // startup, package cluster proposed the address that the node was started with.
 func (a *announcer) announceItem() []byte {
-	known := a.node.ClientAddr(a.node.ID)
-	host, port, err := net.SplitHostPort(known)
+	recordedAddr := a.node.ClientAddr(a.node.ID)
+	host, port, err := net.SplitHostPort(recordedAddr)
 	wanted := strconv.FormatInt(a.node.Config.AnnouncedPort(), 10)
 	if err != nil || port == wanted {
 		return nil

@@ -9,7 +9,7 @@ import (
 // closeTimes holds the timings of closeClients. Only tests change them.
 type closeTimes struct {
 	quiet  time.Duration // a session ends this long after its last reply
-	hurry  time.Duration // this long after closeClients began, a session ends with its next reply
+	hurry  time.Duration // from this long after closeClients began, a session ends as soon as it has sent its replies
 	finish time.Duration // this long after closeClients began, it stops waiting for replies
 }
 
@@ -23,9 +23,9 @@ func defaultCloseTimes() closeTimes {
 //
 //  1. A session ends a moment after its last reply, unless its client has sent something. Until then it executes commands as usual.
 //  2. Clients that never pause are given half a second. Then a session ends as soon as it has sent its replies.
-//  3. Commands that wait in the replicated state are dropped there first. Otherwise their clients could be assigned an element that they
-//     never receive.
-//  4. A replica is sent the rest of the stream first.
+//  3. Blocked commands that wait in the replicated state are removed from it before their sessions end. Otherwise their clients could be
+//     assigned an element that they never receive.
+//  4. A Redis replica is sent the rest of the replication stream before its session ends.
 //
 // closeClients returns after one second at most, or when the shutdown is aborted, even if sessions are left.
 func (s *Server) closeClients() {

@@ -71,7 +71,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 	), f.scripts.Handlers())
 }
 
-// declareCommands gives the node its command table, and its cluster mode if cluster-enabled is set.
+// declareCommands sets the command table of the node, and enables cluster mode if cluster-enabled is set.
 func (s *Server) declareCommands() (rules session.Rules, err error) {
 	s.node.Commands, rules, err = s.families.table()
 	if err == nil && s.node.Config.Bool("cluster-enabled") {

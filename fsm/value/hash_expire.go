@@ -9,12 +9,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// Fields of a hash may have deadlines, in ms since the epoch. The first deadline changes the hash to a form with room
-// for deadlines, which it keeps: a small hash becomes a listpack of (field, value, deadline) triples, where 0 means
-// none; a large one becomes an ExpiringDict. A hash that never had a deadline has no overhead.
+// Fields of a hash may have deadlines (expiry times), in ms since the epoch. The first deadline converts the hash to a form with room for
+// deadlines, and the hash keeps that form. A small hash becomes a listpack of (field, value, deadline) triples, where 0 means no deadline;
+// a large hash becomes an ExpiringDict. A hash that never had a deadline has no overhead.
 const (
-	pairElements   = 2 // elements of a listpack for each field, without deadlines
-	tripleElements = 3 // and with deadlines
+	pairElements   = 2 // listpack elements per field, without deadlines
+	tripleElements = 3 // listpack elements per field, with deadlines
 
 	// MaxDeadline is the latest deadline of a field, as in Redis.
 	MaxDeadline = 1<<46 - 1
@@ -31,7 +31,7 @@ func LargeExpiringHash(m *Memory, t *ExpiringDict) Hash { return Hash{m: m, dict
 // Expiring reports whether the hash is in a form with room for deadlines.
 func (h *Hash) Expiring() bool { return h.expiringPack || h.expiring != nil }
 
-// stride returns the number of elements of the listpack for each field.
+// stride returns the number of listpack elements per field.
 func (h *Hash) stride() int {
 	if h.expiringPack {
 		return tripleElements
@@ -55,9 +55,9 @@ func (h *Hash) Hides() bool { return h.now != 0 }
 // Hidden reports whether the given field exists and is hidden by HideExpired.
 func (h *Hash) Hidden(field []byte) bool { return h.now != 0 && h.isExpired(h.deadlineOf(field)) }
 
-// SortByDeadline says whether a field of a small hash moves when its deadline changes. It moves in front of the first field that
-// does not expire earlier, or to the end if it has no deadline. The choice is not stored with the value, so no method relies on the
-// order.
+// SortByDeadline sets whether a field of a small hash moves when its deadline changes. If so, the field moves in front of the first field
+// that does not expire earlier, or to the end if its deadline is removed. The setting is not stored with the value, so no method relies on
+// the order.
 func (h *Hash) SortByDeadline(sorts bool) { h.sorts = sorts }
 
 // isExpired reports whether HideExpired hides a field whose deadline is at.
@@ -82,7 +82,7 @@ func (h *Hash) LiveLen() int {
 	}
 }
 
-// NextDeadline returns the earliest deadline after a time, or 0 if there is none.
+// NextDeadline returns the earliest deadline that is later than the given time, or 0 if there is none.
 func (h *Hash) NextDeadline(after int64) (next int64) {
 	switch {
 	case h.expiring != nil:
@@ -120,7 +120,7 @@ func (h *Hash) deadlineOf(field []byte) int64 {
 	return 0
 }
 
-// deadlineElement returns the element with the deadline of a field.
+// deadlineElement returns the listpack element that holds a field's deadline.
 func (h *Hash) deadlineElement(field listpack.Element) listpack.Element {
 	return h.pack.At(h.pack.Skip(field.End))
 }
@@ -155,7 +155,7 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 	h.setPack(h.pack.Replace(h.m.nextScratch(h.pack, len(h.pack)+len(text)), h.deadlineElement(e).Offset, text))
 }
 
-// offsetFor returns the offset at which SortByDeadline inserts a field with a deadline.
+// offsetFor returns the offset at which a field with the deadline at belongs, in the order that SortByDeadline describes.
 func (h *Hash) offsetFor(at int64) int {
 	offset := len(h.pack) - 1 // offset of the end mark
 	eachTriple(h.pack, func(field, _, d listpack.Element) bool {
@@ -180,7 +180,7 @@ func (h *Hash) makeExpiring(deadlines []FieldDeadline) {
 	switch {
 	case h.Expiring():
 	case h.dict != nil:
-		h.expiring = newExpiringDict(h.m, h.dict.Clone(h.m)) // the caller frees the old one when it replaces the value
+		h.expiring = newExpiringDict(h.m, h.dict.Clone(h.m)) // the clone owns the cells, so the caller may free the old Dict
 		h.dict = h.expiring.dict
 	default:
 		h.widenPack(deadlines)
@@ -226,7 +226,7 @@ func (h *Hash) RemoveExpired(now int64, limit int) (removed [][]byte) {
 	return removed
 }
 
-// eachTriple calls visit for the fields of a listpack with deadlines until it returns false.
+// eachTriple calls visit for each field of a listpack with deadlines, until visit returns false.
 func eachTriple(pack listpack.Listpack, visit func(field, v, deadline listpack.Element) bool) {
 	for field, ok := pack.First(); ok; {
 		v, _ := pack.Next(field)
@@ -238,7 +238,7 @@ func eachTriple(pack listpack.Listpack, visit func(field, v, deadline listpack.E
 	}
 }
 
-// PackPairs returns a listpack of the fields and values in a listpack with deadlines.
+// PackPairs takes a listpack with deadlines, and returns a copy that has only the fields and values.
 func PackPairs(pack listpack.Listpack) listpack.Listpack {
 	var deadlines []listpack.Element
 	eachTriple(pack, func(_, _, d listpack.Element) bool {
@@ -248,7 +248,7 @@ func PackPairs(pack listpack.Listpack) listpack.Listpack {
 	return slices.Clone(pack).RemoveInPlace(deadlines)
 }
 
-// EachPackDeadline calls visit, until it returns false, for each field in a listpack that has a deadline.
+// EachPackDeadline calls visit for each field of pack that has a deadline, until visit returns false.
 func EachPackDeadline(pack listpack.Listpack, visit func(field []byte, at int64) bool) {
 	var digits [20]byte
 	eachTriple(pack, func(field, _, d listpack.Element) bool {

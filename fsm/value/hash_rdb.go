@@ -26,8 +26,8 @@ func readPairs(r *snapshot.Reader) (listpack.Listpack, error) {
 	return pack, nil
 }
 
-// decodeFields is like DecodeHash, but for the types that came after version 10. A small hash keeps the order of the file.
-// Fields that have expired are kept. A deadline after MaxDeadline, which is in the year 4199, becomes MaxDeadline.
+// decodeFields is like DecodeHash, but for the types that were added after RDB version 10. A small hash keeps the order that its fields
+// have in the file. Fields that have expired are kept. A deadline after MaxDeadline (in the year 4199) is clamped to MaxDeadline.
 func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {
 	b := hashBuilder{h: NewHash(m), limits: limits, names: map[string]bool{}}
 	b.h.expiringPack = t.HasFieldDeadlines()
@@ -44,7 +44,7 @@ func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLim
 	return b.h, err
 }
 
-// hashBuilder builds a hash from fields that must differ. Unlike Hash.Set, it does not search the listpack for each field.
+// hashBuilder builds a hash from fields that must be distinct. Unlike Hash.Set, it does not search the listpack for each field.
 type hashBuilder struct {
 	h      Hash
 	limits HashLimits
@@ -93,7 +93,7 @@ func (h *Hash) Deadlines() int {
 	return 0
 }
 
-// describePack counts the fields and deadlines of a listpack with deadlines.
+// describePack counts the fields and deadlines of a listpack with deadlines, and finds the earliest deadline.
 func describePack(pack listpack.Listpack) (h snapshot.ExpiringHash) {
 	eachTriple(pack, func(_, _, d listpack.Element) bool {
 		h.Fields++
@@ -108,8 +108,8 @@ func describePack(pack listpack.Listpack) (h snapshot.ExpiringHash) {
 	return h
 }
 
-// EncodeExpiringPack writes a key whose value is a listpack with deadlines. It writes nothing and returns false if
-// no field has a deadline, or if the version has no place for them.
+// EncodeExpiringPack writes a key whose value is a listpack with deadlines. It writes nothing and returns false if no field has a deadline,
+// or if the writer's RDB version cannot store deadlines.
 func EncodeExpiringPack(w *snapshot.Writer, key []byte, pack listpack.Listpack) bool {
 	h := describePack(pack)
 	if h.Deadlines == 0 || !w.ExpiringHash(key, h) {
@@ -135,18 +135,18 @@ func (t *ExpiringDict) EncodeKey(w *snapshot.Writer, key []byte, cells Cells) bo
 	}
 	// A view cannot look up a field. But the deadlines are in a Dict, too, so they come in the same order as the fields, and the two can
 	// be walked together.
-	timed := t.deadlines.dict
-	rest := make([]arena.Ref, 0, h.Deadlines)
-	timed.table.Scan(0, func(_, cell uint32) bool {
-		rest = append(rest, arena.Ref(cell))
+	deadlineDict := t.deadlines.dict
+	deadlineCells := make([]arena.Ref, 0, h.Deadlines)
+	deadlineDict.table.Scan(0, func(_, cell uint32) bool {
+		deadlineCells = append(deadlineCells, arena.Ref(cell))
 		return true
 	})
 	t.dict.Each(cells, func(field, v []byte) bool {
 		var at int64
-		if len(rest) > 0 {
-			if name, score := timed.pair(cells.Bytes(rest[0])); bytes.Equal(name, field) {
+		if len(deadlineCells) > 0 {
+			if name, score := deadlineDict.pair(cells.Bytes(deadlineCells[0])); bytes.Equal(name, field) {
 				at = int64(scoreOf(score))
-				rest = rest[1:]
+				deadlineCells = deadlineCells[1:]
 			}
 		}
 		w.ExpiringField(h, field, v, at)

@@ -12,7 +12,7 @@ type Interval interface {
 	StartsAfter(member []byte, score float64) bool
 	// EndsBefore reports whether the interval ends before a member.
 	EndsBefore(member []byte, score float64) bool
-	// ByScore reports whether only scores matter. Then callers may omit the member.
+	// ByScore reports whether only scores matter. If so, callers may pass a nil member to the other methods.
 	ByScore() bool
 }
 
@@ -22,8 +22,8 @@ type ScoreInterval struct {
 	MinExclusive, MaxExclusive bool
 }
 
-// ParseScoreInterval reads the bounds of ZRANGEBYSCORE: numbers as number.Strtod reads them, with an opening
-// parenthesis before an exclusive bound.
+// ParseScoreInterval reads the bounds of ZRANGEBYSCORE. A bound is a number in the syntax of number.Strtod, preceded by "(" if it is
+// exclusive.
 func ParseScoreInterval(low, high []byte) (in ScoreInterval, ok bool) {
 	in.Min, in.MinExclusive, ok = parseScoreBound(low)
 	if !ok {
@@ -58,15 +58,15 @@ func (in ScoreInterval) ByScore() bool { return true }
 // LexInterval contains the members from one name to another, in the order of their bytes.
 type LexInterval struct{ min, max lexBound }
 
-// lexBound is one end of a LexInterval: a name, or the beginning (-1) or end (1) of all names.
+// lexBound is one end of a LexInterval. It is the name in text, unless infinite is -1 (before all names) or 1 (after all names).
 type lexBound struct {
 	text      []byte
 	exclusive bool
 	infinite  int
 }
 
-// ParseLexInterval reads the bounds of ZRANGEBYLEX: "-" and "+" for the beginning and the end of all names, or a
-// name after a bracket, or after a parenthesis if it is exclusive.
+// ParseLexInterval reads the bounds of ZRANGEBYLEX. A bound is "-" (before all names), "+" (after all names), or a name preceded by "["
+// (inclusive) or "(" (exclusive).
 func ParseLexInterval(low, high []byte) (in LexInterval, ok bool) {
 	in.min, ok = parseLexBound(low)
 	if !ok {

@@ -21,7 +21,7 @@ const intsetHeader = 8
 // NewIntset returns an empty Intset, built in dst[:0].
 func NewIntset(dst []byte) Intset { return append(dst[:0], 2, 0, 0, 0, 0, 0, 0, 0) }
 
-// intsetOf returns the Intset of distinct numbers, built in dst[:0]. It sorts them.
+// intsetOf returns an Intset, built in dst[:0], that contains the given numbers. They must be distinct, and are sorted in place.
 func intsetOf(dst []byte, numbers []int64) Intset {
 	if len(numbers) == 0 {
 		return NewIntset(dst)
@@ -54,7 +54,7 @@ func (s Intset) At(i int) int64 {
 	}
 }
 
-// Find returns the position of n, or the one at which it would be inserted.
+// Find returns the position of n, or the position at which n would be inserted.
 func (s Intset) Find(n int64) (i int, found bool) {
 	count := s.Len()
 	i = sort.Search(count, func(i int) bool { return s.At(i) >= n })

@@ -6,11 +6,11 @@ import "github.com/redraftdb/redraft/fsm/value/listpack"
 // rebuilding it.
 const maxSmallList = 2 << 10
 
-// List is a list in either form, for command handlers. The small form is the listpack of its only node, as long as that node is
-// short; the large form is a Quicklist. The form follows from the nodes, so a list can become small again. Clients cannot see the
-// form: both forms have the same encoding and the same bytes in a snapshot.
+// List is a list in either form, for command handlers. The large form is a Quicklist. The small form is a single listpack, and is used
+// while the list has only one short node. The form depends only on the nodes, so a list can become small again. Clients cannot see the
+// form: OBJECT ENCODING reports quicklist for both, and both have the same bytes in a snapshot.
 //
-// That encoding is quicklist. A list with the encoding listpack has no nodes, and has the small form at any size (list_listpack.go).
+// A list can also have the encoding listpack (see list_listpack.go). Such a list has no nodes, and has the small form at any size.
 //
 // As with Hash, the caller must store Small or Large after a change.
 type List struct {
@@ -57,8 +57,8 @@ func (l *List) Len() int {
 	return l.pack.Count()
 }
 
-// Each calls visit for the elements starting at element i, towards the front if backwards is true, until it returns
-// false. An element is valid until the list changes.
+// Each calls visit for the elements starting at element i, until visit returns false. It moves towards the front if backwards is true. An
+// element is valid until the list changes.
 func (l *List) Each(i int, backwards bool, visit func(v Value) bool) {
 	if l.large != nil {
 		l.large.Each(i, backwards, visit)
@@ -96,8 +96,7 @@ func (l *List) contains(v []byte, backwards bool) (found bool) {
 	return found
 }
 
-// Push adds an element at the front or at the back. It copies the bytes, which may point into the list as it was
-// before its first change.
+// Push adds an element at the front or at the back. It copies v, which may alias the bytes that this List was created from.
 func (l *List) Push(v []byte, front bool) {
 	l.Reserve(v)
 	if l.isListpack {
@@ -167,7 +166,7 @@ func (l *List) Delete(i, n int) {
 // Remove removes up to limit elements equal to v and returns how many it removed. It begins at the back if backwards is true.
 func (l *List) Remove(v []byte, limit int, backwards bool) (removed int) {
 	if !l.contains(v, backwards) {
-		return 0 // this avoids a new list that the caller would have to store
+		return 0 // return early, so that no new list is built that the caller would have to store
 	}
 	if l.isListpack {
 		gone := (&listChild{bytes: l.pack}).find(v, limit, backwards)
@@ -180,7 +179,7 @@ func (l *List) Remove(v []byte, limit int, backwards bool) (removed int) {
 	return removed
 }
 
-// setPack makes a listpack that was built in Memory.nextScratch the contents of the list.
+// setPack replaces the contents of the list with pack, which must have been built in Memory.nextScratch.
 func (l *List) setPack(pack listpack.Listpack) {
 	l.m.setScratch(pack)
 	l.pack = pack

@@ -10,10 +10,11 @@ import (
 // listpack becomes a quicklist before it outgrows one node. It converts back only at half of that size, so the encoding depends on
 // the history of the list, and snapshots have to keep it.
 
-// maxListpackList is the size in bytes above which no quicklist becomes a listpack, because each change copies a listpack.
+// maxListpackList is the size in bytes above which a quicklist is never converted to a listpack, because each change to a listpack copies
+// all of it.
 const maxListpackList = 256 << 10
 
-// ListpackList returns the list with the encoding listpack whose elements are in a well-formed listpack.
+// ListpackList returns a list with the encoding listpack. Its elements are in pack, which must be well-formed.
 func ListpackList(m *Memory, pack listpack.Listpack, limits ListLimits) List {
 	return List{m: m, pack: pack, limits: limits, isListpack: true}
 }
@@ -21,8 +22,8 @@ func ListpackList(m *Memory, pack listpack.Listpack, limits ListLimits) List {
 // IsListpack reports whether the list has the encoding listpack.
 func (l *List) IsListpack() bool { return l.isListpack }
 
-// Reserve converts a listpack to a quicklist unless it has room for more elements, and reports whether it did. The methods that add or
-// replace elements call it themselves.
+// Reserve converts a listpack to a quicklist if the given elements would not fit, and reports whether it converted the list. The methods
+// that add or replace elements call Reserve themselves.
 func (l *List) Reserve(elements ...[]byte) (converted bool) {
 	if !l.isListpack {
 		return false
@@ -39,7 +40,7 @@ func (l *List) Reserve(elements ...[]byte) (converted bool) {
 	return true
 }
 
-// convertToQuicklist changes the encoding. A short list keeps the small form, which both encodings have.
+// convertToQuicklist changes the encoding to quicklist. A short list keeps the small form, which exists in both encodings.
 func (l *List) convertToQuicklist() {
 	l.writableQuicklist()
 	l.convertIfSmall()

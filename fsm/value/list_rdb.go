@@ -20,9 +20,8 @@ func (q *Quicklist) Encode(w *snapshot.Writer) {
 	}
 }
 
-// DecodeList reads the value of a key of one of the list types. It keeps the encoding and the nodes of a
-// snapshot.TypeListQuicklist2; elements of the older types are added one by one. Errors are the reader's, or
-// ErrEmpty.
+// DecodeList reads the value of a key of one of the list types. For snapshot.TypeListQuicklist2 it keeps the encoding and the division into
+// nodes; for the older types it adds the elements one by one. Errors are the reader's, or ErrEmpty.
 func DecodeList(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ListLimits) (List, error) {
 	q := NewQuicklist(m)
 	var err error

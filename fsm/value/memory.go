@@ -9,15 +9,15 @@ import (
 // Memory is where the values of one database are stored: an arena of cells, the epochs that protect a view, and
 // scratch buffers for building small values.
 //
-// A view is the database as it was when Pin was called. Another goroutine reads it without a lock, so nothing
-// that it can see may be modified or reused until Unpin. Epochs decide what that is:
+// A view is the database as it was when Pin was called. Another goroutine reads it without a lock, so nothing that it can see may be
+// modified or reused until Unpin. Epochs determine what a view can see:
 //
 //  1. Everything that is created records the current epoch.
 //  2. Pin begins a new epoch.
 //  3. Until Unpin, the view sees what was created in an earlier epoch. Private reports whether no view sees something.
 //
-// Memory is not synchronized. It has one writer; readers may share it while nobody writes. The goroutine of a view
-// does not use the Memory but an arena.Reader.
+// Memory is not synchronized. It has one writer; readers may share it while nobody writes. The goroutine that reads a view uses an
+// arena.Reader instead of the Memory.
 type Memory struct {
 	Arena  *arena.Arena
 	Seed   uint64 // seed of the hash that orders keys and fields; the same on every node of a cluster
@@ -25,7 +25,7 @@ type Memory struct {
 	Frozen bool   // whether there is a view
 
 	RetiredBytes int64       // size of the cells that are no longer part of a value, and are kept for views
-	Retired      []arena.Ref // those cells, but only for a view that Freeze has begun
+	Retired      []arena.Ref // the retired cells, listed only for a view that was begun by Freeze
 
 	pins        []*Pin // the pins of all views, oldest first
 	privateFrom uint32 // the epoch of the newest view; 0 if there is none
@@ -46,14 +46,13 @@ type Cells interface {
 // NewMemory returns a Memory for an empty arena. seed is the hash seed, which is the same on every node of a cluster.
 func NewMemory(a *arena.Arena, seed uint64) Memory { return Memory{Arena: a, Seed: seed} }
 
-// Fragment returns the 32 bits of b's hash by which tables are ordered.
+// Fragment returns the upper 32 bits of b's hash. Hash tables are ordered by this value.
 func (m *Memory) Fragment(b []byte) uint32 { return uint32(xxh3.HashSeed(b, m.Seed) >> 32) }
 
-// Private reports whether something that was created in an epoch may be modified in place, because no view sees
-// it.
+// Private reports whether data that was created in the epoch born may be modified in place, because no view sees it.
 func (m *Memory) Private(born uint32) bool { return born >= m.privateFrom }
 
-// Free frees a cell that was created in an epoch. If a view can see the cell, it stays until Unpin.
+// Free frees a cell that was created in the epoch born. If a view can see the cell, it is kept until Unpin.
 func (m *Memory) Free(r arena.Ref, born uint32) {
 	if m.Private(born) {
 		m.Arena.Free(r)
@@ -67,11 +66,12 @@ func (m *Memory) Free(r arena.Ref, born uint32) {
 	m.RetiredBytes += int64(len(m.Arena.Bytes(r)))
 }
 
-// nextScratch returns the scratch buffer that was not written last, for building a value of about n bytes. from is the old value, which
-// may lie in either buffer. It returns nil if from lies in that buffer, or if the buffer is far too large.
-func (m *Memory) nextScratch(from []byte, n int) []byte {
+// nextScratch returns the scratch buffer that was not written last, for building a value of about n bytes. oldValue is the value that is
+// being changed, and may lie in either buffer. nextScratch returns nil, so that the caller allocates, if the buffer holds oldValue or is
+// far too large.
+func (m *Memory) nextScratch(oldValue []byte, n int) []byte {
 	b := m.scratch[1-m.last]
-	if sameMemory(b, from) || cap(b) > maxScratch && n < maxScratch {
+	if sameMemory(b, oldValue) || cap(b) > maxScratch && n < maxScratch {
 		return nil
 	}
 	return b[:0]

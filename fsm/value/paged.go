@@ -15,10 +15,11 @@ const (
 
 // PagedString is a long string that has grown, or was changed while a view saw it. A change copies only the pages that it writes.
 //
-// The bytes of a page are in the field pages if the page has been copied, and otherwise in base. Bytes beyond both are zero, and
-// take no memory.
+// A page that has been copied is in the pages slice; any other page is read from base. Bytes that are in neither are zero, and take no
+// memory.
 //
-// Views differ between nodes, and so does the form of a string. Replies and counts of work must not depend on it.
+// Each node takes views at its own times, so a string may be paged on one node and not on another. Replies, and the work that is counted
+// for a command, must not depend on the form.
 type PagedString struct {
 	base     []byte // the string from which this one was made
 	pages    []page
@@ -45,15 +46,15 @@ func (p *PagedString) grow(size int) {
 	p.pages = append(p.pages, make([]page, (p.size+pageSize-1)/pageSize-len(p.pages))...)
 }
 
-// basePage returns the part of page i that base has.
+// basePage returns the part of page i that lies within base.
 func (p *PagedString) basePage(i int) []byte {
 	return p.base[min(i*pageSize, len(p.base)):min((i+1)*pageSize, len(p.base))]
 }
 
-// stored returns the bytes of page i. If there is less than a full page, zeros follow.
+// stored returns the bytes of page i. If the result is shorter than a page, the rest of the page is zero.
 func (p *PagedString) stored(i int) []byte {
-	if own := p.pages[i].bytes; own != nil {
-		return own[:]
+	if copied := p.pages[i].bytes; copied != nil {
+		return copied[:]
 	}
 	return p.basePage(i)
 }
@@ -78,8 +79,8 @@ func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 	}
 }
 
-// Compact writes up to limit copied pages back into the original string, so that they no longer take memory twice. It returns false if
-// there are no more. The Memory must have no view.
+// Compact writes up to limit copied pages back into base, so that they no longer take memory twice. It reports whether more pages can be
+// written back. The Memory must have no view.
 func (p *PagedString) Compact(limit int) (more bool) {
 	for i := 0; i < len(p.pages) && min((i+1)*pageSize, p.size) <= len(p.base); i++ {
 		if p.pages[i].bytes == nil {

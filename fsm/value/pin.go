@@ -10,14 +10,15 @@ import (
 
 // A Pin protects what one view sees: everything that existed when Memory.Pin was called. Pins may end in any order.
 //
-// What is freed while a view sees it goes to the newest Pin. When that Pin ends, it goes to the next older Pin if that one sees it
-// too, and is freed otherwise. So nothing waits for a view that does not see it, and views may overlap forever.
+// A cell or object that is freed while a view sees it is handed to the newest Pin. When that Pin ends, the cell or object passes to the
+// next older Pin if that view sees it too, and is freed otherwise. So memory is never kept for a view that does not see it, and it does no
+// harm if there is always some view open.
 type Pin struct {
 	epoch uint32      // the view sees what was created in an earlier epoch
 	kept  [][]retired // in blocks, so that adding never copies much; no block is empty
 }
 
-// retired is a cell, or an object of the caller, that only views see.
+// retired is a cell, or an object passed to RetireObject, that has been deleted but that a view still sees.
 type retired struct {
 	id, born uint32
 	isObject bool
@@ -28,16 +29,16 @@ func (p *Pin) push(r retired) {
 	if n := len(p.kept); n == 0 || len(p.kept[n-1]) == blockLen {
 		p.kept = append(p.kept, nil)
 	}
-	last := &p.kept[len(p.kept)-1]
-	*last = append(*last, r)
+	lastBlock := &p.kept[len(p.kept)-1]
+	*lastBlock = append(*lastBlock, r)
 }
 
 func (p *Pin) pop() retired {
-	last := &p.kept[len(p.kept)-1]
-	r := (*last)[len(*last)-1]
-	*last = (*last)[:len(*last)-1]
-	if len(*last) == 0 {
-		*last = nil
+	lastBlock := &p.kept[len(p.kept)-1]
+	r := (*lastBlock)[len(*lastBlock)-1]
+	*lastBlock = (*lastBlock)[:len(*lastBlock)-1]
+	if len(*lastBlock) == 0 {
+		*lastBlock = nil
 		p.kept = p.kept[:len(p.kept)-1]
 	}
 	return r
@@ -58,12 +59,12 @@ func (m *Memory) Pin() *Pin {
 	return p
 }
 
-// RetireObject records that the caller keeps an object only for the views that see it. Unpin reports when no such view is left.
-// born must not be Private.
+// RetireObject records that the caller keeps an object only for the views that see it. Unpin calls its free function when no such view is
+// left. born is the epoch in which the object was created, and must not be Private.
 func (m *Memory) RetireObject(id, born uint32) { m.pins[len(m.pins)-1].push(retired{id, born, true}) }
 
-// Unpin ends a view, and goes through up to limit of the cells and objects that were kept for it. It frees those that no other view sees;
-// for an object it calls free. The caller repeats Unpin until it returns false.
+// Unpin ends a view, and goes through up to limit of the cells and objects that were kept for it. It frees those that no other view sees:
+// cells in the arena, and objects by calling free. The caller repeats Unpin until it returns false.
 func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) {
 	// m.pins[:older] are the pins that are older than p.
 	older, found := slices.BinarySearchFunc(m.pins, p, func(a, b *Pin) int { return cmp.Compare(a.epoch, b.epoch) })

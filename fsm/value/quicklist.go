@@ -8,19 +8,19 @@ import (
 // Quicklist is the large form of a list: a sequence of nodes. A node is a listpack of elements or, if it is
 // "plain", one element that is too long for a listpack. Finding an element by its index takes logarithmic time.
 //
-// The division into nodes follows from the history of changes and is part of a snapshot, so all nodes of the cluster
-// must agree on it. The rules are the same as in Redis.
+// The division into nodes depends on the history of changes and is part of a snapshot, so all members of the cluster must agree on it. The
+// rules are the same as in Redis.
 //
-// A Quicklist that a view can see must not be changed; Writable returns a writable Quicklist, which shares the nodes
-// and copies each before its first change. Methods that change a Quicklist need the Memory in which it was created, and
-// panic if a view sees it.
+// A Quicklist that a view can see must not be changed; Writable returns a writable Quicklist, which shares the nodes and copies each node
+// before first changing it. Methods that change a Quicklist need the Memory in which it was created, and panic if a view sees the
+// Quicklist.
 type Quicklist struct {
 	root  *listBranch
 	bytes int64 // total size of the nodes
 	born  uint32
 }
 
-// ListLimits determine how elements are divided into nodes. All nodes of the cluster have the same limits.
+// ListLimits determine how elements are divided into nodes. All members of the cluster have the same limits.
 type ListLimits struct {
 	// Fill is list-max-listpack-size. If it is positive, it is the maximum number of elements in a node. If it is
 	// negative, it selects the maximum size of a node, from -1 for 4 KiB to -5 for 64 KiB.
@@ -33,13 +33,13 @@ type ListLimits struct {
 }
 
 const (
-	// maxPackedElement is the longest element in a listpack, whatever the limits are. maxNode is the size up to
-	// which a listpack may grow when elements are replaced: a snapshot contains each node as one string.
+	// maxPackedElement is the maximum length of an element in a listpack, whatever the limits are. maxNode is the size up to which a
+	// listpack may grow when elements are replaced. It is bounded because a snapshot contains each node as one string.
 	maxPackedElement = 32 << 20
 	maxNode          = 64 << 20
 
-	defaultPacked   = 1 << 30 // ListLimits.Packed, unless a test has set it
-	maxCountedNode  = 8 << 10 // maximum size in bytes if Fill limits the number of elements
+	defaultPacked   = 1 << 30 // ListLimits.Packed, unless DEBUG QUICKLIST-PACKED-THRESHOLD has changed it
+	maxCountedNode  = 8 << 10 // maximum size of a node in bytes if Fill limits the number of elements
 	maxFill         = 1<<15 - 1
 	elementOverhead = 8  // bytes that Redis adds to an element's length when it checks the limits
 	packOverhead    = 11 // bytes that Redis 7.0 assumes to be saved when two listpacks are merged
@@ -91,8 +91,7 @@ func (q *Quicklist) Len() int { return q.root.asChild().elements }
 // Nodes returns the number of nodes.
 func (q *Quicklist) Nodes() int { return q.root.asChild().nodes }
 
-// Bytes estimates the memory that the list takes. The result depends on its nodes alone, so that all replicas
-// agree.
+// Bytes estimates the memory that the list takes. The result depends on the list's nodes alone, so that all members of the cluster agree.
 func (q *Quicklist) Bytes() int64 {
 	const overhead, perNode = 96, 80
 	return overhead + perNode*int64(q.Nodes()) + q.bytes
@@ -176,15 +175,15 @@ func (q *Quicklist) removeNode(m *Memory, k int) {
 	}
 }
 
-// editNode changes the listpack of node k. elements is the change in its number of elements. change may overwrite the
-// listpack that it is given.
-func (q *Quicklist) editNode(m *Memory, k, elements int, change func(lp listpack.Listpack) listpack.Listpack) {
-	p := q.writableRoot(m).writableNode(m, k, elements)
+// editNode replaces the listpack of node k with the result of edit, which may overwrite the listpack that it is given. delta is the
+// resulting change in the number of elements.
+func (q *Quicklist) editNode(m *Memory, k, delta int, edit func(lp listpack.Listpack) listpack.Listpack) {
+	p := q.writableRoot(m).writableNode(m, k, delta)
 	q.bytes -= int64(len(p.bytes))
 	if !m.Private(p.born) {
 		p.bytes = bigcopy.Clone(p.bytes)
 	}
-	p.bytes = change(p.pack())
+	p.bytes = edit(p.pack())
 	p.born = m.Epoch
 	if len(p.bytes) < cap(p.bytes)/2 {
 		p.bytes = bigcopy.Clone(p.bytes) // release unused capacity
@@ -192,21 +191,21 @@ func (q *Quicklist) editNode(m *Memory, k, elements int, change func(lp listpack
 	q.bytes += int64(len(p.bytes))
 }
 
-// insertInNode inserts an element into node k, at position at.
-func (q *Quicklist) insertInNode(m *Memory, k, at int, v []byte) {
+// insertInNode inserts an element into node k, at position pos.
+func (q *Quicklist) insertInNode(m *Memory, k, pos int, v []byte) {
 	q.editNode(m, k, 1, func(lp listpack.Listpack) listpack.Listpack {
-		where := lp.OffsetOf(at)
-		return lp.SpliceInPlace(where, where, 1, v)
+		offset := lp.OffsetOf(pos)
+		return lp.SpliceInPlace(offset, offset, 1, v)
 	})
 }
 
-// deleteFromNode removes n elements from node k, beginning at position at.
-func (q *Quicklist) deleteFromNode(m *Memory, k, at, n int) {
+// deleteFromNode removes n elements from node k, beginning at position pos.
+func (q *Quicklist) deleteFromNode(m *Memory, k, pos, n int) {
 	if n == q.root.at(k).elements {
 		q.removeNode(m, k)
 		return
 	}
 	q.editNode(m, k, -n, func(lp listpack.Listpack) listpack.Listpack {
-		return lp.SpliceInPlace(lp.OffsetOf(at), lp.OffsetOf(at+n), -n)
+		return lp.SpliceInPlace(lp.OffsetOf(pos), lp.OffsetOf(pos+n), -n)
 	})
 }

@@ -28,7 +28,7 @@ func (q *Quicklist) Push(m *Memory, v []byte, front bool, limits ListLimits) {
 	q.insertInNode(m, end, at, v)
 }
 
-// releaseCapacity releases unused capacity of a node that is full, if the node exists.
+// releaseCapacity releases the unused capacity of node k, which is full. It does nothing if there is no such node.
 func (q *Quicklist) releaseCapacity(m *Memory, k int) {
 	if k < 0 || k >= q.Nodes() {
 		return
@@ -64,10 +64,11 @@ func (q *Quicklist) Insert(m *Memory, i int, after bool, v []byte, limits ListLi
 	}
 }
 
-// insertSplitting inserts an element between two elements of a full node. It splits the node there, adds the new
-// element to the part on whose side it was to be inserted, and merges nodes that have become small.
-func (q *Quicklist) insertSplitting(m *Memory, k, at int, after bool, v []byte, limits ListLimits) {
-	q.splitNode(m, k, at)
+// insertSplitting inserts v at position pos, between two elements of the full node k. It splits the node there, adds v to the right part if
+// after is true and to the left part otherwise, and merges nodes that have become small. A plain element gets its own node between the
+// parts instead, and nothing is merged.
+func (q *Quicklist) insertSplitting(m *Memory, k, pos int, after bool, v []byte, limits ListLimits) {
+	q.splitNode(m, k, pos)
 	if limits.isPlain(len(v)) {
 		q.addElement(m, k+1, v, limits)
 		return
@@ -76,24 +77,24 @@ func (q *Quicklist) insertSplitting(m *Memory, k, at int, after bool, v []byte, 
 		q.insertInNode(m, k+1, 0, v)
 		q.mergeAround(m, k, limits)
 	} else {
-		q.insertInNode(m, k, at, v)
+		q.insertInNode(m, k, pos, v)
 		q.mergeAround(m, k+1, limits)
 	}
 }
 
-// splitNode splits node k before one of its elements, which must not be the first.
-func (q *Quicklist) splitNode(m *Memory, k, at int) {
+// splitNode splits node k before the element at position pos, which must not be 0.
+func (q *Quicklist) splitNode(m *Memory, k, pos int) {
 	p := q.root.at(k)
 	lp := p.pack()
 	n := p.elements
-	where := lp.OffsetOf(at)
-	right := listpack.Close(append(listpack.New(nil).Open(), lp[where:lp.End()]...), n-at)
-	q.editNode(m, k, at-n, func(lp listpack.Listpack) listpack.Listpack { return lp.SpliceInPlace(where, len(lp)-1, at-n) })
-	q.addNode(m, k+1, listChild{elements: n - at, bytes: right})
+	offset := lp.OffsetOf(pos)
+	right := listpack.Close(append(listpack.New(nil).Open(), lp[offset:lp.End()]...), n-pos)
+	q.editNode(m, k, pos-n, func(lp listpack.Listpack) listpack.Listpack { return lp.SpliceInPlace(offset, len(lp)-1, pos-n) })
+	q.addNode(m, k+1, listChild{elements: n - pos, bytes: right})
 }
 
-// mergeAround merges, as far as the limits allow, the two nodes before node k, the two nodes after it, and node k with
-// its neighbours. Redis merges in this order too.
+// mergeAround tries these merges, each if the limits allow it: the two nodes before node k, the two nodes after it, and node k with each of
+// its neighbours. Redis merges in the same order.
 func (q *Quicklist) mergeAround(m *Memory, k int, limits ListLimits) {
 	mergedBefore := q.mergeNext(m, k-2, limits)
 	if mergedBefore {
@@ -196,18 +197,18 @@ func (p *listChild) find(v []byte, limit int, backwards bool) (found []listpack.
 	return found
 }
 
-// each calls visit for the elements of a node until it returns false, and reports whether it visited all of them. from
-// is the number of elements to skip at the starting end.
-func (p *listChild) each(from int, backwards bool, visit func(e listpack.Element) bool) bool {
+// each calls visit for the elements of a node until visit returns false, and reports whether it never did. It omits the first skip
+// elements, or the last skip elements if backwards is true.
+func (p *listChild) each(skip int, backwards bool, visit func(e listpack.Element) bool) bool {
 	if p.plain {
-		return from > 0 || visit(listpack.Element{Value: Text(p.bytes)})
+		return skip > 0 || visit(listpack.Element{Value: Text(p.bytes)})
 	}
 	lp := p.pack()
 	next := listpack.Listpack.Next
-	e, ok := lp.Index(from)
+	e, ok := lp.Index(skip)
 	if backwards {
 		next = listpack.Listpack.Prev
-		e, ok = lp.Index(-1 - from)
+		e, ok = lp.Index(-1 - skip)
 	}
 	for ; ok; e, ok = next(lp, e) {
 		if !visit(e) {
@@ -217,21 +218,21 @@ func (p *listChild) each(from int, backwards bool, visit func(e listpack.Element
 	return true
 }
 
-// Each calls visit for the elements starting at element i, towards the front if backwards is true, until it returns false.
+// Each calls visit for the elements starting at element i, until visit returns false. It moves towards the front if backwards is true.
 func (q *Quicklist) Each(i int, backwards bool, visit func(v Value) bool) {
 	if i < 0 || i >= q.Len() {
 		return
 	}
-	k, from := q.root.find(i)
+	k, skip := q.root.find(i)
 	step := 1
 	if backwards {
 		step = -1
-		from = q.root.at(k).elements - 1 - from
+		skip = q.root.at(k).elements - 1 - skip
 	}
 	for ; k >= 0 && k < q.Nodes(); k += step {
-		if !q.root.at(k).each(from, backwards, func(e listpack.Element) bool { return visit(e.Value) }) {
+		if !q.root.at(k).each(skip, backwards, func(e listpack.Element) bool { return visit(e.Value) }) {
 			return
 		}
-		from = 0
+		skip = 0
 	}
 }

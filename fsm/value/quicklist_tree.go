@@ -12,7 +12,7 @@ const branchWidth = 32
 // listChild is a child of a branch: another branch or, at the lowest level, a node of the list.
 type listChild struct {
 	branch   *listBranch // nil for a node
-	nodes    int         // number of nodes; 1 for a node
+	nodes    int         // number of list nodes below this child; 1 for a node
 	elements int
 
 	// Only for a node:
@@ -51,8 +51,8 @@ func (b *listBranch) asChild() listChild {
 	return p
 }
 
-// childWith returns the index of the child that contains node k, and the node's index in it. If k is the number of
-// nodes, that is the position after the last node of the last child.
+// childWith returns the index of the child that contains node k, and the node's index within that child. If k is the number of nodes, the
+// result is the position after the last node of the last child.
 func (b *listBranch) childWith(k int) (i, rest int) {
 	for i < len(b.children)-1 && k >= b.children[i].nodes {
 		k -= b.children[i].nodes
@@ -89,13 +89,13 @@ func (b *listBranch) find(i int) (k, at int) {
 	}
 }
 
-// writableNode returns node k for a change that adds the given number of elements. The branch must be writable. The
-// node's bytes are not copied yet, so a view may still see them.
-func (b *listBranch) writableNode(m *Memory, k, elements int) *listChild {
+// writableNode returns node k for a change, and adds delta to the element counts of the node and of the branches above it. b must be
+// writable. The node's bytes are not copied yet, so a view may still see them.
+func (b *listBranch) writableNode(m *Memory, k, delta int) *listChild {
 	for {
 		i, rest := b.childWith(k)
 		p := &b.children[i]
-		p.elements += elements
+		p.elements += delta
 		if p.branch == nil {
 			return p
 		}

@@ -8,11 +8,10 @@ import (
 
 // rankTree contains the members of a sorted set in order. It is a B-tree whose inner nodes count the entries below
 // each child (an order-statistic tree), so the n-th entry and the rank of an entry are found in logarithmic time.
-// It does not compare entries itself: insert is given a rank, and seek a condition.
+// It does not compare entries itself: insert takes a rank, and seek takes a predicate.
 //
-// Nodes are copied before their first change in an epoch if a view may read them, so assigning a rankTree clones
-// it. The shape of the tree depends on the history of changes, but nothing that a client sees depends on the
-// shape.
+// A node that a view may read is copied before its first change in an epoch, so assigning a rankTree is enough to clone it. The shape of
+// the tree depends on the history of changes, but nothing that a client sees depends on the shape.
 type rankTree struct {
 	root *rankNode // nil if there are no entries
 }
@@ -50,27 +49,27 @@ func (r *rankTree) len() int {
 	return r.root.size()
 }
 
-// seek returns the number of entries for which before is true. These must precede all others.
-func (r *rankTree) seek(before func(rankEntry) bool) int {
+// seek returns the number of entries for which isBefore returns true. These entries must precede all others.
+func (r *rankTree) seek(isBefore func(rankEntry) bool) int {
 	rank, n := 0, r.root
 	if n == nil {
 		return 0
 	}
 	for n.children != nil {
-		k := max(0, partition(n.children, func(k *rankChild) bool { return before(k.low) })-1)
+		k := max(0, partition(n.children, func(k *rankChild) bool { return isBefore(k.low) })-1)
 		for i := range k {
 			rank += n.children[i].size
 		}
 		n = n.children[k].node
 	}
-	return rank + partition(n.entries, func(e *rankEntry) bool { return before(*e) })
+	return rank + partition(n.entries, func(e *rankEntry) bool { return isBefore(*e) })
 }
 
-// partition returns the number of elements for which holds is true. These must precede all others.
-func partition[E any](s []E, holds func(*E) bool) int {
+// partition returns the number of elements for which pred returns true. These elements must precede all others.
+func partition[E any](s []E, pred func(*E) bool) int {
 	low, high := 0, len(s)
 	for low < high {
-		if mid := (low + high) / 2; holds(&s[mid]) {
+		if mid := (low + high) / 2; pred(&s[mid]) {
 			low = mid + 1
 		} else {
 			high = mid
@@ -149,7 +148,7 @@ func childOf(n *rankNode) rankChild {
 	return k
 }
 
-// find returns the index of the child below which the entry with a rank lies, and the entry's rank there.
+// find returns the index of the child that contains the entry with rank i, and the rank of the entry within that child.
 func (n *rankNode) find(i int) (k, rank int) {
 	for i >= n.children[k].size {
 		i -= n.children[k].size
@@ -212,30 +211,31 @@ func (n *rankNode) writableChild(m *Memory, k int) *rankNode {
 	return n.children[k].node
 }
 
-// insert adds an entry. If the node becomes full, it is split, and insert returns the upper part. last says that
-// the node is the last one of its level.
-func (n *rankNode) insert(m *Memory, i int, e rankEntry, last bool) (right *rankNode) {
+// insert adds an entry at rank i. If the node becomes full, it is split, and insert returns the upper part. rightmost is true if n is the
+// last node of its level.
+func (n *rankNode) insert(m *Memory, i int, e rankEntry, rightmost bool) (right *rankNode) {
 	if n.children == nil {
 		n.entries = slices.Insert(n.entries, i, e)
-		return n.split(m, i, last)
+		return n.split(m, i, rightmost)
 	}
-	k := 0 // an entry between two children is appended to the first
+	k := 0 // an entry that falls between two children is appended to the left child
 	for ; i > n.children[k].size; k++ {
 		i -= n.children[k].size
 	}
 	node := n.writableChild(m, k)
-	added := node.insert(m, i, e, last && k == len(n.children)-1)
+	added := node.insert(m, i, e, rightmost && k == len(n.children)-1)
 	n.children[k] = childOf(node)
 	if added == nil {
 		return nil
 	}
 	n.children = slices.Insert(n.children, k+1, childOf(added))
-	return n.split(m, k+1, last)
+	return n.split(m, k+1, rightmost)
 }
 
-// split splits a full node, whose latest insertion was at index i, and returns its upper part. Normally both parts are
-// halves. Where a set grows at one of its ends, the new entry gets its own node and the others stay in a full one.
-func (n *rankNode) split(m *Memory, i int, last bool) (right *rankNode) {
+// split splits the node if it is full, and returns its upper part; otherwise it returns nil. i is the index of the latest insertion.
+// Normally the node is split in half. When the set grows at one of its ends, the new entry gets its own node, so that the other node stays
+// nearly full.
+func (n *rankNode) split(m *Memory, i int, rightmost bool) (right *rankNode) {
 	full := n.width()
 	if full < rankWidth {
 		return nil
@@ -244,7 +244,7 @@ func (n *rankNode) split(m *Memory, i int, last bool) (right *rankNode) {
 	switch {
 	case i == 0:
 		cut = 1
-	case last && i == full-1:
+	case rightmost && i == full-1:
 		cut = full - 1
 	}
 	right = &rankNode{born: m.Epoch}

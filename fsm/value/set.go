@@ -8,8 +8,8 @@ const maxIntset = 1 << 30
 // Set is a set in any form, for command handlers. The small forms are an Intset, and a listpack with the members in the order in which
 // they were added. The large form is a Dict whose fields have no values.
 //
-// An Intset that gets a member other than an integer becomes a listpack, if SetLimits allow that. Otherwise a small set that exceeds its
-// limits becomes large. Removing members never changes the form.
+// When a member that is not an integer is added to an Intset, the set becomes a listpack if SetLimits allow that. In all other cases, a
+// small set that exceeds its limits becomes large. Removing members never changes the form.
 //
 // As with Hash, the caller must store Small or Large after a change.
 type Set struct {
@@ -127,8 +127,7 @@ func (s *Set) Scan(cursor uint32, count int, visit func(v Value)) (next uint32) 
 	return 0
 }
 
-// Add adds a member and reports whether it is new. It copies the bytes, which may point into the set as it was
-// before its first change.
+// Add adds a member and reports whether it is new. It copies v, which may alias the bytes that this Set was created from.
 func (s *Set) Add(v Value) (added bool) {
 	if s.ints == nil && s.Has(v) {
 		return false // this avoids a clone that the caller would have to store
@@ -136,7 +135,7 @@ func (s *Set) Add(v Value) (added bool) {
 	return s.addNew(v)
 }
 
-// addNew is like Add, but does not search a listpack, which must not contain the member.
+// addNew is like Add, but does not search a listpack for v. If the set is a listpack, it must not contain v.
 func (s *Set) addNew(v Value) (added bool) {
 	if s.ints != nil {
 		if n, ok := v.ParseInt(); ok {
@@ -193,7 +192,7 @@ func (s *Set) Remove(v Value) bool {
 	return ok
 }
 
-// setInts makes an Intset that was built in Memory.nextScratch the contents of the set.
+// setInts replaces the contents of the set with ints, which must have been built in Memory.nextScratch.
 func (s *Set) setInts(ints Intset) {
 	s.m.setScratch(ints)
 	s.ints = ints

@@ -24,14 +24,14 @@ func ListpackSet(m *Memory, pack listpack.Listpack, limit int) Set {
 	return Set{m: m, pack: pack, limit: limit}
 }
 
-// UseLimits sets the limits of a listpack for the changes that follow. Until then they are zero.
+// UseLimits sets the listpack limits for the changes that follow. Until it is called, the limits are zero.
 func (s *Set) UseLimits(limits SetLimits) { s.packLimits = limits }
 
 // IsListpack reports whether the set has the encoding listpack.
 func (s *Set) IsListpack() bool { return s.pack != nil }
 
-// Reserve chooses the form for adding members, as if all were distinct. members must not be empty. It reports whether it has
-// converted the set. It does nothing without SetLimits.Listpack.
+// Reserve converts the set to a form that suits the members that are about to be added, assuming that they are all distinct. members must
+// not be empty. Reserve reports whether it converted the set. It does nothing without SetLimits.Listpack.
 func (s *Set) Reserve(members [][]byte) (converted bool) {
 	if !s.packLimits.Listpack || s.dict != nil {
 		return false
@@ -53,9 +53,9 @@ func (s *Set) Reserve(members [][]byte) (converted bool) {
 	return true
 }
 
-// ReserveSubset chooses the form of an empty set that will get members of another set. It does nothing without SetLimits.Listpack.
-func (s *Set) ReserveSubset(of *Set) {
-	if s.packLimits.Listpack && of.ints == nil {
+// ReserveSubset chooses the form of an empty set that is about to receive members of source. It does nothing without SetLimits.Listpack.
+func (s *Set) ReserveSubset(source *Set) {
+	if s.packLimits.Listpack && source.ints == nil {
 		s.beginListpack()
 	}
 }
@@ -69,7 +69,7 @@ func (s *Set) Rebuilt() Set {
 	return rebuilt
 }
 
-// Compact converts a set that was never stored to an Intset, if its members and the limit allow that.
+// Compact converts the set to an Intset, if its members and the limit allow that. The set must never have been stored at a key.
 func (s *Set) Compact() {
 	if s.ints != nil || s.Len() > min(s.limit, maxIntset) {
 		return
@@ -112,7 +112,7 @@ func (s *Set) convertIntset() {
 // beginListpack makes the set an empty listpack.
 func (s *Set) beginListpack() { s.setPack(listpack.New(s.m.nextScratch(nil, 0))) }
 
-// setPack makes a listpack that was built in Memory.nextScratch the contents of the set.
+// setPack replaces the contents of the set with pack, which must have been built in Memory.nextScratch.
 func (s *Set) setPack(pack listpack.Listpack) {
 	s.m.setScratch(pack)
 	s.ints = nil

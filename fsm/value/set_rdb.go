@@ -19,7 +19,7 @@ func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
 }
 
 // EncodeListpackSet writes a key whose value is a set in a listpack. If the RDB version has no such type, it writes a plain set with the
-// members in their order, and writes the count with snapshot.Writer.WideLength.
+// members in their order. It then writes the count with snapshot.Writer.WideLength, which tells DecodeSet that the set was a listpack.
 func EncodeListpackSet(w *snapshot.Writer, key []byte, pack listpack.Listpack) {
 	if w.HasListpackSets() {
 		w.Key(snapshot.TypeSetListpack, key)
@@ -55,12 +55,12 @@ func DecodeForeignSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int,
 
 // A setDecoder reads one set. It never takes quadratic time, however large the limits of the small forms are.
 type setDecoder struct {
-	set      Set  // has no form while the members are collected in numbers
-	converts bool // the limits decide the form, not only the file
+	set      Set  // has no form while collecting is true
+	converts bool // the form depends on the limits, and not only on the type in the file
 
-	collecting bool // all members so far are integers, and may become an Intset
-	numbers    []int64
-	seen       map[string]bool // the members, until the set is large
+	collecting bool            // all members so far are integers, and may become an Intset
+	numbers    []int64         // the members, while collecting is true
+	seen       map[string]bool // the members, for finding duplicates until the set is large
 }
 
 func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err error) {
@@ -88,7 +88,7 @@ func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err err
 	return *s, err
 }
 
-// begin chooses the first form.
+// begin chooses the form in which the set starts out, given the number of members that the file announces.
 func (d *setDecoder) begin(members uint64, wasListpack bool) {
 	s := &d.set
 	switch {
@@ -128,7 +128,7 @@ func (d *setDecoder) addDistinct(member []byte) bool {
 	return d.set.addNew(Text(member))
 }
 
-// endNumbers makes the collected integers the contents of the set.
+// endNumbers stops collecting, and stores the collected integers in the set as an Intset.
 func (d *setDecoder) endNumbers() {
 	if d.collecting {
 		d.collecting = false

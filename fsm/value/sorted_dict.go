@@ -26,8 +26,8 @@ func NewSortedDict(m *Memory) *SortedDict { return &SortedDict{dict: NewDict(m)}
 // Len returns the number of members.
 func (z *SortedDict) Len() int { return z.dict.Len() }
 
-// Bytes estimates the memory that the SortedDict takes. The result depends on the contents alone: entries of the
-// tree count with their average size.
+// Bytes estimates the memory that the SortedDict takes. The result depends on the contents alone, because each entry of the tree is counted
+// at a fixed average size.
 func (z *SortedDict) Bytes() int64 {
 	const overhead, perMember = 64, 24
 	return overhead + z.dict.Bytes() + perMember*int64(z.Len())
@@ -144,15 +144,15 @@ func (z *SortedDict) rankOf(m *Memory, member []byte, score float64) int {
 }
 
 // Find returns the range of ranks whose members lie in an interval.
-func (z *SortedDict) Find(m *Memory, in Interval) (from, to int) {
+func (z *SortedDict) Find(m *Memory, interval Interval) (from, to int) {
 	member := func(e rankEntry) []byte {
-		if in.ByScore() {
+		if interval.ByScore() {
 			return nil
 		}
 		return z.dict.field(m.Arena.Bytes(e.ref))
 	}
-	from = z.ranks.seek(func(e rankEntry) bool { return in.StartsAfter(member(e), e.score) })
-	to = z.ranks.seek(func(e rankEntry) bool { return !in.EndsBefore(member(e), e.score) })
+	from = z.ranks.seek(func(e rankEntry) bool { return interval.StartsAfter(member(e), e.score) })
+	to = z.ranks.seek(func(e rankEntry) bool { return !interval.EndsBefore(member(e), e.score) })
 	return from, max(from, to)
 }
 

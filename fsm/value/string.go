@@ -70,7 +70,8 @@ func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 	}
 }
 
-// storedAt returns bytes starting at an offset. If there are none, the rest of the page is zero.
+// storedAt returns the stored bytes from offset onward; for a paged string, at most to the end of the page. An empty result means that the
+// rest of the page is zero.
 func (s String) storedAt(offset int) []byte {
 	if s.Paged == nil {
 		return s.Flat[offset:]
@@ -79,7 +80,7 @@ func (s String) storedAt(offset int) []byte {
 	return b[min(offset%pageSize, len(b)):]
 }
 
-// Field returns the field at an offset in bits. Bits after the end are 0.
+// Field returns the value of a bit field. offset is in bits. Bits after the end of the string are 0.
 func (s String) Field(f BitField, offset uint64) int64 {
 	first, end := f.Span(offset)
 	return f.Get(s.Range(int(first), int(end)), offset&7)
@@ -110,5 +111,5 @@ func (s String) FindBit(want byte, from, to uint64) (at uint64, ok bool) {
 	return 0, false
 }
 
-// cloneLong returns a copy of bytes that may be hundreds of megabytes. It is never nil.
+// cloneLong returns a copy of b, which may be hundreds of megabytes long. The result is never nil.
 func cloneLong(b []byte) []byte { return bigcopy.Append(bigcopy.Reserve(len(b)), b) }

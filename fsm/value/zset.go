@@ -159,18 +159,18 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 
 // Find returns the range of ranks whose members lie in an interval; it is empty if from equals to. For a lexicographic interval (BYLEX),
 // all scores must be equal. If they are not, the result is meaningless but the same on all nodes.
-func (z *ZSet) Find(in Interval) (from, to int) {
+func (z *ZSet) Find(interval Interval) (from, to int) {
 	if z.sorted != nil {
-		return z.sorted.Find(z.m, in)
+		return z.sorted.Find(z.m, interval)
 	}
 	var digits [20]byte
 	z.Range(0, z.Len(), false, func(member Value, score float64) bool {
 		text := member.Bytes(digits[:])
 		switch {
-		case from == to && in.StartsAfter(text, score):
+		case from == to && interval.StartsAfter(text, score):
 			from++
 			to++
-		case in.EndsBefore(text, score):
+		case interval.EndsBefore(text, score):
 			return false
 		default:
 			to++
@@ -243,7 +243,8 @@ func (z *ZSet) Scan(cursor uint32, count int, visit func(member, score Value)) (
 	return 0
 }
 
-// scoreRoom is the maximum size of a score's listpack element: 24 bytes of text and 10 of overhead.
+// scoreRoom is an upper bound on the size of a score's listpack element: 24 bytes for a score with 17 digits, plus the 10 that
+// listpack.Room adds. number.AppendShortest may write 25 bytes, which fit too, because such a short element has only 2 bytes of overhead.
 const scoreRoom = 24 + 10
 
 // scoreIn returns the score in an element of a listpack.
@@ -255,8 +256,8 @@ func scoreIn(e listpack.Element) float64 {
 	return f
 }
 
-// appendScore appends the text of a score as a listpack contains it. As in Redis, an integral score within ±2^62 is written as an integer,
-// so -0 becomes 0.
+// appendScore appends a score in the text form that is stored in a listpack. As in Redis, an integral score within ±2^62 is written as an
+// integer, so -0 becomes 0.
 func (z *ZSet) appendScore(dst []byte, score float64) []byte {
 	const maxInteger = 1 << 62
 	if score >= -maxInteger && score <= maxInteger && score == math.Trunc(score) {

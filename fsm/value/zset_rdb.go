@@ -26,9 +26,9 @@ func (z *ZSet) Encode(w *snapshot.Writer) {
 	w.Listpack(z.pack)
 }
 
-// DecodeZSet reads the value of a key of one of the types of sorted sets. The type determines the form:
-// snapshot.TypeZSet2 gives a SortedDict, however few members it has, and snapshot.TypeZSetListpack a listpack. The
-// types of older servers give the form that the limits allow.
+// DecodeZSet reads the value of a key of one of the sorted set types. The type determines the form: snapshot.TypeZSet2 gives a SortedDict,
+// however few members it has, and snapshot.TypeZSetListpack gives a listpack. For the types that older servers write, the limits determine
+// the form.
 //
 // A listpack refers to the reader's buffer or to the Memory's scratch and is valid until either is used again.
 // Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member or, in a listpack, for members

@@ -18,10 +18,10 @@ const Capacity = 1 << 16
 type Changes struct {
 	ring   []indexed
 	oldest int    // position of the oldest change, once the ring is full
-	lost   uint64 // the index of the newest change that is no longer kept
+	lost   uint64 // the log index of the newest change that is no longer kept
 }
 
-// indexed is a change with the index of its entry.
+// indexed is a change with the index of the log entry that made it.
 type indexed struct {
 	index uint64
 	change
@@ -44,9 +44,9 @@ func (c change) isKeyChange() bool { return c.kind() <= keyExpired }
 func (c change) hash() uint64      { return uint64(c &^ (kinds - 1)) }
 func (c change) database() uint64  { return uint64(c / kinds) }
 
-// hashOf returns the hash of a key, without the bits of the kind. Two keys with the same hash can make a transaction fail
-// unnecessarily. That is harmless, and very unlikely except for keys of the same name in databases whose numbers differ by less
-// than 4: most of these share a hash. All nodes must calculate the same hash, so it cannot be changed.
+// hashOf returns the hash of a key, with the bits for the kind cleared. Two keys with the same hash can make a transaction fail
+// unnecessarily. That is harmless, and very unlikely except for keys of the same name in databases whose numbers differ by less than 4,
+// which often share a hash. All nodes must calculate the same hash, so this function cannot be changed.
 func hashOf(seed uint64, db int, name []byte) uint64 {
 	return (xxh3.HashSeed(name, seed) + uint64(db)) &^ (kinds - 1)
 }
@@ -111,16 +111,16 @@ func (c *Changes) Clone() Changes { return Changes{slices.Clone(c.ring), c.oldes
 // Append appends the changes in the snapshot format:
 //
 //	number           the index of the newest change that is no longer kept
-//	for each change  a number, its index minus the previous index (for the first change, minus the number above);
-//	                 8 bytes, the lowest first
+//	for each change  a number: its index minus the previous index (for the first change, minus the number above);
+//	                 then the change itself: 8 bytes, little-endian
 func (c *Changes) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, c.lost)
-	last := c.lost
+	prevIndex := c.lost
 	for i := range c.ring {
 		next := c.at(i)
-		dst = binary.AppendUvarint(dst, next.index-last)
+		dst = binary.AppendUvarint(dst, next.index-prevIndex)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(next.change))
-		last = next.index
+		prevIndex = next.index
 	}
 	return dst
 }
@@ -131,12 +131,12 @@ var errChanges = errors.New("it does not hold recent changes in the form that th
 func (c *Changes) Read(b []byte) error {
 	r := wire.NewReader(b)
 	*c = Changes{lost: r.Uvarint()}
-	for last := c.lost; r.Len() > 0; {
-		last += r.Uvarint()
+	for index := c.lost; r.Len() > 0; {
+		index += r.Uvarint()
 		if len(c.ring) == Capacity {
 			return errChanges
 		}
-		c.ring = append(c.ring, indexed{last, change(r.Uint64())})
+		c.ring = append(c.ring, indexed{index, change(r.Uint64())})
 	}
 	if r.Failed() {
 		return errChanges

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// Keys are the watched keys of a transaction as its item carries them. They are known to be unchanged up to the entry at index.
+// Keys are the watched keys of a transaction, as read from its item in the log. They are known to be unchanged up to the entry at index.
 type Keys struct {
 	index uint64
 	keys  []hashedKey // in the order of their hashes
@@ -16,7 +16,7 @@ type Keys struct {
 
 type hashedKey struct {
 	watchedKey
-	absent bool // it did not exist
+	absent bool // the key did not exist when the item was built
 	hash   uint64
 }
 
@@ -27,12 +27,12 @@ const (
 	flagBits = 2
 )
 
-// AppendKeys appends the keys that w watches to dst, as they are after the entry at index:
+// AppendKeys appends the keys that w watches to dst, with their state after the entry at index:
 //
 //	number       index
-//	for each key a number, database << 2 | flags; a byte string, its name
+//	for each key a number (database << 2 | flags), then a byte string (its name)
 //
-// For no keys it appends nothing.
+// It appends nothing if w watches no keys.
 func (w *Watcher) AppendKeys(dst []byte, index uint64, lookup Lookup) []byte {
 	if len(w.keys) == 0 {
 		return dst
@@ -52,7 +52,7 @@ func (w *Watcher) AppendKeys(dst []byte, index uint64, lookup Lookup) []byte {
 	return dst
 }
 
-// CountKeys returns how many keys AppendKeys has written.
+// CountKeys returns the number of keys in b, which AppendKeys has written.
 func CountKeys(b []byte) (n int) {
 	r := wire.NewReader(b)
 	r.Uvarint()
@@ -66,9 +66,9 @@ func CountKeys(b []byte) (n int) {
 	return n
 }
 
-// ReadKeys reads what AppendKeys wrote. ok is false if it is malformed, or names a database that is not below databases. seed
-// is the state's hash seed.
-func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
+// ReadKeys reads what AppendKeys wrote. ok is false if b is malformed, or contains a database number of numDatabases or more. seed is the
+// state's hash seed.
+func ReadKeys(b []byte, numDatabases int, seed uint64) (k Keys, ok bool) {
 	if len(b) == 0 {
 		return k, true
 	}
@@ -78,7 +78,7 @@ func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
 		head := r.Uvarint()
 		name := r.Bytes()
 		db := head >> flagBits
-		if db >= uint64(databases) {
+		if db >= uint64(numDatabases) {
 			return k, false
 		}
 		k.keys = append(k.keys, hashedKey{
@@ -101,12 +101,12 @@ func (k *Keys) Unchanged(changes *Changes, lookup Lookup) bool {
 		return false
 	}
 	unchanged := true
-	databases := map[change]bool{} // changes of databases that have been compared
+	checked := map[change]bool{} // the flushes and swaps that have already been checked against the keys
 	changes.since(k.index, func(c change) bool {
 		if c.isKeyChange() {
 			unchanged = !k.hasChanged(c)
-		} else if !databases[c] {
-			databases[c] = true
+		} else if !checked[c] {
+			checked[c] = true
 			unchanged = !slices.ContainsFunc(k.keys, func(k hashedKey) bool { return k.wasReplaced(c) })
 		}
 		return unchanged

@@ -30,7 +30,7 @@ type Lookup func(db int, name []byte) (exists, expired bool)
 // The zero Watcher watches nothing.
 type Watcher struct {
 	keys   []*watchLink
-	names  map[Key]bool // the same keys, once there are many
+	names  map[Key]bool // the same keys as a set; nil until there are fewKeys of them
 	marked bool
 	place  int // index in Watchers.unmarked, while it is there
 }
@@ -38,7 +38,7 @@ type Watcher struct {
 // A watchedKey is a key as it was when it was watched.
 type watchedKey struct {
 	Key
-	expired bool // it had expired, and was not deleted yet
+	expired bool // the key had expired, but had not been deleted yet
 }
 
 // hasExpired reports whether the key has expired since it was watched, and still exists.
@@ -53,7 +53,7 @@ func (k *watchedKey) hasExpired(lookup Lookup) bool {
 // A watchLink is one key of one Watcher. It is an element of the linked list of all Watchers of that key.
 type watchLink struct {
 	watchedKey
-	by         *Watcher // nil once the key has changed and it is no longer in any list
+	by         *Watcher // nil once the key has changed and the link is no longer in any list
 	next, prev *watchLink
 }
 
@@ -81,14 +81,14 @@ const fewKeys = 16
 
 // Watchers are the Watchers of this node that watch something.
 //
-// A change goes through the Watchers of its key, each of them once, so it costs the same however many keys they watch. The other
-// keys of a marked Watcher stay in their lists until Remove.
+// A change to a key visits each Watcher of that key once, so its cost does not depend on how many other keys they watch. The other keys of
+// a marked Watcher stay in their lists until Remove.
 type Watchers struct {
 	// Budget is how many watched keys DatabaseReplaced may look at. The caller sets it for each entry.
 	Budget int
 
 	unmarked []*Watcher
-	byKey    map[Key]*watchLink // the first in the list of each key
+	byKey    map[Key]*watchLink // the head of each key's list
 }
 
 // Len returns how many different keys are watched, and have not changed since.
@@ -173,7 +173,7 @@ func (l *Watchers) mark(w *Watcher) {
 	}
 }
 
-// KeyChanged marks the Watchers of a key, which a command has changed.
+// KeyChanged marks the Watchers of a key that a command has changed.
 func (l *Watchers) KeyChanged(key Key) {
 	for k := l.byKey[key]; k != nil; {
 		next := k.next
@@ -198,9 +198,9 @@ func (l *Watchers) KeyExpired(key Key) {
 	}
 }
 
-// DatabaseReplaced marks the Watchers of keys that differ between a database and the one that takes its place. before looks keys
-// up in the old database, and after in the new one. When Budget is spent, all keys count as different.
-func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
+// DatabaseReplaced marks the Watchers of keys that differ between a database and the one that takes its place. lookupOld looks keys up in
+// the old database, and lookupNew in the new one. Once Budget is spent, all remaining Watchers are marked.
+func (l *Watchers) DatabaseReplaced(db int, lookupOld, lookupNew Lookup) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
 		w := l.unmarked[i] // iterate backwards, because mark replaces w with the last Watcher
 		l.Budget -= len(w.keys)
@@ -209,7 +209,7 @@ func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
 			continue
 		}
 		for _, k := range w.keys {
-			if k.DB == db && k.replaced(before, after) {
+			if k.DB == db && k.replaced(lookupOld, lookupNew) {
 				l.mark(w)
 				break
 			}
@@ -217,10 +217,11 @@ func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
 	}
 }
 
-// replaced reports whether the key changes when its database is replaced. An expired key is as good as an absent one.
-func (k *watchedKey) replaced(before, after Lookup) bool {
-	existed, _ := before(k.DB, []byte(k.Name))
-	exists, expired := after(k.DB, []byte(k.Name))
+// replaced reports whether the key changes when its database is replaced. An expired key counts as absent. If the key does not change,
+// replaced updates k.expired to match the new database.
+func (k *watchedKey) replaced(lookupOld, lookupNew Lookup) bool {
+	existed, _ := lookupOld(k.DB, []byte(k.Name))
+	exists, expired := lookupNew(k.DB, []byte(k.Name))
 	switch {
 	case !existed && !exists:
 		return false
@@ -239,7 +240,7 @@ func (k *watchedKey) replaced(before, after Lookup) bool {
 // StateReplaced is called after a snapshot has replaced the state. It marks the Watchers for which unchanged returns false.
 func (l *Watchers) StateReplaced(unchanged func(w *Watcher) bool) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
-		w := l.unmarked[i] // see DatabaseReplaced
+		w := l.unmarked[i] // iterate backwards, as in DatabaseReplaced
 		if !unchanged(w) {
 			l.mark(w)
 		}

@@ -14,9 +14,8 @@ func AppendBytes[T string | []byte](dst []byte, s T) []byte {
 	return bigcopy.Append(dst, s)
 }
 
-// A Reader reads one value after another. When a value is missing or incomplete, the Reader has failed: from then on nothing
-// is left, and each method returns the zero value. So a caller may read everything first and ask once, with Done, whether it
-// was all there.
+// A Reader reads one value after another. When a value is missing or incomplete, the Reader fails: it discards the remaining input, and
+// every later read returns the zero value. So a caller may read all values first, and check for errors once with Done.
 type Reader struct {
 	rest   []byte
 	failed bool
@@ -59,7 +58,7 @@ func (r *Reader) Byte() byte {
 	return b
 }
 
-// Uint64 reads eight bytes, the lowest first.
+// Uint64 reads eight bytes as a little-endian number.
 func (r *Reader) Uint64() uint64 {
 	const size = 8
 	if len(r.rest) < size {
@@ -81,10 +80,10 @@ func (r *Reader) Rest() []byte {
 // Len returns the number of bytes that are left.
 func (r *Reader) Len() int { return len(r.rest) }
 
-// Failed reports whether something was missing.
+// Failed reports whether a value was missing or incomplete.
 func (r *Reader) Failed() bool { return r.failed }
 
-// Done reports whether everything was there, and nothing is left.
+// Done reports whether all reads succeeded, and no input is left.
 func (r *Reader) Done() bool { return !r.failed && len(r.rest) == 0 }
 
 func (r *Reader) fail() {

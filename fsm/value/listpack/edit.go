@@ -46,13 +46,13 @@ func (lp Listpack) Delete(dst []byte, offset, n int) Listpack {
 	return lp.splice(dst, offset, end, -deleted, nil)
 }
 
-// splice replaces the elements from one offset up to another with vs, which changes their number by added.
-func (lp Listpack) splice(dst []byte, from, to, added int, vs [][]byte) Listpack {
+// splice replaces the elements at the offsets in [from, to) with vs. delta is the resulting change in the number of elements.
+func (lp Listpack) splice(dst []byte, from, to, delta int, vs [][]byte) Listpack {
 	dst = append(slices.Grow(dst[:0], len(lp)+roomFor(vs)), lp[:from]...)
 	for _, v := range vs {
 		dst = AppendText(dst, v)
 	}
-	return seal(append(dst, lp[to:]...), added)
+	return seal(append(dst, lp[to:]...), delta)
 }
 
 // Room returns the maximum number of bytes that an element with the text v takes.

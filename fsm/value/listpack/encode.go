@@ -18,20 +18,20 @@ import (
 // The appended elements overwrite the end mark, so the caller must be the listpack's only owner.
 func (lp Listpack) Open() []byte { return lp[:lp.End()] }
 
-// Close adds the end mark to the bytes of a listpack to which a number of elements were appended, and corrects the
-// header.
+// Close completes a listpack that was opened with Open: it adds the end mark and corrects the header. added is the number of elements that
+// were appended.
 func Close(b []byte, added int) Listpack { return seal(append(b, endMark), added) }
 
-// seal corrects the header of a listpack after its number of elements has changed by added. Until then the header
-// is the old one. If the old count did not fit into the header, and there are fewer elements now, they are counted.
-func seal(b []byte, added int) Listpack {
+// seal corrects the header of a listpack whose number of elements has changed by delta. b must still have the old header. If the old count
+// did not fit into the header and elements were removed, seal counts the elements again.
+func seal(b []byte, delta int) Listpack {
 	lp := Listpack(b)
 	binary.LittleEndian.PutUint32(b, uint32(len(b)))
 	count := lp.headerCount()
 	switch {
 	case count != uncounted:
-		count = min(count+added, uncounted)
-	case added < 0:
+		count = min(count+delta, uncounted)
+	case delta < 0:
 		count = min(lp.Count(), uncounted)
 	}
 	binary.LittleEndian.PutUint16(b[4:], uint16(count))

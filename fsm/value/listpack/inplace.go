@@ -9,15 +9,14 @@ import (
 // The methods in this file overwrite the listpack and return the result, which may have moved to other memory. The
 // caller must be its only owner.
 
-// SpliceInPlace replaces the elements from one offset up to another with vs. added is the resulting change in the
-// number of elements.
-func (lp Listpack) SpliceInPlace(from, to, added int, vs ...[]byte) Listpack {
+// SpliceInPlace replaces the elements at the offsets in [from, to) with vs. delta is the resulting change in the number of elements.
+func (lp Listpack) SpliceInPlace(from, to, delta int, vs ...[]byte) Listpack {
 	var room [128]byte
 	elements := room[:0]
 	for _, v := range vs {
 		elements = AppendText(elements, v)
 	}
-	return seal(bigcopy.Replace(lp, from, to, elements), added)
+	return seal(bigcopy.Replace(lp, from, to, elements), delta)
 }
 
 // RemoveInPlace removes one or more elements, which must be given in order.
@@ -42,7 +41,7 @@ func (lp Listpack) JoinInPlace(other Listpack) Listpack {
 	return b
 }
 
-// SetIntsInPlace replaces as many elements as there are numbers, beginning with the one at an offset.
+// SetIntsInPlace replaces len(numbers) consecutive elements, beginning at offset, with the given numbers.
 func (lp Listpack) SetIntsInPlace(offset int, numbers ...int64) Listpack {
 	var room [32]byte
 	elements, end := room[:0], offset

@@ -21,7 +21,7 @@
 // Integers are in two's complement. A string that is the canonical decimal form of an integer is always stored as
 // the integer, in the shortest encoding. The listpack of "a", "7" is
 //
-//	0d 00 00 00 | 02 00 | 81 61 02 | 07 01 | ff
+//	0c 00 00 00 | 02 00 | 81 61 02 | 07 01 | ff
 //
 // Positions inside a listpack are offsets in bytes. Offsets handed to a method must be those of an element, or of the
 // end mark where the method says so.
@@ -36,8 +36,8 @@ import (
 // Listpack is a well-formed listpack. Reading one does not check it: snapshot.ValidateListpack does, for bytes that come
 // from a file or a client.
 //
-// The methods that take dst do not change it but build a new listpack, since a snapshot may be reading the old one at
-// the same time. The methods whose names end in InPlace overwrite it; only its sole owner may call them.
+// The methods that take dst leave the listpack unchanged and build a new one, since a snapshot may be reading the old one at the same time.
+// The methods whose names end in InPlace overwrite the listpack; only its sole owner may call them.
 type Listpack []byte
 
 const (
@@ -81,7 +81,7 @@ func (lp Listpack) Count() int {
 	return n
 }
 
-// headerCount returns the number of elements according to the header, which may be uncounted.
+// headerCount returns the count in the header. It is the constant uncounted if there are too many elements for the header.
 func (lp Listpack) headerCount() int { return int(binary.LittleEndian.Uint16(lp[4:])) }
 
 // End returns the offset of the end mark.
@@ -226,10 +226,10 @@ func (lp Listpack) wideAt(offset int) Element {
 	panic("listpack: there is no element at this offset")
 }
 
-// textAt returns the element at an offset that is a string of n bytes beginning at data.
-func (lp Listpack) textAt(offset, data, n int) Element {
-	end := data + n
-	return Element{Value{text: lp[data:end:end]}, offset, end + backSize(end-offset)}
+// textAt returns the string element at offset, whose n bytes of text begin at textStart.
+func (lp Listpack) textAt(offset, textStart, n int) Element {
+	end := textStart + n
+	return Element{Value{text: lp[textStart:end:end]}, offset, end + backSize(end-offset)}
 }
 
 // Skip returns the offset after the element at an offset. It is faster than At.
@@ -256,8 +256,8 @@ func (lp Listpack) Back(offset int) int {
 	}
 }
 
-// backSize returns the number of bytes that the backward length of an element of size bytes takes. For two bytes or
-// more, the limits are one less than what seven bits per byte could hold, as they are in Redis.
+// backSize returns how many bytes the trailing length takes for an element of the given size. As in Redis, the limits for two or more bytes
+// are one less than the most that seven bits per byte could hold.
 func backSize(size int) int {
 	switch {
 	case size <= 127:

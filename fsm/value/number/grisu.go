@@ -9,16 +9,16 @@ import (
 
 // grisu returns n and power such that n × 10^power reads back as f, which must be positive and finite.
 //
-// It uses Florian Loitsch's algorithm Grisu2, as Redis does. Package strconv finds the shortest digits, and among those the
-// nearest. Grisu2 calculates with only 64 bits, and misses them for about one double in 700: 1e23 becomes
-// 99999999999999990000000. Scripts store such texts, so the digits must match Redis.
+// It uses Florian Loitsch's algorithm Grisu2, as Redis does. Package strconv would find the shortest string of digits, and among those the
+// nearest to f. Grisu2 calculates with only 64 bits, so its result differs for about one double in 700: 1e23 becomes
+// 99999999999999990000000. Scripts store these strings, so the digits must match Redis.
 //
 //  1. Take the interval of the real numbers that round to f.
 //  2. Multiply it by a power of ten, so that its ends are fixed-point numbers. Shrink it by the possible error.
 //  3. Find the coarsest decimal grid with a point in the interval, and on it the point nearest to f.
 func grisu(f float64) (n uint64, power int) {
 	low, exact, high, exponent := roundingInterval(f)
-	const maxPlaces = 60 // binary places, so that a fraction can be multiplied by ten
+	const maxPlaces = 60 // binary places; leaves 4 bits free, so that multiplying a fraction by ten cannot overflow
 	s := scales[sort.Search(len(scales), func(i int) bool { return exponent+scales[i].binary >= -maxPlaces })]
 	n, power = coarsestDecimal(s.times(low)+1, s.times(exact), s.times(high)-1, -exponent-s.binary)
 	return n, power - s.decimal
@@ -81,7 +81,7 @@ func (s scale) times(x uint64) uint64 {
 	return high + low>>63
 }
 
-// scales holds every eighth power of ten, in ascending order. Other powers would give other digits.
+// scales holds every eighth power of ten, in ascending order. A different choice of powers would change the digits that grisu returns.
 var scales = func() (all []scale) {
 	for decimal := -308; decimal <= 324; decimal += 8 {
 		exact := new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(decimal, -decimal))), nil))

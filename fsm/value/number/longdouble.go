@@ -10,8 +10,8 @@ import (
 // bits of precision, rounded to nearest, ties to even. It is computed in software, so that all nodes get the same
 // digits whatever their CPU. It is never NaN.
 //
-// The format loses precision gradually below 2^-16382, which this type does not imitate: Append writes 17
-// decimals and cannot show the difference.
+// The x86 format loses precision gradually below 2^-16382 (subnormal numbers). LongDouble does not imitate that, because Append writes only
+// 17 decimals and could not show the difference.
 type LongDouble struct {
 	f big.Float
 }
@@ -97,7 +97,7 @@ func (x *LongDouble) Append(dst []byte) []byte {
 		return append(dst, "-inf"...)
 	case x.IsInf():
 		return append(dst, "inf"...)
-	case x.f.MantExp(nil) < -60: // less than half of the last decimal, and slow to format
+	case x.f.MantExp(nil) < -60: // rounds to zero at 17 decimals, and would be slow to format
 		return append(dst, '0')
 	}
 	begin := len(dst)

@@ -21,7 +21,7 @@ type numeral struct {
 
 const maxExponent = 1 << 20
 
-// double returns the double nearest to the numeral, whose text is b. A numeral that is too large gives
+// double returns the float64 nearest to the numeral. b is the text that the numeral was scanned from. A numeral that is too large gives
 // infinity and an error.
 func (n *numeral) double(b []byte) (float64, error) {
 	if n.infinite {

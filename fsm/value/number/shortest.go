@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// AppendShortest appends f as Redis shows a score since 7.2. An integer up to ±2^62 has all its digits, and NaN is "nan".
-// Other numbers, and -0, are formatted by AppendCompact.
+// AppendShortest appends f in the format in which Redis 7.2 and later show a score. An integer within ±2^62 is written in full, and NaN is
+// "nan". Other numbers, and -0, are formatted by AppendCompact.
 func AppendShortest(dst []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):

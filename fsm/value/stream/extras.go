@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Extras encodes, a piece at a time, what version 10 of RDB has no place for: the idempotent producers of a stream, and the active
-// times of its consumers. Snapshots and slot moves carry the pieces after the stream. The stream must not change meanwhile.
+// Extras encodes, a piece at a time, the parts of a stream that RDB version 10 cannot store: its idempotent producers, and the active times
+// of its consumers. Snapshots and slot moves carry the pieces after the stream. The stream must not change while it is being encoded.
 //
 // A piece is a sequence of sections, each with a kind, a name and a body. docs/internals/formats/snapshot.md describes them.
 type Extras struct {
@@ -43,7 +43,7 @@ func (s *Stream) Extras() *Extras {
 // More reports whether there is another piece.
 func (x *Extras) More() bool { return x.totals || len(x.records) > 0 || x.consumer != nil }
 
-// Append appends the next piece to dst. It has about size bytes, but at least one element.
+// Append appends the next piece to dst. The piece has about size bytes, but is never empty while More reports true.
 func (x *Extras) Append(dst []byte, size int) []byte {
 	for end := len(dst) + max(size, 1); x.More() && len(dst) < end; {
 		t := &x.s.Producers
@@ -72,8 +72,8 @@ func appendNumbers(dst []byte, all ...uint64) []byte {
 	return dst
 }
 
-// appendRecords appends a section. The body may grow as long as the producer's name, even beyond size, so that repeating a long name in
-// each section at most doubles the total size.
+// appendRecords appends a section with about size bytes of the current producer's records. If the producer's name is longer than size, the
+// body may be as long as the name, so that repeating the name in each section at most doubles the total size.
 func (x *Extras) appendRecords(dst []byte, size int) []byte {
 	var body []byte
 	for ; len(x.records) > 0 && len(body) < max(size, len(x.producer)); x.records = x.records[1:] {
@@ -87,7 +87,8 @@ func (x *Extras) appendRecords(dst []byte, size int) []byte {
 	return dst
 }
 
-// appendActiveTimes appends a section, with the same rule for long names as appendRecords.
+// appendActiveTimes appends a section with active times of the current group's consumers. It treats a long group name as appendRecords
+// treats a long producer name.
 func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 	var body []byte
 	for x.consumer != nil && len(body) < max(size, len(x.group.name)) {
@@ -101,7 +102,7 @@ func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 	return dst
 }
 
-// ReadExtras adds a piece that Extras has encoded. After an error the stream is valid, but may contain part of the piece.
+// ReadExtras adds to the stream a piece that Extras has encoded. After an error the stream is valid, but may contain part of the piece.
 func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 	for r := wire.NewReader(piece); r.Len() > 0; {
 		kind := r.Byte()

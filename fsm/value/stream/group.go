@@ -35,11 +35,11 @@ type Consumer struct {
 	active  activeTime
 	born    uint32
 
-	// SeenTime is the time of its last command, in ms since the epoch.
+	// SeenTime is the time of the consumer's last command, in ms since the epoch.
 	SeenTime int64
 }
 
-// Pending is an entry that was delivered to a consumer and not acknowledged. The entry itself may be deleted.
+// Pending records that an entry was delivered to a consumer and not acknowledged. The entry itself may have been deleted since.
 type Pending struct {
 	ID            ID
 	DeliveryTime  int64 // time of the last delivery, in ms since the epoch
@@ -50,15 +50,15 @@ type Pending struct {
 // Consumer returns the name of the consumer that the entry was delivered to.
 func (p *Pending) Consumer() string { return *p.owner }
 
-func newGroup(m *value.Memory, name []byte, last ID, read int64) *Group {
+func newGroup(m *value.Memory, name []byte, lastID ID, entriesRead int64) *Group {
 	unlocked := btree.Options{NoLocks: true}
 	return &Group{
 		name:        bigcopy.String(name),
 		pending:     newIndex(func(p *Pending) ID { return p.ID }),
 		consumers:   btree.NewBTreeGOptions(func(a, b *Consumer) bool { return *a.name < *b.name }, unlocked),
 		born:        m.Epoch,
-		LastID:      last,
-		EntriesRead: read,
+		LastID:      lastID,
+		EntriesRead: entriesRead,
 	}
 }
 
@@ -95,11 +95,11 @@ func (s *Stream) WritableGroup(m *value.Memory, name []byte) *Group {
 }
 
 // CreateGroup adds a group and reports whether the name was free.
-func (s *Stream) CreateGroup(m *value.Memory, name []byte, last ID, read int64) bool {
+func (s *Stream) CreateGroup(m *value.Memory, name []byte, lastID ID, entriesRead int64) bool {
 	if s.Group(name) != nil {
 		return false
 	}
-	s.groups.Set(newGroup(m, name, last, read))
+	s.groups.Set(newGroup(m, name, lastID, entriesRead))
 	return true
 }
 
@@ -140,22 +140,22 @@ func (g *Group) PendingCount() int { return g.pending.len }
 // PendingEntry returns the pending entry with the given ID.
 func (g *Group) PendingEntry(id ID) (p Pending, ok bool) { return g.pending.get(Pending{ID: id}) }
 
-// EachPending calls visit for the pending entries starting at an ID, until it returns false. With a consumer it visits
-// only that consumer's entries. visit must not change the group.
-func (g *Group) EachPending(c *Consumer, from ID, visit func(p Pending) bool) {
+// EachPending calls visit for the pending entries whose IDs are at least start, until visit returns false. If c is not nil, it visits only
+// that consumer's entries. visit must not change the group.
+func (g *Group) EachPending(c *Consumer, start ID, visit func(p Pending) bool) {
 	if c == nil {
-		g.pending.ascend(Pending{ID: from}, visit)
+		g.pending.ascend(Pending{ID: start}, visit)
 		return
 	}
-	c.pending.ascend(from, func(id ID) bool {
+	c.pending.ascend(start, func(id ID) bool {
 		p, _ := g.PendingEntry(id)
 		return visit(p)
 	})
 }
 
-// NextPending returns the first pending entry whose ID is not smaller than from.
-func (g *Group) NextPending(from ID) (p Pending, ok bool) {
-	g.EachPending(nil, from, func(first Pending) bool {
+// NextPending returns the first pending entry whose ID is at least start.
+func (g *Group) NextPending(start ID) (p Pending, ok bool) {
+	g.EachPending(nil, start, func(first Pending) bool {
 		p, ok = first, true
 		return false
 	})
@@ -223,7 +223,8 @@ func (g *Group) writableConsumer(m *value.Memory, c *Consumer) *Consumer {
 	return c
 }
 
-// Assign makes an entry pending for a consumer that EnsureConsumer returned, and takes it from the consumer that had it before.
+// Assign makes an entry pending for c, which must come from EnsureConsumer. If the entry was pending for another consumer, that consumer
+// loses it.
 func (g *Group) Assign(m *value.Memory, c *Consumer, p Pending) {
 	p.owner = c.name
 	old, found := g.pending.set(m, p)
@@ -240,7 +241,7 @@ func (g *Group) Assign(m *value.Memory, c *Consumer, p Pending) {
 	c.pending.set(m, p.ID)
 }
 
-// removeFromOwner removes an entry that is no longer pending for its consumer from that consumer's entries.
+// removeFromOwner removes p from the pending entries of the consumer that p.owner names.
 func (g *Group) removeFromOwner(m *value.Memory, p *Pending) {
 	c, _ := g.consumers.Get(&Consumer{name: p.owner})
 	g.writableConsumer(m, c).pending.delete(m, p.ID)
@@ -256,8 +257,8 @@ func (g *Group) Ack(m *value.Memory, id ID) bool {
 	return ok
 }
 
-// DeleteConsumer removes a consumer with its pending entries and returns how many there were. ok is false if there was
-// no such consumer.
+// DeleteConsumer removes a consumer and its pending entries, and returns the number of those entries. ok is false if there was no such
+// consumer.
 func (g *Group) DeleteConsumer(m *value.Memory, name []byte) (pending int, ok bool) {
 	c := g.Consumer(name)
 	if c == nil {

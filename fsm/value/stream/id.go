@@ -46,10 +46,9 @@ func AppendID(dst []byte, id ID) []byte {
 // maxIDText is the longest text in bytes that ParseID accepts.
 const maxIDText = 127
 
-// ParseID reads an ID. If the text has only the first number, the argument missing supplies the second. If auto is not
-// nil, the second number may be an asterisk; *auto is then set to true, and the number is 0. As in Redis, the text ends
-// at a zero byte.
-func ParseID(b []byte, missing uint64, auto *bool) (id ID, ok bool) {
+// ParseID reads an ID. If the text has no sequence number, the ID gets defaultSeq. If autoSeq is not nil, the sequence number may be an
+// asterisk; *autoSeq is then set to true, and the sequence number is 0. As in Redis, the text ends at a zero byte.
+func ParseID(b []byte, defaultSeq uint64, autoSeq *bool) (id ID, ok bool) {
 	if len(b) > maxIDText {
 		return ID{}, false
 	}
@@ -61,9 +60,9 @@ func ParseID(b []byte, missing uint64, auto *bool) (id ID, ok bool) {
 	}
 	switch {
 	case !hasSeq:
-		id.Seq = missing
-	case auto != nil && string(seq) == "*":
-		*auto = true
+		id.Seq = defaultSeq
+	case autoSeq != nil && string(seq) == "*":
+		*autoSeq = true
 	default:
 		id.Seq, ok = parseUint(seq)
 	}

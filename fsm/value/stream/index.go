@@ -12,9 +12,9 @@ import (
 // blockItems is the maximum number of items in a block.
 const blockItems = 64
 
-// index is a sorted sequence of items, ordered by the IDs that the function id returns. The items lie in blocks, and the blocks in a
-// B-tree by their first items. A fork shares the blocks with the original; a block is copied before its first change. Blocks that
-// are filled in the order of IDs become full.
+// index is a sequence of items, ordered by the IDs that the function id returns. The items are stored in blocks, and the blocks in a B-tree
+// that is ordered by their first items. A fork shares the blocks with the original; a block is copied before its first change. When items
+// are added in the order of their IDs, blocks are filled completely instead of being split in half.
 type index[T any] struct {
 	blocks *btree.BTreeG[*block[T]] // by their first items; no block is empty, and they do not overlap
 	id     func(item *T) ID
@@ -59,7 +59,7 @@ func (x *index[T]) blockOf(key *T) (b *block[T]) {
 	return b
 }
 
-// search returns the position of the item with an ID in a block, or the one at which it would be inserted.
+// search returns the position in b of the item with the given ID, or the position at which it would be inserted.
 func (x *index[T]) search(b *block[T], id ID) (i int, found bool) {
 	i = sort.Search(len(b.items), func(i int) bool { return x.id(&b.items[i]).Compare(id) >= 0 })
 	return i, i < len(b.items) && x.id(&b.items[i]) == id
@@ -147,7 +147,7 @@ func (x *index[T]) delete(m *value.Memory, key T) (item T, ok bool) {
 	return item, true
 }
 
-// mergeNext moves the items of the next block into b, unless b is the last one or would become nearly full.
+// mergeNext moves the items of the next block into b, unless b is the last block or would become more than three quarters full.
 func (x *index[T]) mergeNext(m *value.Memory, b *block[T]) {
 	var next *block[T]
 	x.blocks.Ascend(b, func(found *block[T]) bool {

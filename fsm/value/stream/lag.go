@@ -15,9 +15,10 @@ func (s *Stream) Advance(g *Group, id ID) {
 	g.LastID = id
 }
 
-// hasDeletedSince reports whether an entry at or after an ID was deleted by XDEL, except for entries that were trimmed later.
-func (s *Stream) hasDeletedSince(from ID) bool {
-	return s.length > 0 && s.MaxDeletedID != ID{} && s.FirstID.Compare(s.MaxDeletedID) <= 0 && from.Compare(s.MaxDeletedID) <= 0
+// hasDeletedSince reports whether XDEL has deleted an entry whose ID is at least start. Deletions before the first remaining entry do not
+// count.
+func (s *Stream) hasDeletedSince(start ID) bool {
+	return s.length > 0 && s.MaxDeletedID != ID{} && s.FirstID.Compare(s.MaxDeletedID) <= 0 && start.Compare(s.MaxDeletedID) <= 0
 }
 
 // Position returns the number of entries that were ever added with IDs up to id, or ReadUnknown if deletions make
@@ -90,7 +91,8 @@ func (g *Group) canKeepCounting(s *Stream) bool {
 	return g.EntriesRead != ReadUnknown && passedDeleted
 }
 
-// positionAfterGaps is like Position, but for a stream with entries, but gives up for every ID before a deleted entry.
+// positionAfterGaps is like Position, but also returns ReadUnknown for every ID other than 0-0 that is smaller than MaxDeletedID. It is for
+// a stream that has entries.
 func (s *Stream) positionAfterGaps(id ID) int64 {
 	if id != (ID{}) && id.Compare(s.MaxDeletedID) < 0 {
 		return ReadUnknown
@@ -98,8 +100,8 @@ func (s *Stream) positionAfterGaps(id ID) int64 {
 	return s.Position(id)
 }
 
-// RadixNodes returns what XINFO STREAM reports as radix-tree-nodes: the number of nodes that a radix tree like the
-// one in Redis has for the IDs of this stream's nodes.
+// RadixNodes returns what XINFO STREAM reports as radix-tree-nodes. Redis keeps a stream's nodes in a radix tree, keyed by their IDs. The
+// result is the number of tree nodes that such a tree would have for this stream.
 func (s *Stream) RadixNodes() int {
 	ids := make([][16]byte, 0, s.nodes.Len())
 	s.nodes.Scan(func(n *node) bool {
@@ -112,8 +114,8 @@ func (s *Stream) RadixNodes() int {
 	return radixNodes(ids, 0)
 }
 
-// radixNodes counts the tree's nodes for sorted IDs that are equal up to a depth: one for the bytes that they
-// continue to have in common, if there are any, and one that branches or is a leaf.
+// radixNodes counts the nodes of the subtree for ids, which are sorted and share their first depth bytes. The subtree has one node for any
+// further bytes that all ids share, and one node that is a leaf or branches into smaller subtrees.
 func radixNodes(ids [][16]byte, depth int) int {
 	first, last, end := ids[0], ids[len(ids)-1], depth
 	for end < len(first) && first[end] == last[end] {

@@ -3,14 +3,14 @@ package stream
 import "math"
 
 // Limits says when an entry begins a new node: the parameters stream-node-max-bytes and stream-node-max-entries.
-// 0 means no limit. All nodes of the cluster have the same limits.
+// 0 means no limit. All members of the cluster have the same limits.
 type Limits struct {
 	Bytes   int
 	Entries int64
 }
 
-// TrimWork returns how many entries an approximate trim removes at most unless the client gives a LIMIT: the entries of
-// a hundred nodes.
+// TrimWork returns the maximum number of entries that an approximate trim removes if the client gives no LIMIT: as many as a hundred nodes
+// can hold, up to a million.
 func (l Limits) TrimWork() int64 {
 	const (
 		nodes          = 100

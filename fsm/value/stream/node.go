@@ -6,14 +6,14 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// node is a listpack with up to about a hundred entries of a stream, in the format of Redis' stream.h. It begins with
-// its own head, which contains the field names of the first entry. Entries with the same fields do not repeat them:
+// node is a listpack with up to about a hundred entries of a stream, in the format of Redis' stream.h. It begins with a head (the master
+// entry, in Redis' terms), which contains the field names of the first entry. Entries with the same fields do not repeat them:
 //
 //	live deleted fields name … 0         the head: numbers of live entries, deleted entries, and fields
 //	flags ms seq value … n               an entry with the head's fields
 //	flags ms seq fields name value … n   an entry with its own fields
 //
-// ms and seq are the entry's ID minus the node's ID. n is the number of elements of the entry before n itself, for
+// ms and seq are the entry's ID minus the node's ID. n is the number of listpack elements in the entry, not counting n itself; it allows
 // walking backwards. A deleted entry stays in place and gets a flag.
 //
 // Entries are in the order in which they were added. The IDs of live entries ascend; deleted ones may be out of
@@ -71,7 +71,7 @@ func (n *node) head() nodeHead {
 	return h
 }
 
-// counts is like head, but omits the offset of the first entry, which takes a step for each field name to find.
+// counts is like head, but omits the offset of the first entry, because finding it means skipping over every field name.
 func (n *node) counts() nodeHead {
 	h := nodeHead{node: n}
 	at := listpack.HeaderSize
@@ -81,7 +81,7 @@ func (n *node) counts() nodeHead {
 	return h
 }
 
-// skip returns the offset after n elements, the first of which is at an offset.
+// skip returns the offset that lies n elements after the given offset.
 func skip(lp listpack.Listpack, offset int, n int64) int {
 	for ; n > 0; n-- {
 		offset = lp.Skip(offset)
@@ -89,8 +89,8 @@ func skip(lp listpack.Listpack, offset int, n int64) int {
 	return offset
 }
 
-// Entry is an entry of a stream: its ID, and its fields and values in the order in which they were given. It refers
-// to the stream's memory, so it is valid until the stream changes and while its lock is held.
+// Entry is an entry of a stream: its ID, and its fields and values in the order in which they were given. It refers to the stream's memory,
+// so it is valid only until the stream changes, and only while the caller holds the lock that protects the stream.
 type Entry struct {
 	ID     ID
 	pack   listpack.Listpack
@@ -163,7 +163,7 @@ func (h *nodeHead) entryBefore(at int) (e Entry, ok bool) {
 
 // each calls visit for the entries, deleted ones included, until it returns false. It reports whether it visited all of them.
 func (h *nodeHead) each(reverse bool, visit func(e *Entry) bool) bool {
-	var e Entry // one for all calls, since it escapes to the heap
+	var e Entry // shared by all calls of visit, so that it is allocated on the heap only once
 	var ok bool
 	if reverse {
 		for e, ok = h.entryBefore(h.pack.End()); ok; e, ok = h.entryBefore(e.at) {

@@ -4,27 +4,27 @@ import "github.com/redraftdb/redraft/fsm/value"
 
 // The methods in this file let a stream be copied a piece at a time.
 
-// Slice returns a stream without groups that has the IDs and counters of s, and its nodes starting at an ID. It ends with the node
-// that reaches size bytes. The result shares the nodes, so it is only for Encode. If more is set, the following slice begins at
-// next.
-func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
+// Slice returns a stream that has the IDs and counters of s, no groups, and the nodes of s whose IDs are at least start. It ends with the
+// node that brings the total to size bytes or more. The slice shares its nodes with s, so it may only be used for Encode. If hasMore is
+// true, the following slice begins at nextStart.
+func (s *Stream) Slice(start ID, size int) (slice *Stream, nextStart ID, hasMore bool) {
 	slice = New(new(value.Memory))
 	slice.LastID = s.LastID
 	slice.FirstID = s.FirstID
 	slice.MaxDeletedID = s.MaxDeletedID
 	slice.EntriesAdded = s.EntriesAdded
-	s.nodes.Ascend(&node{id: from}, func(n *node) bool {
-		more = slice.Nodes() > 0 && slice.packedBytes >= int64(size)
-		if more {
-			next = n.id
+	s.nodes.Ascend(&node{id: start}, func(n *node) bool {
+		hasMore = slice.Nodes() > 0 && slice.packedBytes >= int64(size)
+		if hasMore {
+			nextStart = n.id
 			return false
 		}
 		return slice.appendNode(n)
 	})
-	return slice, next, more
+	return slice, nextStart, hasMore
 }
 
-// AppendSlice takes over the nodes of a slice that Decode has returned. It returns an error unless they follow those of s.
+// AppendSlice takes over the nodes of a slice that Decode has returned. It returns an error unless these nodes come after the nodes of s.
 func (s *Stream) AppendSlice(slice *Stream) error {
 	first, hasNodes := slice.nodes.Min()
 	last, hadNodes := s.nodes.Max()
@@ -38,7 +38,7 @@ func (s *Stream) AppendSlice(slice *Stream) error {
 	return nil
 }
 
-// appendNode adds a node after the others. It returns true, so that an iteration continues.
+// appendNode adds a node after the others. It always returns true, so that it can be the callback of a B-tree iteration.
 func (s *Stream) appendNode(n *node) bool {
 	s.nodes.Set(n)
 	s.length += uint64(n.counts().live)
@@ -46,18 +46,18 @@ func (s *Stream) appendNode(n *node) bool {
 	return true
 }
 
-// NextGroup returns the first group whose name is not smaller than from, or nil.
-func (s *Stream) NextGroup(from string) (next *Group) {
-	s.groups.Ascend(&Group{name: from}, func(g *Group) bool {
+// NextGroup returns the first group whose name is at least minName, or nil.
+func (s *Stream) NextGroup(minName string) (next *Group) {
+	s.groups.Ascend(&Group{name: minName}, func(g *Group) bool {
 		next = g
 		return false
 	})
 	return next
 }
 
-// NextConsumer returns the first consumer whose name is not smaller than from, or nil.
-func (g *Group) NextConsumer(from string) (next *Consumer) {
-	g.consumers.Ascend(&Consumer{name: &from}, func(c *Consumer) bool {
+// NextConsumer returns the first consumer whose name is at least minName, or nil.
+func (g *Group) NextConsumer(minName string) (next *Consumer) {
+	g.consumers.Ascend(&Consumer{name: &minName}, func(c *Consumer) bool {
 		next = c
 		return false
 	})

@@ -10,7 +10,7 @@ import (
 )
 
 // Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a view.
-// Version 9 has no place for the numbers of entries added and read, or for the first and the newest deleted id.
+// RDB version 9 cannot store EntriesAdded, EntriesRead, FirstID or MaxDeletedID, so they are left out in that version.
 func (s *Stream) Encode(w *snapshot.Writer) { s.encode(w, snapshot.TypeStreamListpacks2) }
 
 // encode writes the stream up to the end of its groups, for a key of type t.
@@ -73,7 +73,7 @@ func Decode(r *snapshot.Reader, t snapshot.Type, m *value.Memory) (*Stream, erro
 type builder struct {
 	m     *value.Memory
 	s     *Stream
-	old   bool // the type does not contain the numbers of entries added and read
+	old   bool // the RDB type does not contain the numbers of entries added and read
 	group *Group
 	last  *Consumer // the consumer whose pending entries follow
 	owned int       // number of the group's pending entries that have a consumer
@@ -104,11 +104,11 @@ func (b *builder) Totals(t snapshot.StreamTotals) error {
 	return nil
 }
 
-func (b *builder) Group(name []byte, last ID, read int64) error {
+func (b *builder) Group(name []byte, lastID ID, entriesRead int64) error {
 	if b.old {
-		read = b.s.Position(last)
+		entriesRead = b.s.Position(lastID)
 	}
-	created := b.s.CreateGroup(b.m, name, last, read)
+	created := b.s.CreateGroup(b.m, name, lastID, entriesRead)
 	if !created {
 		return formatError("two groups of the same name")
 	}
@@ -143,8 +143,8 @@ func (b *builder) Owned(id ID) error {
 	return nil
 }
 
-// Released gives a pending entry without a consumer to the consumer with the empty name, because here every pending entry has a
-// consumer. XCLAIM and XAUTOCLAIM find it there.
+// Released gives a pending entry that has no consumer (after XNACK) to the consumer with the empty name, because a Group requires every
+// pending entry to have a consumer. XCLAIM and XAUTOCLAIM find the entry there.
 func (b *builder) Released(id ID) error {
 	b.last = b.group.Consumer(nil)
 	if b.last == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// EncodeKey writes a key with the stream, and as much of its Extras as the writer's version has a place for. It may be called on a view.
+// EncodeKey writes a key with the stream, and as much of its Extras as the writer's RDB version can store. It may be called on a view.
 func (s *Stream) EncodeKey(w *snapshot.Writer, key []byte) {
 	producers, _ := s.Producers.Len()
 	t := w.StreamKey(key, s.HasActiveTimes(), producers)
@@ -30,8 +30,8 @@ func (s *Stream) EncodeKey(w *snapshot.Writer, key []byte) {
 	w.Length(s.Producers.Duplicates)
 }
 
-// DecodeAll is like Decode, but keeps the Extras, and corrects a length that is too high. The stream gets the given retention if its type
-// has none.
+// DecodeAll is like Decode, but keeps the Extras, and corrects a stored length that exceeds the number of entries. The stream gets the
+// given retention if type t does not store a retention.
 func DecodeAll(r *snapshot.Reader, t snapshot.Type, m *value.Memory, retention idempotence.Retention) (*Stream, error) {
 	b := laterBuilder{builder: builder{m: m, s: New(m)}}
 	b.s.Producers.SetRetention(retention)
@@ -41,7 +41,7 @@ func DecodeAll(r *snapshot.Reader, t snapshot.Type, m *value.Memory, retention i
 	return b.s, nil
 }
 
-// laterBuilder is a builder that keeps the Extras.
+// laterBuilder is a builder that also keeps the Extras, which the stream types after RDB version 10 contain.
 type laterBuilder struct {
 	builder
 	producer string

@@ -13,7 +13,7 @@ func (n *node) size() NodeSize {
 	return NodeSize{ID: n.id, Entries: n.counts().live, Elements: int64(n.elements), Bytes: int64(len(n.pack))}
 }
 
-// NodeAt returns the size of the node that Entry searches for an ID. It is zero if there is none.
+// NodeAt returns the size of the node in which Stream.Entry would look for id, or the zero NodeSize if there is no such node.
 func (s *Stream) NodeAt(id ID) NodeSize {
 	if n := s.nodeOf(id); n.pack != nil {
 		return n.size()
@@ -32,7 +32,7 @@ func (s *Stream) EachNode(from, to ID, reverse bool, visit func(n NodeSize) bool
 		return
 	}
 	inOrder := func(n *node) bool { return n.id.Compare(to) <= 0 && visit(n.size()) }
-	if from == (ID{}) { // every XADD that trims: no search is needed
+	if from == (ID{}) { // fast path for every XADD that trims: the first node needs no search
 		s.nodes.Scan(inOrder)
 		return
 	}

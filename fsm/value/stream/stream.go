@@ -31,7 +31,7 @@ type Stream struct {
 	packedBytes int64 // total size of the nodes' listpacks
 	born        uint32
 
-	// LastID is the greatest ID that an entry ever had, or what XSETID has set.
+	// LastID is the greatest ID that an entry ever had, or the ID that XSETID has set.
 	LastID ID
 	// FirstID is the ID of the oldest entry, 0-0 if there is none.
 	FirstID ID
@@ -127,8 +127,7 @@ func (s *Stream) FreeSome(*value.Memory, int) (freed int, done bool) { return 0,
 // Defragment does nothing: a stream has no cells to move.
 func (s *Stream) Defragment(*value.Memory, uint32, int) (next uint32, more bool) { return 0, false }
 
-// NextID returns the ID that XADD generates at a time, in ms since the epoch. ok is false if no greater ID is
-// left.
+// NextID returns the ID that XADD generates at the given time, in ms since the epoch. ok is false if no greater ID is left.
 func (s *Stream) NextID(now int64) (id ID, ok bool) {
 	if ms := uint64(max(now, 0)); ms > s.LastID.MS {
 		return ID{MS: ms}, true
@@ -236,8 +235,8 @@ func (s *Stream) mayContain(from, to ID) bool {
 	return s.length > 0 && from.Compare(to) <= 0 && from.Compare(s.LastID) <= 0
 }
 
-// nodeOf returns the node at which a search for id, or for the first entry after it, begins: the last node whose
-// first ID is not greater. If there is none, it returns a node without a pack that sorts before all others.
+// nodeOf returns the node in which to begin a search for id, or for the first entry after id. That is the last node whose first ID is at
+// most id. If there is no such node, nodeOf returns a placeholder with a nil pack, which sorts before all nodes.
 func (s *Stream) nodeOf(id ID) *node {
 	at := &node{id: id}
 	s.nodes.Descend(at, func(n *node) bool {
@@ -247,8 +246,8 @@ func (s *Stream) nodeOf(id ID) *node {
 	return at
 }
 
-// Count returns the number of entries with IDs in [from, to], but at most limit unless that is 0. It reads only the
-// head of a node that lies completely inside the range.
+// Count returns the number of entries with IDs in [from, to], but at most limit unless limit is 0. If a node lies completely inside the
+// range, Count reads only its head.
 func (s *Stream) Count(from, to ID, limit int) int {
 	if !s.mayContain(from, to) {
 		return 0
@@ -273,14 +272,14 @@ func (s *Stream) Count(from, to ID, limit int) int {
 			return total < limit
 		})
 	}
-	var last *node // counted once the next one is known
+	var prev *node // a node is counted only once the next node is known
 	s.nodes.Ascend(s.nodeOf(from), func(n *node) bool {
-		proceed := last == nil || count(last, n)
-		last = n
+		proceed := prev == nil || count(prev, n)
+		prev = n
 		return proceed
 	})
-	if total < limit && last != nil {
-		count(last, nil)
+	if total < limit && prev != nil {
+		count(prev, nil)
 	}
 	return min(total, limit)
 }
@@ -368,8 +367,8 @@ func (s *Stream) countDeleted(h *nodeHead, deleted int64) {
 	s.packedBytes += int64(len(h.pack))
 }
 
-// SetLastID sets LastID. id must not be smaller than the ID of an entry. SetLastID removes the nodes that begin after
-// it and contain only deleted entries, because entries added later would have to come before them.
+// SetLastID sets LastID. id must not be smaller than the ID of any existing entry. SetLastID removes the nodes that begin after id, which
+// contain only deleted entries, because entries added later would have to come before them.
 func (s *Stream) SetLastID(id ID) {
 	s.LastID = id
 	for n, ok := s.nodes.Max(); ok && n.id.Compare(id) > 0; n, ok = s.nodes.Max() {

@@ -30,10 +30,10 @@ func (s *Stream) HasActiveTimes() bool {
 	return c != nil
 }
 
-// nextWithActiveTime returns the first consumer that has its own active time, searching the groups from the given name onward. c is
-// nil if there is none.
-func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
-	s.groups.Ascend(&Group{name: from}, func(next *Group) bool {
+// nextWithActiveTime returns the first consumer whose active time differs from its SeenTime, and its group. It searches the groups whose
+// names are at least minName. c is nil if there is no such consumer.
+func (s *Stream) nextWithActiveTime(minName string) (g *Group, c *Consumer) {
+	s.groups.Ascend(&Group{name: minName}, func(next *Group) bool {
 		g = next
 		c = next.nextWithActiveTime("")
 		return c == nil
@@ -41,9 +41,9 @@ func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
 	return g, c
 }
 
-// nextWithActiveTime returns the first consumer at or after a name that has its own active time, or nil.
-func (g *Group) nextWithActiveTime(from string) (next *Consumer) {
-	g.consumers.Ascend(&Consumer{name: &from}, func(c *Consumer) bool {
+// nextWithActiveTime returns the first consumer whose name is at least minName and whose active time differs from its SeenTime, or nil.
+func (g *Group) nextWithActiveTime(minName string) (next *Consumer) {
+	g.consumers.Ascend(&Consumer{name: &minName}, func(c *Consumer) bool {
 		if c.active.own {
 			next = c
 		}
@@ -52,8 +52,9 @@ func (g *Group) nextWithActiveTime(from string) (next *Consumer) {
 	return next
 }
 
-// deliveries orders the pending entries of a group by the times of their last deliveries, and then by ID. Few groups need that, so
-// it is built on first use. It is a cache: a node that has loaded a snapshot lacks it, so it counts neither as memory nor as work.
+// deliveries orders the pending entries of a group by the times of their last deliveries, and then by ID. Few groups need that order, so
+// the tree is built on first use. It is only a cache, which a member of the cluster lacks after loading a snapshot. All members must count
+// the same, so neither its memory nor the work of building it is counted.
 type deliveries struct {
 	tree *btree.BTreeG[delivery] // nil until it is built
 }

@@ -40,19 +40,19 @@ func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 	return removed
 }
 
-// TrimEach is like Trim, but asks remove about each entry, and keeps those for which it returns false. remove may change the
-// groups. TrimEach does not look at any node that begins after last. As in Redis, it ignores t.Approx, and ends with the first node
-// that t does not cover as a whole, even if the stream is still too long.
-func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, last ID, remove func(ID) bool) (removed int64) {
+// TrimEach is like Trim, but calls shouldRemove for each entry that t selects, and keeps the entry if the result is false. shouldRemove may
+// change the groups. TrimEach does not look at any node that begins after lastID. As in Redis, it ignores t.Approx, and stops after the
+// first node that t does not select as a whole, even if the stream is still too long.
+func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, lastID ID, shouldRemove func(ID) bool) (removed int64) {
 	n, _ := s.nodes.Min()
-	for ; n != nil && n.id.Compare(last) <= 0 && (t.ByID || s.length > uint64(t.Max)); n = s.nodeAfter(n) {
+	for ; n != nil && n.id.Compare(lastID) <= 0 && (t.ByID || s.length > uint64(t.Max)); n = s.nodeAfter(n) {
 		h := n.counts()
 		if t.Limit != 0 && removed+h.live > t.Limit {
 			break
 		}
 		whole := s.trimsWhole(&h, &t)
 		n = s.writableNode(m, n)
-		removed += s.trimInside(m, n, &t, remove)
+		removed += s.trimInside(m, n, &t, shouldRemove)
 		if !whole {
 			break
 		}
@@ -87,8 +87,9 @@ func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 	return e.ID.Compare(t.Min) < 0
 }
 
-// trimInside deletes single entries of a node: those for which remove returns true, or all if it is nil.
-func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, remove func(ID) bool) (removed int64) {
+// trimInside flags the entries of a node that t selects as deleted. If shouldRemove is not nil, it keeps those for which shouldRemove
+// returns false.
+func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, shouldRemove func(ID) bool) (removed int64) {
 	h := s.writableNode(m, n).head()
 	h.each(false, func(e *Entry) bool {
 		reachedMin := t.ByID && e.ID.Compare(t.Min) >= 0
@@ -96,7 +97,7 @@ func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, remove fun
 		if reachedMin || shortEnough {
 			return false
 		}
-		if !e.deleted() && (remove == nil || remove(e.ID)) {
+		if !e.deleted() && (shouldRemove == nil || shouldRemove(e.ID)) {
 			h.delete(e)
 			s.length--
 			removed++
