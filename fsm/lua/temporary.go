@@ -25,8 +25,7 @@ func (h *temporaryMemory) count(n int) {
 // release stops counting the memory. Callers defer it, since errors unwind the stack.
 func (h *temporaryMemory) release() { h.engine.heldBytes -= h.bytes }
 
-// copySubstring returns a copy of part of a string that the function reads. Without the copy the whole string would
-// stay in memory.
+// copySubstring returns a copy of s, which is part of a longer string. Without the copy, s would keep the whole string in memory.
 func (h *temporaryMemory) copySubstring(s string) lua.LValue {
 	if h.engine.limits.CountRest {
 		h.count(len(s))
@@ -40,7 +39,7 @@ func (h *temporaryMemory) newTable(array, hash int) *lua.LTable {
 	return vm.NewTable(array, hash)
 }
 
-// output is a buffer that a library writes to, and whose memory is counted.
+// output is a buffer in which a library function builds its result. Its memory is counted.
 type output struct {
 	temporaryMemory
 	text []byte
@@ -56,7 +55,7 @@ func (o *output) addText(s string) {
 	o.text = bigcopy.Append(o.text, s)
 }
 
-// push pushes the text as the only result of the function.
+// push pushes the contents of the buffer as the library function's only result, and returns the number of results.
 func (o *output) push() int {
 	if !o.engine.limits.Large || len(o.text) < 1<<10 {
 		return o.engine.push(o.L, vm.Copy(o.text))

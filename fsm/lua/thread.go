@@ -9,18 +9,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// thread is the main thread or a coroutine. It counts and checks instructions before they are executed. It is also the context of
-// its lua.LState, where Go functions find it.
+// thread is the main thread or a coroutine. It counts and checks instructions before they are executed. It also implements context.Context,
+// so that it can be stored in its lua.LState, where Go functions find it with threadOf.
 type thread struct {
 	engine           *Engine
 	L                *lua.LState
 	inside           *vm.State
 	callsBelow       int // open calls of the threads that wait for this one
-	countedRegisters int // size of the registry that has been counted
+	countedRegisters int // size of the registry (the value stack) whose memory has been counted
 
 	numbers    vm.Numbers
 	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, used when the current call is to a Go function
-	singleStep bool                         // treat no instruction as simple; tests compare both modes
+	singleStep bool                         // never call vm.State.RunSimple; tests compare both modes
 }
 
 // newThread makes L a thread of the Engine.
@@ -56,7 +56,7 @@ func (t *thread) Value(any) any { return nil }
 // depth returns the number of open calls, including those of threads that wait for this one.
 func (t *thread) depth() int { return t.callsBelow + t.inside.CurrentFrame.Index }
 
-// The instructions that are checked before they are executed, with the numbers that gopher-lua uses.
+// The instructions that are checked before they are executed, with gopher-lua's opcodes.
 const (
 	opMoveN       = uint32(lua.OP_MOVEN)
 	opLoadNil     = uint32(lua.OP_LOADNIL)
@@ -85,7 +85,8 @@ const (
 	opForPrep     = uint32(lua.OP_FORPREP)
 )
 
-// count is called before each instruction that is not simple. It raises an error if the script must not continue.
+// count counts the cost of an instruction before it runs. It is called for each instruction that vm.State.RunSimple does not execute. It
+// raises an error if the script must not continue.
 func (t *thread) count(f *vm.Frame, inst uint32) {
 	e := t.engine
 	e.steps--
@@ -143,7 +144,7 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	case opClose:
 		e.countUpvalues(t)
 	case opCall, opTailCall, opReturn:
-		if operandB(inst) == 0 { // all values up to the top
+		if operandB(inst) == 0 { // the instruction passes all values up to the top of the registry
 			t.countValues(t.inside.Registry.Top - f.LocalBase)
 		}
 		if inst>>26 != opReturn {
@@ -169,9 +170,9 @@ func (t *thread) countArgTable(f *vm.Frame) {
 
 // registryGrown counts the memory of the registry after it was enlarged.
 func (t *thread) registryGrown(size int) {
-	more := size - t.countedRegisters
+	added := size - t.countedRegisters
 	t.countedRegisters = size
-	t.engine.countMemory(t.L, more*valueSize)
+	t.engine.countMemory(t.L, added*valueSize)
 	t.engine.countStepsLevel2(t.L, size*valueSize/bytesPerStep) // all values are copied
 }
 
@@ -187,8 +188,8 @@ func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
 	}
 }
 
-// beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers.
-// gopher-lua rejects all strings there.
+// beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers, because
+// gopher-lua rejects all strings there. It does nothing without Limits.Lenient.
 func (t *thread) beforeLoop(f *vm.Frame, inst uint32) {
 	first := f.LocalBase + int(operandA(inst))
 	for i := first; i < first+3 && t.engine.limits.Lenient; i++ {
@@ -250,8 +251,8 @@ func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
 	return t.inside.Registry.Array[f.LocalBase+int(n)]
 }
 
-// beforeConcat counts the string that the operator .. creates. It replaces numbers with their text in Lua's format,
-// since gopher-lua's differs.
+// beforeConcat counts the string that the operator .. creates. If all operands are strings or numbers, it replaces the numbers with their
+// text in Lua's format, since gopher-lua formats them differently.
 func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
 	from, to := f.LocalBase+int(operandB(inst)), f.LocalBase+int(operandC(inst))
 	size, plain := 0, true
@@ -284,9 +285,10 @@ func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
 }
 
 // concatMixed concatenates a range of registers, not all of which are strings or numbers. It does what the
-// interpreter would do: it begins with the last value and calls __concat where one of two values has no text. But
-// the interpreter would not count the copies of what __concat returns. So concatMixed writes the result to the last register, and fills
-// the other registers with concatIdentity. When the interpreter then executes the instruction, the result stays the same.
+// interpreter would do: it begins with the last value and calls __concat whenever one of two operands is neither a string nor a number. But
+// the interpreter would not count the cost of copying the strings that __concat returns. So concatMixed writes the result to the last
+// register, and fills the other registers with concatIdentity. When the interpreter then executes the instruction, the result stays the
+// same.
 func (t *thread) concatMixed(from, to int) {
 	e, L := t.engine, t.L
 	result := t.inside.Registry.Array[to]
@@ -332,78 +334,78 @@ func (e *Engine) beforeAssignment(L *lua.LState, table *lua.LTable, key, value l
 	}
 }
 
-// keyCost returns the cost of a key with Limits.Large. It is 0 if the table has the key.
+// keyCost returns the cost of adding a key to a table, by the rules of Limits.Large. The cost is 0 if the table already has the key.
 func keyCost(table *lua.LTable, key lua.LValue) (bytes, steps int) {
-	in := vm.TableOf(table)
+	fields := vm.TableOf(table)
 	if k, ok := key.(lua.LNumber); ok {
-		if n := vm.Growth(table, k); n > 0 || in.InArray(k) {
+		if n := vm.Growth(table, k); n > 0 || fields.InArray(k) {
 			return 2 * valueSize * n, n
 		}
 	}
 	switch {
 	case !vm.IsNil(vm.Get(table, key)):
 		return 0, 0
-	case in.Indexed():
+	case fields.Indexed():
 		bytes = entrySize
-	case in.Keys() < vm.SmallKeys && !vm.IsLong(key):
+	case fields.Keys() < vm.SmallKeys && !vm.IsLong(key):
 		bytes = smallEntrySize
 	default:
-		bytes = hashSize + entrySize*(in.Keys()+1)
+		bytes = hashSize + entrySize*(fields.Keys()+1)
 	}
 	name, _ := key.(lua.LString)
 	return bytes + len(name), stepsOfKey + len(name)/bytesPerStep
 }
 
-// countKey counts the memory and steps of a key without Limits.Large, if the table does not have it yet.
+// countKey counts the memory and steps of adding a key, if the table does not have it yet. It is used when Limits.Large is not set.
 func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
-	in := vm.TableOf(table)
+	fields := vm.TableOf(table)
 	switch k := key.(type) {
 	case lua.LString:
 		if vm.IsNil(vm.Field(table, string(k))) {
 			e.countMemory(L, entrySize+len(k))
-			e.countNewKey(L, in, len(k))
+			e.countNewKey(L, fields, len(k))
 		}
 	case lua.LNumber:
 		i := int(k)
-		switch n := len(in.Array); {
+		switch n := len(fields.Array); {
 		case lua.LNumber(i) != k || i < 1 || i >= maxArrayIndex:
 			if vm.IsNil(vm.Get(table, key)) {
 				if i == maxArrayIndex && n == maxArrayIndex-1 {
 					e.fail(L, "table overflow")
 				}
 				e.countMemory(L, entrySize)
-				e.countNewKey(L, in, 0)
+				e.countNewKey(L, fields, 0)
 			}
 		case i > n:
 			e.journal.BeforeChange(table)
-			if in.Array == nil && e.limits.CountAll {
-				in.Array = make([]lua.LValue, 0, 4) // smaller than the interpreter's, which has room for 32 values
+			if fields.Array == nil && e.limits.CountAll {
+				fields.Array = make([]lua.LValue, 0, 4) // the interpreter would allocate room for 32 values
 			}
 			e.countMemory(L, 2*valueSize*(i-n))
 			e.countSteps(L, (i-n)/valuesPerStep)
 			if i > n+1 {
 				e.countStepsLevel2(L, 2*valueSize*(i-n)/bytesPerStep)
 				if e.limits.CountAll && table.Metatable == lua.LNil { // with a metatable, __newindex may store the value elsewhere
-					in.Array = slices.Grow(in.Array, i-n) // otherwise the interpreter copies the array repeatedly
+					fields.Array = slices.Grow(fields.Array, i-n) // otherwise the interpreter copies the array repeatedly
 				}
 			}
 		}
 	default:
 		if vm.IsNil(vm.Get(table, key)) {
 			e.countMemory(L, entrySize)
-			e.countNewKey(L, in, 0)
+			e.countNewKey(L, fields, 0)
 		}
 	}
 }
 
 // countNewKey counts the steps of adding a key of n bytes to the hash part of a table, and the memory of the hash part if this is its
 // first key.
-func (e *Engine) countNewKey(L *lua.LState, in *vm.Table, n int) {
+func (e *Engine) countNewKey(L *lua.LState, fields *vm.Table, n int) {
 	if !e.limits.CountAll {
 		return
 	}
 	e.countSteps(L, stepsOfKey+n/bytesPerStep)
-	if in.Keys() == 0 {
+	if fields.Keys() == 0 {
 		e.countMemory(L, hashSize)
 	}
 }

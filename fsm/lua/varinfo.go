@@ -6,14 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// The errors of Lua 5.1 name the variable or field that a wrong operand came from, if the preceding instructions
-// show it.
+// When an operand has the wrong type, the error in Lua 5.1 names the variable or field that the operand came from, if that can be
+// determined from the preceding instructions. This file does the same.
 
 // typeError raises the error for an operator that cannot be applied to a value, such as "attempt to index local 'x' (a
-// nil value)". pick returns the operand that contains the value, given the operator's instruction.
-func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pick func(inst uint32) (operand uint32, ok bool)) {
+// nil value)". pickOperand takes the operator's instruction and returns the operand that holds v.
+func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pickOperand func(inst uint32) (operand uint32, ok bool)) {
 	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG && f.PC > 0 {
-		if operand, ok := pick(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
+		if operand, ok := pickOperand(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
 			if name := e.variableOf(L, f.Function, f.PC-1, int(operand)); name != "" {
 				e.fail(L, "attempt to %s %s (a %s value)", operation, name, v.Type())
 			}
@@ -55,7 +55,7 @@ func calledOf(inst uint32) (uint32, bool) {
 }
 
 // variableOf describes the variable or field that the value of a register came from, such as "global 'x'", or
-// returns "" if that is unknown. It searches the preceding instructions up to the next jump, like getobjname in
+// returns "" if that is unknown. It searches backwards through the preceding instructions until it meets a jump, like getobjname in
 // Lua.
 func (e *Engine) variableOf(L *lua.LState, fn *lua.LFunction, pc, register int) string {
 	e.countStepsLevel2(L, len(fn.Proto.DbgLocals)/visitedValuesPerStep)

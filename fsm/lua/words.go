@@ -3,7 +3,8 @@ package lua
 import "github.com/redraftdb/redraft/fsm/lua/clib"
 
 // splitWords splits a line into words as command.SplitLine does, with one difference: here a vertical tab or a form feed ends
-// a word. The difference must stay, because the first line of a library that a cluster has loaded must keep its meaning.
+// a word. The difference must stay: splitWords parses the first line of a function library, and libraries that a cluster has already loaded
+// must keep their meaning.
 func splitWords(line string) (words []string, ok bool) {
 	for {
 		line = line[clib.SkipSpace(line):]
@@ -54,7 +55,7 @@ func unquoteWord(line string) (unquoted []byte, rest string, closed bool) {
 	return nil, "", false
 }
 
-// escapedByte returns the byte that an escape stands for.
+// escapedByte returns the byte that a backslash followed by c stands for.
 func escapedByte(c byte) byte {
 	switch c {
 	case 'n':

@@ -12,10 +12,10 @@ type Answer uint8
 // The answers. The numbers of Pending, Taken and Refused are stored in snapshots.
 const (
 	Invalid  Answer = iota // the step is damaged, or meant for another group
-	Pending                // an arrival is not decided yet, or keys are left to drop
+	Pending                // an arrival is not decided yet, or some keys have yet to be dropped
 	Taken                  // the target has taken the slots
 	Refused                // the step is not possible
-	OK                     // the step is done, now or earlier
+	OK                     // the step is done, by this call or an earlier one
 	Busy                   // the step is not possible yet; retry it later
 	Outdated               // the attempt has ended, or a newer one has begun
 )
@@ -27,7 +27,8 @@ func answerNames() []string {
 // String returns the name of the answer in upper case.
 func (a Answer) String() string { return answerNames()[a] }
 
-// Status returns the status reply of an item. For Taken it includes index, which is the index of the entry that took the slots.
+// Status returns the answer as the status reply to a step's log item. For Taken, the reply includes the index of the entry that took the
+// slots.
 func (a Answer) Status(index uint64) string {
 	if a == Taken {
 		return a.String() + " " + strconv.FormatUint(index, 10)

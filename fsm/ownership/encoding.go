@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// docs/internals/formats/entry.md and snapshot.md describe the bytes.
+// docs/internals/formats/entry.md and snapshot.md describe the encodings in this file.
 
 var errFormat = errors.New("it is not the ownership of slots in the form that this version writes")
 
@@ -30,10 +30,10 @@ func appendReceipt(b []byte, r Receipt) []byte {
 	return appendNumbers(b, r.Items, r.Digest, r.Keys, uint64(r.Clock))
 }
 
-// EncodeStep returns the argument of an item. Steps without a receipt have the zero value.
+// EncodeStep encodes the argument of a step's log item. For a step without a receipt, pass the zero Receipt.
 func EncodeStep(a Attempt, r Receipt) []byte { return appendReceipt(appendAttempt(nil, a), r) }
 
-// DecodeStep reads what EncodeStep returned. ok is false if it is damaged.
+// DecodeStep reads what EncodeStep returned. ok is false if the input is damaged.
 func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	d := decoder{Reader: wire.NewReader(b)}
 	a = d.attempt()
@@ -41,7 +41,7 @@ func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	return a, r, d.Done() && !d.invalid && a.valid()
 }
 
-// sealedStage is stored in place of the stage of a sealed group, which is None.
+// sealedStage is the stage that is encoded for a sealed group. The actual stage of such a group is always None.
 const sealedStage = Dropping + 1
 
 // Encode returns the state as snapshots store it.

@@ -1,16 +1,17 @@
 // Package ownership is the state machine by which groups hand slots to each other. It knows nothing about keys.
 //
-// Each group has a State, which only the items of its own log change. An attempt moves slots from a source to a target:
+// Each group has a State, which is changed only by the items in the entries of the group's own log. An attempt moves slots from a source
+// group to a target group:
 //
 //  1. Source: Leave. It keeps serving the slots.
 //  2. Target: Arrive, then Receive for each item with keys. It does not serve the slots yet.
-//  3. Source: Freeze. It refuses writes. The last keys follow.
+//  3. Source: Freeze. It refuses writes to the slots, and the remaining keys are sent.
 //  4. Source: Give, with a Receipt for everything that was sent. Now no group owns the slots.
 //  5. Target: Take. It decides once, and repeats its answer from then on.
 //  6. Source: Drop after Taken, or Retake after Refused.
 //
 // Before Give the source may Abort. Every step is harmless if it comes late or twice. No slot has two owners as long as the caller
-// follows two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone forever.
+// follows two rules: call Take only with the Receipt of an applied Give, and call Retake only if the target has refused or is gone forever.
 // A group that clients may still reach calls Seal before it is removed, so that it cannot gain slots in the meantime.
 package ownership
 
@@ -21,7 +22,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// An Attempt is one attempt to move slots from the group From to the group To. From and Number identify it.
+// An Attempt is a single attempt to move slots from the group From to the group To. From and Number identify it.
 type Attempt struct {
 	From, To int
 	Number   uint64 // increases with each attempt of the source, starting at 1
@@ -66,7 +67,7 @@ type Arrival struct {
 	Index   uint64 // index of the entry that took the slots; 0 for other outcomes
 }
 
-// State is the ownership of one group. Its methods change it in place. The encodings of two states are equal if the states are.
+// State is the ownership of one group. Its methods change it in place. Equal states have equal encodings.
 type State struct {
 	Group       int
 	Owned       slots.Set // frozen slots included
@@ -74,12 +75,12 @@ type State struct {
 	Stage       Stage
 	Receipt     Receipt   // the receipt of Give; the zero value in earlier stages
 	LastAttempt uint64    // the number of the newest attempt that has begun here
-	Arrivals    []Arrival // one for each source that has sent something, in the order of the sources
+	Arrivals    []Arrival // one for each source that has made an attempt, sorted by source
 	Leftover    slots.Set // slots that are not owned, and whose keys have yet to be deleted
 	Sealed      bool      // the group owns no slots, has no attempt, and refuses all arrivals forever
 }
 
-// New returns the initial state of a group. Group 0 owns all slots, and the others none.
+// New returns the initial state of a group. Group 0 owns all slots, and the other groups own none.
 func New(group int) *State {
 	s := &State{Group: group}
 	if group == 0 {
@@ -135,7 +136,7 @@ func (s *State) Arriving() (set slots.Set) {
 	return set
 }
 
-// ArrivalFrom returns the last attempt of a source, or nil if there was none. It points into s.
+// ArrivalFrom returns the Arrival for a source's last attempt, or nil if the source has made no attempt. The result points into s.
 func (s *State) ArrivalFrom(source int) *Arrival {
 	if i, found := s.search(source); found {
 		return &s.Arrivals[i]
@@ -152,8 +153,8 @@ func (s *State) search(source int) (int, bool) {
 	return len(s.Arrivals), false
 }
 
-// Flush is called before all keys are deleted. It ends the outgoing attempt and refuses all pending arrivals. In the stage Given it
-// returns false and changes nothing, because the target may still take the keys.
+// Flush is called before all keys are deleted. It ends the outgoing attempt, unless that has reached Give, and refuses all pending
+// arrivals. In the stage Given it returns false and changes nothing, because the target may still take the keys.
 func (s *State) Flush() bool {
 	switch s.Stage {
 	case Given:
@@ -167,9 +168,10 @@ func (s *State) Flush() bool {
 	return true
 }
 
-// Swept removes slots that no longer have keys from Leftover. The stage Dropping ends once all of the attempt's slots have been swept.
-func (s *State) Swept(empty slots.Set) {
-	s.Leftover = s.Leftover.Minus(empty)
+// Swept removes emptySlots, whose keys have all been deleted, from Leftover. The stage Dropping ends once all of the attempt's slots have
+// been swept.
+func (s *State) Swept(emptySlots slots.Set) {
+	s.Leftover = s.Leftover.Minus(emptySlots)
 	if s.Stage == Dropping && !overlap(s.Leftover, s.Outgoing.Slots) {
 		s.end()
 	}

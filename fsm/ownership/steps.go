@@ -48,7 +48,8 @@ func (s *State) Abort(a Attempt) Answer {
 	return OK
 }
 
-// Give ends the source's ownership of the slots. The answer is Refused unless they are frozen. The first receipt is kept.
+// Give ends the source's ownership of the slots. The answer is Refused if they are not frozen yet. If Give is repeated, the receipt of the
+// first call is kept.
 func (s *State) Give(a Attempt, r Receipt) Answer {
 	switch {
 	case s.at(a, Given, Dropping):
@@ -78,7 +79,7 @@ func (s *State) Drop(a Attempt) Answer {
 	return OK
 }
 
-// Retake makes the source own the slots that it gave away again, and ends the attempt.
+// Retake returns the slots that were given away to the source, and ends the attempt.
 func (s *State) Retake(a Attempt) Answer {
 	switch {
 	case s.at(a, Leaving, Frozen, Dropping):
@@ -91,7 +92,7 @@ func (s *State) Retake(a Attempt) Answer {
 	return OK
 }
 
-// at reports whether a is the outgoing attempt, and in one of the stages.
+// at reports whether a is the outgoing attempt and has one of the given stages.
 func (s *State) at(a Attempt, stages ...Stage) bool {
 	return slices.Contains(stages, s.Stage) && s.Outgoing == a
 }
@@ -102,9 +103,9 @@ func (s *State) end() {
 	s.Receipt = Receipt{}
 }
 
-// Arrive prepares the target for the keys of an attempt. It refuses pending arrivals that have the same source or one of the slots.
-// The answer is Busy while the slots still have keys here. It is Refused if the group owns one of them, has refused the attempt, or is
-// sealed.
+// Arrive prepares the target for the keys of an attempt. It cancels any other pending arrival that comes from the same source or includes
+// one of the slots. The answer is Busy while the slots still have keys here. It is Refused if the group owns one of the slots, has refused
+// the attempt, or is sealed.
 func (s *State) Arrive(a Attempt) Answer {
 	last, problem := s.incoming(a)
 	switch {
@@ -131,10 +132,11 @@ func (s *State) Arrive(a Attempt) Answer {
 	return OK
 }
 
-// Receive counts an item with keys. sequence is its place among the items of the attempt, starting at 1. before and after are the
-// digests before and after the item. fresh is set if the caller must store the keys; it is not set for an item that was received
-// before. The answer is Refused if the arrival was cancelled, or if the item does not follow the last one.
-func (s *State) Receive(source int, number, sequence, before, after uint64) (answer Answer, fresh bool) {
+// Receive records that an item with keys has arrived. sequence is the item's position in the attempt, starting at 1. oldDigest and
+// newDigest are the attempt's digests before and after the item. fresh is set if the caller must store the keys; it is not set for an item
+// that was received before. The answer is Refused if the arrival was cancelled, or if the item does not directly follow the last item that
+// was received.
+func (s *State) Receive(source int, number, sequence, oldDigest, newDigest uint64) (answer Answer, fresh bool) {
 	last := s.ArrivalFrom(source)
 	switch {
 	case last == nil || last.Number < number:
@@ -145,21 +147,21 @@ func (s *State) Receive(source int, number, sequence, before, after uint64) (ans
 		return Refused, false
 	case sequence <= last.Items:
 		return OK, false
-	case sequence != last.Items+1 || before != last.Digest:
+	case sequence != last.Items+1 || oldDigest != last.Digest:
 		return Refused, false
 	}
 	last.Items = sequence
-	last.Digest = after
+	last.Digest = newDigest
 	return OK, true
 }
 
-// Take decides an attempt: Taken if everything that the receipt names has arrived, otherwise Refused. keys is the number of keys
-// that the target has in the slots, and index is the index of the entry. A later call gets the same answer, or Outdated after a
-// newer attempt.
-func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
+// Take decides an attempt: Taken if everything that the receipt describes has arrived, otherwise Refused. keyCount is the number of keys
+// that the target has in the slots, and index is the index of the log entry that is being applied. A later call gets the same answer, or
+// Outdated after a newer attempt.
+func (s *State) Take(a Attempt, r Receipt, keyCount, index uint64) Answer {
 	last, problem := s.incoming(a)
 	pending := problem == OK && last != nil && last.Outcome == Pending
-	if pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
+	if pending && last.Items == r.Items && last.Digest == r.Digest && keyCount == r.Keys {
 		last.Outcome = Taken
 		last.Index = index
 		s.Owned = s.Owned.Union(a.Slots)
@@ -167,7 +169,8 @@ func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
 	return s.CancelArrival(a) // answers Taken if the slots were taken, and otherwise refuses the attempt
 }
 
-// CancelArrival refuses an attempt forever, even one that has not arrived yet. The answer is Refused, or Taken if it is too late.
+// CancelArrival refuses an attempt forever, even one that has not arrived yet. The answer is Refused, or Taken if the group has already
+// taken the slots.
 func (s *State) CancelArrival(a Attempt) Answer {
 	last, problem := s.incoming(a)
 	switch {
@@ -182,7 +185,7 @@ func (s *State) CancelArrival(a Attempt) Answer {
 }
 
 // Seal makes a data group refuse all slots forever, including those that are arriving. The answer is Refused if it owns a slot,
-// and Busy while it has an attempt, because it may retake those slots.
+// and Busy while it has an outgoing attempt, because it may retake the slots of that attempt.
 func (s *State) Seal() Answer {
 	switch {
 	case s.Group == 0:
@@ -199,16 +202,17 @@ func (s *State) Seal() Answer {
 	return OK
 }
 
-// Fenced is above the number of any attempt that a source makes itself. Higher numbers are for attempts that are made on its behalf.
+// Fenced is greater than the number of any attempt that a source makes itself. Higher numbers are for attempts that are made on behalf of
+// an abandoned source, to salvage its keys.
 const Fenced = 1 << 62
 
-// Fence refuses the pending arrival of a source, and all attempts with numbers up to Fenced. It returns the source's last arrival. known is
-// the number of the source's last attempt in the cluster map. If the group has taken a later attempt, Fence returns that arrival and
-// changes nothing.
-func (s *State) Fence(source int, known uint64) Arrival {
+// Fence refuses the pending arrival of a source, and all of its attempts with numbers up to Fenced. It returns the source's last arrival.
+// knownAttempt is the number of the source's last attempt in the cluster map. If the group has taken a later attempt, Fence returns that
+// arrival and changes nothing.
+func (s *State) Fence(source int, knownAttempt uint64) Arrival {
 	last := s.ArrivalFrom(source)
 	switch {
-	case last != nil && last.Outcome == Taken && last.Number > known:
+	case last != nil && last.Outcome == Taken && last.Number > knownAttempt:
 	case last != nil && last.Number >= Fenced:
 		s.cancel(last)
 	default:

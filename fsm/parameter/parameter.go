@@ -41,22 +41,23 @@ const (
 	// Replicated parameters belong to the cluster: CONFIG SET proposes an entry. The file and the command line set
 	// them only for a new cluster.
 	Replicated
-	// Sensitive values are left out of what MONITOR and the slow log show.
+	// Sensitive values are not shown by MONITOR or in the slow log.
 	Sensitive
 	// Secret parameters are unknown to CONFIG GET.
 	Secret
-	// Hidden parameters are shown by CONFIG GET only under their full name, not for a pattern.
+	// Hidden parameters are shown by CONFIG GET only when it is given their full name, not a pattern.
 	Hidden
 	// Internal parameters are not part of the configuration: DEBUG sets them, for tests.
 	Internal
-	// MultiArg values are lists of words. Several lines of a file, or several flags, are combined into one list.
+	// MultiArg values are lists of words. Several lines of a file, or several command-line flags, are combined into one list.
 	MultiArg
-	// AliasMultiArg values may be several words under an alias, though not under the name: "replicaof host port".
+	// AliasMultiArg values may be several words if the parameter is set by an alias, but not if it is set by its name: "replicaof host
+	// port".
 	AliasMultiArg
-	// OwnFirst parameters are replicated, but were per-node parameters before the feature level Level. Each node uses its own
-	// value until the cluster has one: either since its creation, or from a CONFIG SET at that level.
+	// OwnFirst parameters are replicated, but were per-node parameters below the feature level in Spec.Level. Each node uses its own value
+	// until the cluster has a value, which is set either when the cluster is created or by a CONFIG SET once it has reached that level.
 	OwnFirst
-	// Partial values change the parts of the parameter that they name, and keep the others.
+	// Partial parameters consist of several parts. A new value changes only the parts that it names.
 	Partial
 	// LastWins marks a MultiArg parameter whose lines are not combined: the last line or flag replaces the others.
 	LastWins
@@ -71,11 +72,12 @@ type Settings interface {
 	Given(name string) bool // whether a file, a flag or CONFIG SET has set the parameter
 }
 
-// Refusal names the values of a parameter that a node must not ignore, because that would lose data or lift a restriction.
+// Refusal describes the unsupported values of a parameter that a node must reject, because ignoring them would lose data or lift a
+// restriction.
 type Refusal struct {
 	When    string                              // describes the values for the documentation
-	Applies func(value string, s Settings) bool // if nil, every value but the actual one is refused
-	Advice  string                              // why, and what to write instead
+	Applies func(value string, s Settings) bool // if nil, every value except the one in effect is refused
+	Advice  string                              // why the value is refused, and what to write instead
 }
 
 // Spec declares a parameter. Nothing changes it afterwards, so goroutines may share it.
@@ -98,28 +100,28 @@ type Spec struct {
 	Reason   string
 	Refusal  *Refusal
 
-	// Derive, if set, returns the actual value, which follows from other parameters or from the system. It replaces Accepted,
-	// which then holds the default.
+	// Derive, if set, returns the value in effect, which follows from other parameters or from the system. That value is then the only
+	// accepted one, and Accepted merely holds the default.
 	Derive func(s Settings) string
 
 	// Level is the feature level that introduced a replicated parameter. Versions below it do not know the parameter.
 	Level uint64
 
-	// ValueLevels holds the feature levels of those Values that came later than the parameter; see At.
+	// ValueLevels holds the feature levels of the Values that were introduced after the parameter itself; see At.
 	ValueLevels map[string]uint64
 
-	// Check, if set, checks a value beyond its Kind and returns its canonical form.
+	// Check, if set, validates a value after the checks for Kind have passed, and returns its canonical form.
 	Check func(value string) (string, error)
 
 	// EarlierCheck replaces Check below the feature level CheckLevel, at which more values became valid; see At.
 	EarlierCheck func(value string) (string, error)
 	CheckLevel   uint64
 
-	// Line, if set, turns the words of one line of the file into a value. The lines of such a parameter are separated
-	// by newlines.
+	// Line, if set, turns the words of one line of the file into a value. If such a parameter has several lines, their values are joined
+	// with newlines.
 	Line func(words []string) string
 
-	Usage string // what help calls the value, such as "port" or "seconds"; empty for a word that follows from Kind
+	Usage string // what help calls the value, such as "port" or "seconds"; if empty, help chooses a word based on Kind
 	Help  string // one line without a period
 }
 
@@ -151,7 +153,7 @@ func (s *Spec) At(level uint64) *Spec {
 	return &earlier
 }
 
-// LevelOf returns the feature level at which the parameter can be set to a canonical value.
+// LevelOf returns the lowest feature level at which the parameter can be set to the given value, which must be canonical.
 func (s *Spec) LevelOf(value string) uint64 {
 	if s.EarlierCheck != nil {
 		if _, err := s.EarlierCheck(value); err != nil {
@@ -164,16 +166,16 @@ func (s *Spec) LevelOf(value string) uint64 {
 // Normalize returns the canonical form of a value, or an error with the wording of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }
 
-// Update is like Normalize, but for a parameter that currently has a value, which is passed as old. The two differ only for Partial
+// Update is like Normalize, but also takes the parameter's current value, oldValue. Update and Normalize differ only for Partial
 // parameters and those with Derive.
-func (s *Spec) Update(old, value string) (string, error) {
-	value, err := s.Parse(old, value)
+func (s *Spec) Update(oldValue, value string) (string, error) {
+	value, err := s.Parse(oldValue, value)
 	if err != nil || s.Accepted == nil {
 		return value, err
 	}
 	accepted := s.Accepted
 	if s.Derive != nil {
-		accepted = []string{old}
+		accepted = []string{oldValue}
 	}
 	if !slices.Contains(accepted, value) {
 		err = fmt.Errorf("only '%s' is true of this server: %s", strings.Join(accepted, "' or '"), s.Reason)
@@ -182,9 +184,9 @@ func (s *Spec) Update(old, value string) (string, error) {
 }
 
 // Parse is like Update without the check against Accepted.
-func (s *Spec) Parse(old, value string) (string, error) {
+func (s *Spec) Parse(oldValue, value string) (string, error) {
 	if s.Is(Partial) {
-		value = old + " " + value
+		value = oldValue + " " + value
 	}
 	value, err := s.canonical(value)
 	if err == nil && s.Check != nil {

@@ -16,7 +16,7 @@ func (s *Source) Uint64() uint64 {
 
 // IntN returns a number in [0, n), each with the same probability. n must be positive.
 func (s *Source) IntN(n int) int {
-	limit := -uint64(n) % uint64(n) // 2^64 mod n: smaller numbers would make the first results more likely
+	limit := -uint64(n) % uint64(n) // 2^64 mod n. Accepting values below it would bias the result towards small numbers
 	for {
 		if v := s.Uint64(); v >= limit {
 			return int(v % uint64(n))
@@ -24,19 +24,19 @@ func (s *Source) IntN(n int) int {
 	}
 }
 
-// These decide which is cheaper for Sample: finding each element by its number, or visiting all elements.
+// These constants decide which is cheaper for Sample: looking up each picked element by its index, or visiting all elements.
 const (
-	minElementsPerPick = 16   // elements are found by number if at most one in this many is picked
+	minElementsPerPick = 16   // elements are looked up by index if at most one in this many is picked
 	maxPicks           = 4096 // and if at most this many are picked, because the cost of finding an element grows with n
 )
 
-// FindsEach reports whether Sample finds each of count elements by its number, rather than visiting all n.
+// FindsEach reports whether Sample, to pick count out of n elements, looks up each by its index instead of visiting all n.
 func FindsEach(n, count int) bool { return count <= min(n/minElementsPerPick, maxPicks) }
 
-// Sample returns count of the n elements of a value, each subset with the same probability. count must not be greater than n.
-// nth returns an element by its number in canonical order, and each visits all elements in that order until visit returns
+// Sample picks count elements out of a collection of n, so that every subset is equally likely. count must not be greater than n. nth
+// returns the element at an index in the collection's canonical order, and forEach visits all elements in that order until visit returns
 // false.
-func Sample[T any](s *Source, n, count int, nth func(i int) T, each func(visit func(T) bool)) []T {
+func Sample[T any](s *Source, n, count int, nth func(i int) T, forEach func(visit func(T) bool)) []T {
 	list := make([]T, 0, count)
 	if FindsEach(n, count) {
 		seen := make(map[int]bool, count)
@@ -48,7 +48,7 @@ func Sample[T any](s *Source, n, count int, nth func(i int) T, each func(visit f
 		}
 		return list
 	}
-	each(func(v T) bool {
+	forEach(func(v T) bool {
 		if s.IntN(n) < count-len(list) {
 			list = append(list, v)
 		}

@@ -20,12 +20,12 @@ type Condition interface {
 	func() bool | func() error
 }
 
-// Eventually waits until a condition holds. The test fails after Timeout. The argument what completes the message "timed out waiting for
+// Eventually waits until a condition holds. The test fails after Timeout. description completes the message "timed out waiting for
 // …".
-func Eventually[C Condition](t testing.TB, what string, condition C) {
+func Eventually[C Condition](t testing.TB, description string, condition C) {
 	t.Helper()
 	if err := Poll(Timeout, condition); err != nil {
-		t.Fatalf("timed out waiting for %s: %v", what, err)
+		t.Fatalf("timed out waiting for %s: %v", description, err)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Numerals returns texts at the edges of what C's strtod and strtold accept.
+// Numerals returns strings that are edge cases of what C's strtod and strtold accept.
 func Numerals() []string {
 	return []string{
 		"", "0", "-0", "-0.0", "00", "+5", "-+5", "5.", ".5", ".", "-.", "1e5", "1e", "1e+", "1E5", "e5", "1e5.0",
@@ -27,8 +27,8 @@ func Numerals() []string {
 	}
 }
 
-// RandomNumeral returns a text that is a number or nearly one: one of Numerals, an ordinary number, one with random
-// digits and exponent, or one on or near the midpoint between two neighbouring doubles or long doubles.
+// RandomNumeral returns a string that is a valid or almost valid number: an element of Numerals, an ordinary number, a number with random
+// digits and exponent, or a number at or near the midpoint between two neighbouring doubles or long doubles.
 func RandomNumeral(r *rand.Rand) string {
 	sign := []string{"", "-", "+"}[r.IntN(3)]
 	switch r.IntN(9) {

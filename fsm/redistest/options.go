@@ -39,7 +39,7 @@ func truncatesIndex(words []string) bool {
 	return errors.Is(err, strconv.ErrRange)
 }
 
-// answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of the wrong length.
+// answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET that has both GET and a digest of the wrong length.
 func answersTwice(words []string) bool {
 	var hasGet, badDigest bool
 	for i := 3; i < len(words) && strings.EqualFold(words[0], "set"); i++ {
@@ -49,7 +49,7 @@ func answersTwice(words []string) bool {
 	return hasGet && badDigest
 }
 
-// mayCrash reports whether Redis 8.6.3 may fail an assertion on a command: HSETEX with a field that it names twice.
+// mayCrash reports whether Redis 8.6.3 may fail an assertion on a command: an HSETEX that names the same field twice.
 func mayCrash(words []string) bool {
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "FIELDS") })
 	if at < 0 || !strings.EqualFold(words[0], "hsetex") {

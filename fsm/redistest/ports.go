@@ -13,12 +13,12 @@ import (
 // connections and for port 0. The scripts that run Redis' own tests use 20000 to 22767, and their cluster ports.
 const (
 	firstPort, lastPort = 13000, 19999
-	clusterPortOffset   = 10000 // from the port of a node or a redis-server to its default cluster port
+	clusterPortOffset   = 10000 // a node or a redis-server adds this to its port to get its default cluster port
 )
 
 // ClaimPorts returns the first of count consecutive TCP ports that are free on all addresses, as are the ports 10000 above them.
-// Until release is called or the process exits, no process gets one of them from ClaimPorts. So a server may stop and restart on
-// the same port.
+// Until release is called or the process exits, ClaimPorts does not return any of them again, in any process. So a server may stop and
+// restart on the same port.
 //
 // A test needs this for a port that is not open all the time. A listener that stays open can use port 0.
 func ClaimPorts(count int) (first int, release func(), err error) {
@@ -72,8 +72,8 @@ func claimRange(first, count int) (release func(), err error) {
 	return release, nil
 }
 
-// probe returns an error if a server could not listen on a port. It does not listen itself: a child process that is being started
-// has a copy of the socket for a moment, and would keep the port busy.
+// probe returns an error if a server could not listen on a port. It only binds the socket and does not listen: a child process that is
+// being started briefly has a copy of the socket, and a listening copy would keep the port busy.
 func probe(port int) error {
 	fd, err := bind(syscall.AF_INET, &syscall.SockaddrInet4{Port: port})
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A Reference is a server that Debian's stable release lacks. `make references` unpacks each into a directory of this name.
+// A Reference is a version of Redis or Valkey to compare with that is not in Debian's stable release. Its value is the name of the
+// directory into which `make references` unpacks it.
 type Reference string
 
 // The references.

@@ -34,8 +34,8 @@ type Server struct {
 	in   *bufio.Reader
 }
 
-// Start starts a redis-server without persistence, with further arguments if there are any. It skips the test
-// where redis-server is not installed, and fails it in CI.
+// Start starts a redis-server without persistence, and appends args to its command line. If redis-server is not installed, Start skips the
+// test or, in CI, fails it.
 func Start(t testing.TB, args ...string) *Server {
 	t.Helper()
 	path := lookPath(t)
@@ -105,7 +105,7 @@ func (s *Server) Send(args ...string) {
 	}
 }
 
-// Receive returns the next reply: the text of a string or an integer, "" for null, an error with its leading
+// Receive returns the next reply: the text of a string or an integer, "" for null, or an error with its leading
 // "-". It fails the test on any other reply.
 func (s *Server) Receive() string {
 	s.t.Helper()
@@ -145,7 +145,7 @@ func (s *Server) Dump(key string) (typ byte, value []byte) {
 	return b[0], b[1 : len(b)-10]
 }
 
-// SplitString splits off the string at the start of a dumped value. The server runs with "--rdbcompression no".
+// SplitString splits off the string at the start of a dumped value. The server must have been started with "--rdbcompression no".
 func SplitString(t testing.TB, value []byte) (s, rest []byte) {
 	t.Helper()
 	n, rest := 0, value

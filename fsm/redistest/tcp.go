@@ -48,9 +48,9 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	return "", ""
 }
 
-// tryTCP starts a redis-server on a free port and returns its address once that address and those in others accept
-// connections, or "" if the server exits instead.
-func tryTCP(t testing.TB, path string, args []string, others ...string) string {
+// tryTCP starts a redis-server on a free port and returns its address once that address and otherAddrs accept connections. It returns "" if
+// the server exits instead.
+func tryTCP(t testing.TB, path string, args []string, otherAddrs ...string) string {
 	t.Helper()
 	addr := FreeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
@@ -64,7 +64,7 @@ func tryTCP(t testing.TB, path string, args []string, others ...string) string {
 		_ = cmd.Process.Kill()
 		<-exited
 	})
-	for _, a := range append(others, addr) {
+	for _, a := range append(otherAddrs, addr) {
 		if !waitFor(a, exited) {
 			return ""
 		}

@@ -1,10 +1,11 @@
 // Package replication builds the replication stream of Redis: the commands that a master sends to its replicas, in RESP.
 //
 // A replica counts the bytes that it receives. After a broken connection it names the id of the stream and its offset, and expects
-// the bytes that follow. It may ask any node of the cluster for them, so all nodes must produce the same bytes from the same
+// the bytes that follow. It may ask any node of the cluster for those bytes, so all nodes must produce the same bytes from the same
 // entries. That is why a Stream is replicated state, and why no node adds bytes of its own.
 //
-// The machine uses a Stream like this:
+// A log entry contains items, and an item's effects are the commands that reproduce its changes on a replica. The state machine uses a
+// Stream like this:
 //
 //  1. For each effect of an item, it calls Command, or Begin and then Argument for each argument.
 //  2. After the item, it calls EndItem. If the item had several effects, they are wrapped in MULTI and EXEC.
@@ -24,14 +25,14 @@ import (
 )
 
 // MaxEntryBytes is the most that one entry adds to the stream. A short script can write gigabytes, and every node would have to
-// keep them in memory. Instead the stream gets a new id, and the replicas need a full sync. Redis disconnects its replicas at the same
-// size, by default.
+// keep them in memory. So if an entry exceeds the limit, the stream gets a new id, and the replicas need a full sync. Redis disconnects its
+// replicas at the same size, by default.
 const MaxEntryBytes = 256 << 20
 
 // maxReusedBytes is the size of the largest buffer that is reused for the next entry.
 const maxReusedBytes = 1 << 20
 
-// AnyDB is the database of a command that does not depend on one.
+// AnyDB is passed as the database of a command that does not depend on the selected database.
 const AnyDB = -1
 
 // A Position is a place in the stream.
@@ -47,7 +48,7 @@ type Stream struct {
 	PingedAt, NeededAt int64
 
 	at       Position // position of the first byte of pending
-	selected int      // the database that the replicas have selected; AnyDB if they must be told
+	selected int      // the database that the replicas have selected; AnyDB if they need a new SELECT
 
 	pending     []byte
 	itemStart   int  // where the first command of the current item begins in pending
@@ -59,13 +60,13 @@ type Stream struct {
 // On reports whether the stream is switched on.
 func (s *Stream) On() bool { return s.at.ID != "" }
 
-// Open reports whether commands are added to the stream. If it is false, the caller need not prepare any.
+// Open reports whether commands are added to the stream. If it is false, the caller need not build any commands.
 func (s *Stream) Open() bool { return s.On() && !s.overflowed }
 
 // Position returns the end of the stream as of the last call to Take.
 func (s *Stream) Position() Position { return s.at }
 
-// Selected returns the database that a replica has selected at Position, or AnyDB if SELECT precedes the next command on a key.
+// Selected returns the database that a replica has selected at Position, or AnyDB if the next command on a key will be preceded by SELECT.
 func (s *Stream) Selected() int { return s.selected }
 
 // Start switches the stream on if it is off, with an id that depends only on seed. In any case the next command is preceded by
@@ -80,7 +81,7 @@ func (s *Stream) Start(seed uint64) {
 // Stop switches the stream off.
 func (s *Stream) Stop() { *s = Stream{at: Position{Offset: s.at.Offset}} }
 
-// Break gives the stream a new id, if it is on, so that no replica can continue it. The id depends only on the old one and on reason.
+// Break gives the stream a new id, if it is on, so that no replica can continue it. The id depends only on the old id and on reason.
 func (s *Stream) Break(reason string) {
 	if s.On() {
 		s.at.ID = idOf(s.at.ID + reason)
@@ -103,8 +104,8 @@ func (s *Stream) Command(db int, name string, args ...[]byte) {
 	}
 }
 
-// Begin adds the name of a command for a database, or for AnyDB. The caller must then call Argument as many times as arguments says.
-func (s *Stream) Begin(db int, name string, arguments int) {
+// Begin adds the name of a command for a database, or for AnyDB. The caller must then call Argument argCount times.
+func (s *Stream) Begin(db int, name string, argCount int) {
 	if !s.Open() {
 		return
 	}
@@ -118,7 +119,7 @@ func (s *Stream) Begin(db int, name string, arguments int) {
 		s.selectStart = start
 		s.itemStart = len(s.pending)
 	}
-	s.pending = appendBulk(appendHeader(s.pending, '*', 1+arguments), name)
+	s.pending = appendBulk(appendHeader(s.pending, '*', 1+argCount), name)
 }
 
 // Argument adds an argument of the command that Begin started.
@@ -128,8 +129,8 @@ func (s *Stream) Argument(b []byte) {
 	}
 }
 
-// Fits reports whether the stream is open and has room for n more bytes in this entry. If it has no room, it breaks: it gets a new
-// id, and ignores the rest of the entry.
+// Fits reports whether the stream is open and has room for n more bytes in this entry. If there is no room, Fits breaks the stream, which
+// gets a new id and ignores the rest of the entry.
 func (s *Stream) Fits(n int64) bool {
 	if s.Open() && int64(len(s.pending))+n > MaxEntryBytes {
 		s.Break("overflow")
@@ -147,13 +148,14 @@ func (s *Stream) EndItem() {
 	s.effects = 0
 }
 
-// EndItemWithSelect is like EndItem, but the SELECT of the first command belongs to the group, as in Redis 7.2 and later.
+// EndItemWithSelect is like EndItem, but puts the SELECT that precedes the first command inside MULTI and EXEC, as in Redis 7.2 and later.
 func (s *Stream) EndItemWithSelect() {
 	s.itemStart = s.selectStart
 	s.EndItem()
 }
 
-// Take ends an entry. It returns the entry's bytes, and the position of the first one. They are valid until the next command is added.
+// Take ends an entry. It returns the entry's bytes, and the position at which they begin. The bytes are valid until the next command is
+// added.
 func (s *Stream) Take() (from Position, data []byte) {
 	s.EndItem()
 	from = s.at

@@ -85,7 +85,7 @@ func (r *Recorder) Bool(b bool) {
 	}
 }
 
-// Decimal records a double for RESP3, whose digits may differ, and the exact digits for RESP2.
+// Decimal records the exact digits for RESP2. For RESP3 it records a double, which may be formatted with different digits.
 func (r *Recorder) Decimal(digits []byte) {
 	f, err := strconv.ParseFloat(string(digits), 64)
 	if err != nil || !r.Protocol3 {

@@ -8,15 +8,15 @@
 //	out.Bulk(name)
 //	out.Int(length)
 //
-// So nothing has to be closed or buffered. Implementations of Sink write RESP2 or RESP3 to a connection, build the values
-// of a script, record text for a test (Recorder), or do nothing on a node that no client is waiting for (Discard).
+// So nothing has to be closed or buffered. Implementations of Sink write RESP2 or RESP3 to a connection, build Lua values for a script,
+// record text for a test (Recorder), or do nothing on a node that no client is waiting for (Discard).
 package reply
 
 // Sink receives one reply, element by element. Methods copy the bytes before they return, so a handler may pass slices
 // that are valid only while it holds the machine's lock. A Sink is used by one goroutine at a time.
 //
 // The element types are those of RESP3. For RESP2 a Sink converts them as Redis does: a map becomes an array of twice
-// the length, a double or a verbatim string a bulk string, and a boolean the integer 1 or 0.
+// the length, a double or a verbatim string becomes a bulk string, and a boolean becomes the integer 1 or 0.
 type Sink interface {
 	// Status writes a simple string such as OK. It must not contain CR or LF.
 	Status(s string)

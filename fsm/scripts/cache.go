@@ -12,12 +12,12 @@ const (
 	maxCompileSteps   = 2 * lua.StepsPerSecond // total for compiling; loaded and evaluated scripts each get this much
 	maxLoadedBytes    = 16 << 20               // total size of the sources of loaded scripts
 	maxEvaluatedBytes = 4 << 20                // total size of the sources of evaluated scripts
-	maxEvaluated      = 500                    // evaluated scripts
+	maxEvaluated      = 500                    // number of evaluated scripts
 )
 
-// byteLimits returns the limits for the sources of loaded and of evaluated scripts when a script is added.
+// byteLimits returns the limits on the total source size of loaded scripts and of evaluated scripts that apply when s is added.
 func byteLimits(s *lua.Script) (loaded, evaluated int) {
-	if s.Large { // the longest source fits
+	if s.Large { // higher limits, so that a source of the maximum length fits
 		return 64 << 20, 20 << 20
 	}
 	return maxLoadedBytes, maxEvaluatedBytes
@@ -75,7 +75,8 @@ func (c *Cache) Find(digest []byte) *lua.Script {
 	return c.byDigest[string(lower[:])].Script
 }
 
-// AddLoaded adds a loaded script. It returns false if there is no room for it. An evaluated script becomes a loaded one.
+// AddLoaded adds a loaded script. It returns false if there is no room for it. If s is already cached as an evaluated script, it becomes a
+// loaded script.
 func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	known := c.byDigest[s.SHA]
 	if known.loaded {
@@ -150,7 +151,7 @@ func (c *Cache) Bytes() int { return c.loaded.bytes + c.evaluated.bytes }
 const (
 	loadedMark    = 'l'
 	evaluatedMark = 'e'
-	lowerCaseBit  = 'a' - 'A' // the mark is a capital letter for lua.Script.Large
+	lowerCaseBit  = 'a' - 'A' // cleared in the mark if lua.Script.Large is set
 )
 
 func encode(mark rune, s *lua.Script) string {
@@ -191,7 +192,7 @@ func (c *Cache) Decode(field string) error {
 		return errors.New("it comes twice")
 	}
 	if mark == evaluatedMark {
-		c.evaluated.add(s) // AddEvaluated could evict scripts that the other nodes keep, because its limit depends on the script
+		c.evaluated.add(s) // not AddEvaluated: its limit depends on s, so it could evict scripts that the other nodes keep
 		c.index(s, false)
 	} else if !c.AddLoaded(s, false) {
 		return errField

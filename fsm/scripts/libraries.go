@@ -11,11 +11,11 @@ import (
 
 const (
 	maxLibraryBytes = 64 << 20               // total size of the sources of all libraries
-	maxLibrarySteps = 2 * lua.StepsPerSecond // to compile and run all libraries
+	maxLibrarySteps = 2 * lua.StepsPerSecond // total steps for compiling and running all libraries
 
-	// largeFlag is set in Library.Steps, and so in snapshots and items, if the library was loaded with Limits.Large.
+	// largeFlag is set in Library.Steps, and therefore in snapshots and log items, if the library was loaded with Limits.Large.
 	largeFlag = 1 << 40
-	// The bits below largeFlag are the steps themselves, and those above it the lua.Edition.
+	// The bits below largeFlag hold the number of steps, and the bits above it hold the lua.Edition.
 	stepsMask    = largeFlag - 1
 	editionShift = 41
 )
@@ -30,7 +30,7 @@ var (
 type Libraries struct {
 	all       *tree[*lua.Library] // by name
 	functions *tree[Function]     // by name in lower case
-	steps     int64               // to load all; libraries that were loaded without limitSteps count as 0
+	steps     int64               // total cost of loading; libraries that were loaded without limitSteps count as 0
 	bytes     int                 // total size of the sources
 }
 
@@ -100,7 +100,7 @@ func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 	return next, nil
 }
 
-// withTotal adds the size to the error for a limit, starting at feature level 8.
+// withTotal appends the total that the set would reach to the error for an exceeded limit. It does so starting at feature level 8.
 func withTotal(err error, l *lua.Library, total int64) error {
 	if !l.Large {
 		return err
@@ -155,20 +155,21 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 	return updated, l, err
 }
 
-// Reload is like Load, but for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
+// Reload is like Load, but for a library from a snapshot. stepsByName maps library names to Library.Steps, and omits the libraries whose
+// steps were not counted.
 //
 // The names of functions can be the result of a calculation, and some calculations give different results since feature level 2.
-// So a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8
-// with largeFlag. Otherwise Reload tries the rules of level 0, then of level 1, and then, for a large library from Redis, of level 8.
-// The library also keeps its lua.Edition.
-func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64) (*Libraries, error) {
+// So a library is loaded by the rules of the level at which it was first loaded. If its steps were counted, those are the rules of level 2,
+// or of level 8 if largeFlag is set. Otherwise Reload tries the rules of level 0, then of level 1, and then, for a large library from
+// Redis, of level 8. The library also keeps its lua.Edition.
+func (ls *Libraries) Reload(e *lua.Engine, source []byte, stepsByName map[string]int64) (*Libraries, error) {
 	h, err := lua.ParseHeader(source)
 	if err != nil {
 		return nil, err
 	}
 	newest := lua.Limits{CountAll: true, CountRest: true, Portable: true, Large: true}
 	rules := []lua.Limits{{}, {CountAll: true}, newest}
-	librarySteps, counted := steps[h.Name]
+	librarySteps, counted := stepsByName[h.Name]
 	if counted {
 		newest.Large = librarySteps&largeFlag != 0
 		edition := librarySteps >> editionShift
@@ -194,7 +195,7 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 	return nil, err
 }
 
-// Stored is a library as a snapshot or an item contains it.
+// Stored is a library in the form in which a snapshot or a log item stores it.
 type Stored struct {
 	Source []byte
 	Steps  int64 // see lua.Library.Steps
@@ -203,7 +204,7 @@ type Stored struct {
 var errStored = errors.New("the libraries are not sorted by name, or a function comes twice")
 
 // Replace returns the set of the stored libraries, which must be sorted by name. It loads those that ls does not have, as Reload does.
-// It returns ls itself if that is the same set.
+// It returns ls itself if ls already contains exactly these libraries.
 func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error) {
 	var all []*lua.Library
 	functions := 0

@@ -17,9 +17,9 @@ const Count = 16384
 // As text, a set is its ranges in ascending order, separated by commas: "0-5460,6000". The empty set is the empty string.
 type Set [Count / 64]uint64
 
-// Range returns the slots from first to last, both included.
-func Range(first, last int) (s Set) {
-	for slot := first; slot <= last; slot++ {
+// Range returns the slots from firstSlot to lastSlot, inclusive.
+func Range(firstSlot, lastSlot int) (s Set) {
+	for slot := firstSlot; slot <= lastSlot; slot++ {
 		s.Add(slot)
 	}
 	return s
@@ -74,11 +74,11 @@ func (s Set) Minus(other Set) Set {
 	return s
 }
 
-// Next returns the lowest slot of the set that is not lower than from. ok is false if there is none.
-func (s *Set) Next(from int) (slot int, ok bool) {
-	for ; from < Count; from = (from/64 + 1) * 64 {
-		if word := s[from/64] >> (from % 64); word != 0 {
-			return from + bits.TrailingZeros64(word), true
+// Next returns the lowest slot of the set that is at least minSlot. ok is false if there is none.
+func (s *Set) Next(minSlot int) (slot int, ok bool) {
+	for ; minSlot < Count; minSlot = (minSlot/64 + 1) * 64 {
+		if word := s[minSlot/64] >> (minSlot % 64); word != 0 {
+			return minSlot + bits.TrailingZeros64(word), true
 		}
 	}
 	return 0, false

@@ -7,13 +7,13 @@ const (
 	// instead.
 	maxDepth = 22
 
-	// minEntriesPerSlot is how many entries per slot there must be after the directory doubles. Evenly distributed
-	// fragments exceed it several times. Without this minimum, clustered fragments would double the directory for the sake of
-	// a few segments.
+	// minEntriesPerSlot limits the growth of the directory: it doubles only if the table still has this many entries per directory slot
+	// afterwards. A table with evenly distributed fragments has several times as many. Without this minimum, clustered fragments would
+	// double the directory for the sake of a few segments.
 	minEntriesPerSlot = 64
 
-	// mergeEntries is the number of entries up to which two segments are merged: half the number at which one is
-	// split.
+	// mergeEntries is the largest combined number of entries at which two segments are merged. It is half the number of entries in a fully
+	// loaded segment of maxPlaces places.
 	mergeEntries = maxPlaces * 7 / 16
 
 	// branchBytes is the size of a branch without its places, as rounded up by the Go heap.
@@ -37,7 +37,7 @@ type directory struct {
 
 func (d *directory) at(frag uint32) *branch { return d.slots[frag>>(32-d.depth)] }
 
-// set replaces the branch of a fragment with b, in all of its slots.
+// set makes b the branch of a fragment, by storing it in all the slots that b covers.
 func (d *directory) set(frag uint32, b *branch) {
 	shared := d.depth - b.depth
 	first := frag >> (32 - b.depth) << shared

@@ -2,17 +2,17 @@ package table
 
 import "iter"
 
-// Scan calls visit for the entries whose fragment is at least from, in order, until visit returns false. Then it
-// still visits the remaining entries with the same fragment, ignoring the results. It returns the fragment at
-// which the next call should begin, and more = true. At the end, more is false. visit must not change the Table.
+// Scan calls visit for the entries whose fragment is at least minFrag, in order, until visit returns false. Then it still visits the
+// remaining entries with the same fragment, ignoring the results. If there are further entries, it returns the fragment at which the next
+// call should begin, and more is true. At the end of the Table, more is false. visit must not change the Table.
 //
 // The Table may change between calls. An entry that exists from the first call to the last is visited exactly
 // once, if its fragment stays the same.
-func (t *Table) Scan(from uint32, visit func(frag, ref uint32) bool) (next uint32, more bool) {
+func (t *Table) Scan(minFrag uint32, visit func(frag, ref uint32) bool) (next uint32, more bool) {
 	stopped, last := false, uint32(0)
-	for s, depth := range t.segments(from) {
+	for s, depth := range t.segments(minFrag) {
 		p := s.all()
-		for i := s.seek(depth, from); i < len(p); i++ {
+		for i := s.seek(depth, minFrag); i < len(p); i++ {
 			if p[i] == 0 {
 				continue
 			}
@@ -25,7 +25,7 @@ func (t *Table) Scan(from uint32, visit func(frag, ref uint32) bool) (next uint3
 				last = frag
 			}
 		}
-		from = 0 // later segments are visited from their beginning
+		minFrag = 0 // later segments are visited from their beginning
 	}
 	return 0, false
 }

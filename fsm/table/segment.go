@@ -10,8 +10,8 @@ const (
 	// structure and copying a segment in a new epoch take longer; with a smaller one, the directory is larger.
 	maxPlaces = 1024
 
-	// densePlaces is the size up to which a segment has no gaps, and all fragments have the same home. Walking
-	// over so few entries is as fast as a search, and no place is wasted.
+	// densePlaces is the size up to which a segment has no gaps, and all fragments have the same home (the place at which a search starts).
+	// Walking over so few entries is as fast as a search, and no place is wasted.
 	densePlaces = 16
 )
 
@@ -19,7 +19,7 @@ const (
 // ref in its lower half; 0 is a gap. No entry lies before its home, and there is no gap between an entry and its
 // home.
 //
-// The length of places is the number of homes. The places from there up to the capacity are not the home of any fragment. They hold the
+// len(places) is the number of homes. The places between the length and the capacity are not the home of any fragment. They hold the
 // entries that are pushed beyond the last home.
 type segment struct {
 	places []uint64
@@ -48,7 +48,8 @@ func (s *segment) seek(depth uint8, frag uint32) int {
 	// greater than every bound.
 	bound := place(frag, 0)
 	for step := 0; i < len(p) && p[i]-1 < bound; step++ {
-		// Entries that are inserted in order form long runs. No gap lies before a smaller entry, so they can be skipped.
+		// Entries that are inserted in order form long runs. There is no gap between the home and an entry with a smaller fragment, so the
+		// search can skip ahead in growing steps.
 		i++
 		if step > 8 && i+step < len(p) && p[i+step]-1 < bound {
 			i += step
@@ -60,7 +61,7 @@ func (s *segment) seek(depth uint8, frag uint32) int {
 	return i
 }
 
-// position returns the place of a new entry.
+// position returns the place at which a new entry belongs.
 func (s *segment) position(depth uint8, frag uint32, before func(other uint32) bool) int {
 	p := s.all()
 	i := s.seek(depth, frag)
@@ -102,7 +103,7 @@ func (s *segment) remove(depth uint8, i int) {
 	s.count--
 }
 
-// nth returns the entry at a position.
+// nth returns the n-th entry, counting from 0 and skipping gaps.
 func (s *segment) nth(n int) uint64 {
 	for _, v := range s.all() {
 		if v == 0 {
@@ -116,7 +117,7 @@ func (s *segment) nth(n int) uint64 {
 	panic("table: a segment has fewer entries than it counts")
 }
 
-// overloaded reports whether another entry would use more than 7/8 of the places.
+// overloaded reports whether another entry would use more than 7/8 of the places. A dense segment is overloaded only if it is full.
 func (s *segment) overloaded() bool {
 	n := cap(s.places)
 	if n <= densePlaces {
@@ -125,7 +126,7 @@ func (s *segment) overloaded() bool {
 	return (int(s.count)+1)*8 > n*7
 }
 
-// underused reports whether less than a third of the places are used.
+// underused reports whether the segment is empty, or has more than four places and uses less than a third of them.
 func (s *segment) underused() bool {
 	n := cap(s.places)
 	return s.count == 0 || n > 4 && int(s.count)*3 < n
@@ -151,8 +152,9 @@ func (s *segment) mapped(replace func(ref uint32) uint32, epoch uint32) segment 
 func (s *segment) bytes() int { return cap(s.places) * 8 }
 
 // placesFor returns the size of a new segment for n entries: 10/7 of n, so that it can take a quarter more entries before it is
-// overloaded. A dense segment doubles. The tables of all hash slots grow at the same time, and each size that they pass leaves partly
-// used spans in the Go heap. With 200,000 keys, growing in the smallest possible steps would cost about 1 MB more (cmd/bench memory).
+// overloaded. A dense segment doubles in size, because the tables of all hash slots grow at the same time, and each size that they pass
+// through leaves partly used spans in the Go heap. With 200,000 keys, growing in the smallest possible steps would cost about 1 MB more
+// (cmd/bench memory).
 func placesFor(n int) int {
 	const exact = 4 // tiny tables have no spare places
 	switch {
@@ -172,27 +174,27 @@ func homesOf(places int) int {
 	return places - 4 - places/32
 }
 
-// build returns a new segment with the entries in sources, which are in order and may contain gaps, and with room for
-// more entries. It does not change the sources.
-func build(depth uint8, epoch uint32, more int, sources ...[]uint64) segment {
+// build returns a new segment with the entries in sources, which are in order and may contain gaps, and with room for extraEntries more. It
+// does not change the sources.
+func build(depth uint8, epoch uint32, extraEntries int, sources ...[]uint64) segment {
 	count := 0
 	for _, source := range sources {
 		count += entries(source)
 	}
-	room := count + more
+	room := count + extraEntries
 	if room == 0 {
 		return segment{epoch: epoch}
 	}
 	p := gaps(placesFor(room))
 	homes := homesOf(len(p))
 	for homes > 1 {
-		over := layOut(nil, depth, homes, sources) + more + room/32 - len(p)
+		over := layOut(nil, depth, homes, sources) + extraEntries + room/32 - len(p)
 		if over <= 0 {
 			break
 		}
-		// Many fragments are near the greatest one and lie after the last home. With fewer homes there are more
-		// places after them; with a single home that is every place. The reduction by another sixteenth leaves
-		// room for a few more entries before this happens again.
+		// Many fragments are near the top of the segment's range, and their entries are pushed beyond the last home. With fewer homes there
+		// are more places after the last home; with a single home, the entries can use every place. Removing another sixteenth of the homes
+		// leaves room for a few more entries before this happens again.
 		homes = max(1, homes-over-homes/16)
 	}
 	layOut(p, depth, homes, sources)

@@ -1,7 +1,7 @@
 // Package table implements the sorted hash table of a database and of large values. An entry takes about ten bytes.
 //
 // A Table contains pairs of two 32-bit numbers: a fragment, normally the upper half of a key's hash, by which it is
-// sorted, and a ref, by which the caller finds the key. The Table does not see the key. Where fragments are equal, it
+// sorted, and a ref, by which the caller finds the key. The Table does not see the key. When fragments are equal, it
 // asks the caller which ref is meant, or which one comes first.
 //
 // The order follows from the contents alone, not from the history of changes. So nodes with the same contents scan
@@ -9,9 +9,9 @@
 //
 // # Layout
 //
-// A segment is a sorted array of places with gaps in it. The home of a fragment is the place that is proportional to
-// it. An entry lies at its home or, if that is taken, as soon after it as the order allows, so a search takes a few
-// steps from the home:
+// A segment is a sorted array of places with gaps in it. The home of a fragment is the place whose index is proportional to the fragment's
+// value. An entry lies at its home or, if that is taken, as close after it as the order allows, so a search takes a few steps from the
+// home:
 //
 //	place       0     1     2     3     4     5     6     7     8
 //	fragment    02…   —     41…   44…   4f…   a0…   —     e1…   —
@@ -20,7 +20,7 @@
 // A small Table is a single segment. A segment that outgrows maxPlaces is split by the leading bits of the fragments,
 // and a directory leads to the halves (extendible hashing). Each change to the structure affects one or two segments,
 // so growing never blocks the caller for long. This is fast if the fragments are evenly distributed. If they are not,
-// segments become long and changes slow, but everything still works.
+// segments become long and changes become slow, but everything still works.
 //
 // # Epochs
 //
@@ -35,7 +35,7 @@ package table
 // Table is a sorted set of pairs (fragment, ref). The zero value is an empty Table that takes no further memory.
 // Refs must not be 0, and no pair may be inserted twice.
 type Table struct {
-	// root contains all entries. If there is a directory, only its count is used, for the number of all entries.
+	// root contains all entries. If there is a directory, only root.count is used, and it holds the total number of entries.
 	root segment
 	dir  *directory
 }
@@ -65,19 +65,19 @@ func (t *Table) First(frag uint32) uint32 {
 	return 0
 }
 
-// Insert adds an entry. Among refs with the same fragment it comes before the first one for which before returns
-// true, or at the end. before may be nil if the fragment is new. epoch must not be less than in earlier changes.
-func (t *Table) Insert(frag, ref uint32, before func(other uint32) bool, epoch uint32) {
+// Insert adds an entry. Among the entries with the same fragment, it is placed before the first one for whose ref sortsBefore returns true,
+// or else last. sortsBefore may be nil if the fragment is new. epoch must not be less than in earlier changes.
+func (t *Table) Insert(frag, ref uint32, sortsBefore func(other uint32) bool, epoch uint32) {
 	if ref == 0 {
 		panic("table: ref must not be 0")
 	}
 	s, depth := t.segmentForInsert(frag, epoch)
-	i := s.position(depth, frag, before)
+	i := s.position(depth, frag, sortsBefore)
 	gap := s.gap(i)
 	if gap == cap(s.places) {
 		// There are too many fragments near the end of the segment. Rebuilding makes room there.
 		*s = build(depth, epoch, 1, s.all())
-		i = s.position(depth, frag, before)
+		i = s.position(depth, frag, sortsBefore)
 		gap = s.gap(i)
 	}
 	p := s.all()
@@ -89,15 +89,15 @@ func (t *Table) Insert(frag, ref uint32, before func(other uint32) bool, epoch u
 	}
 }
 
-// Replace replaces the ref old with next, at the same position. It panics if old does not exist.
-func (t *Table) Replace(frag, old, next uint32, epoch uint32) {
+// Replace replaces oldRef with newRef, at the same position. It panics if oldRef does not exist.
+func (t *Table) Replace(frag, oldRef, newRef uint32, epoch uint32) {
 	s, depth := t.segment(frag)
-	i := s.index(depth, frag, old)
-	if i < 0 || next == 0 {
+	i := s.index(depth, frag, oldRef)
+	if i < 0 || newRef == 0 {
 		panic("table: there is no entry to replace")
 	}
 	s = t.writableSegment(frag, epoch)
-	s.all()[i] = place(frag, next)
+	s.all()[i] = place(frag, newRef)
 }
 
 // Delete removes an entry and reports whether it existed.
@@ -118,14 +118,15 @@ func (t *Table) Delete(frag, ref uint32, epoch uint32) bool {
 	return true
 }
 
-// Clone returns a Table with the same contents. It copies nothing but the Table itself. All later changes to either
-// must have a greater epoch than all earlier ones.
+// Clone returns a Table with the same contents. It copies nothing but the Table itself. Every later change to either Table must have a
+// greater epoch than all changes before the Clone.
 func (t *Table) Clone() *Table {
 	c := *t
 	return &c
 }
 
-// Map returns an independent Table with the same fragments, and with the results of replace as refs. It calls replace in order.
+// Map returns an independent Table with the same fragments, in which each ref is replaced with replace(ref). It calls replace in the order
+// of the entries.
 func (t *Table) Map(replace func(ref uint32) uint32, epoch uint32) Table {
 	if t.dir == nil {
 		return Table{root: t.root.mapped(replace, epoch)}

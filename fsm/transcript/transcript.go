@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// Step is a command with its expected reply, an advance of the clock, or other text.
+// Step is a command with its expected reply, an advance of the clock, or a comment or blank line.
 type Step struct {
 	Line    int           // line number in its file, starting at 1
 	Text    string        // for a comment or a blank line

@@ -6,11 +6,13 @@ const (
 	pageBytes        = 4 << 10
 )
 
-// A ballast makes the kernel map the memory that an item will need, while its parts arrive.
+// A ballast is memory that is allocated while the parts of an upload arrive, so that the kernel has already mapped the pages that will be
+// needed to apply the item.
 //
 // Otherwise page faults take most of the time of a large transaction, and all clients wait meanwhile. The ballast grows to the size of the
-// upload, and is dropped shortly before the last part. The garbage collector frees it, and the item gets its pages. It is not replicated
-// state. For 200 MB of SETs on one node, it shortens the pause from 660 to 250-300 ms. A nil ballast does nothing.
+// upload, and is dropped shortly before the last part. The garbage collector frees it, and its pages are reused when the item is applied. A
+// ballast is not replicated state. For 200 MB of SETs on one node, it shortens the pause from 660 to 250-300 ms. A nil ballast does
+// nothing.
 type ballast struct {
 	blocks []*[blockBytes]byte
 }

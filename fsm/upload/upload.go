@@ -1,6 +1,6 @@
-// Package upload collects the parts of items that are too large for one log entry.
+// Package upload collects the parts of log items (encoded commands) that are too large for one log entry.
 //
-// An upload has an id and a size, and grows by parts that say where they belong. Whoever sends the parts cannot always know whether
+// An upload has an id and a size, and grows by parts, each of which carries its offset. Whoever sends the parts cannot always know whether
 // a part was applied. So a part that arrives twice changes nothing, and one that would leave a gap is rejected. An upload that
 // receives no part for Patience is abandoned, and is dropped.
 //
@@ -40,7 +40,7 @@ type Part struct {
 	Size   int64 // size of the whole upload, in bytes
 	Offset int64 // offset of Data in the upload
 	Data   []byte
-	// Ballast, in the first part, asks to prepare memory for a copy of the upload. It may differ between nodes.
+	// Ballast, if set in the first part, prepares memory for a copy of the upload; see the type ballast. It may differ between nodes.
 	Ballast bool
 }
 
@@ -61,8 +61,8 @@ type upload struct {
 
 func (u *upload) received() int64 { return int64(len(u.data)) }
 
-// append adds bytes. Usually the first part reserves room for the whole upload, so that the last item need not join the parts
-// while all clients wait.
+// append adds bytes. Usually the first part reserves room for the whole upload, so that the parts need not be joined when the upload is
+// complete, which would block all clients.
 func (u *upload) append(b []byte) {
 	const maxGrowthFactor = 4096 // limits what a short part that claims a huge size can reserve
 	if need := len(u.data) + len(b); need > cap(u.data) {
@@ -180,7 +180,7 @@ func (s *Set) NextDeadline() (at int64) {
 	return at
 }
 
-// Bytes returns the length of all parts.
+// Bytes returns the total number of bytes received for all uploads.
 func (s *Set) Bytes() (n int64) {
 	for _, u := range s.uploads {
 		n += u.received()
@@ -205,9 +205,9 @@ func (s *Set) Freeze() View {
 }
 
 // Encode is like Set.Encode.
-func (v *View) Encode(head, part func(text string)) { v.frozen.Encode(head, part) }
+func (v *View) Encode(writeHead, writePart func(text string)) { v.frozen.Encode(writeHead, writePart) }
 
-// Release ends the View. It counts as a change to the Set.
+// Release ends the View. It changes the Set, so it must not run concurrently with other uses of the Set.
 func (v *View) Release() {
 	for _, u := range v.originals {
 		u.views--
@@ -215,23 +215,23 @@ func (v *View) Release() {
 	*v = View{}
 }
 
-// encodedPart is the length of the parts of Encode, in bytes.
+// encodedPart is the maximum length in bytes of the pieces that Encode writes.
 const encodedPart = 1 << 20
 
-// Encode calls head for each upload, and then part for its bytes, piece by piece. DecodeHead and DecodePart rebuild the Set from the
-// same sequence.
-func (s *Set) Encode(head, part func(text string)) {
+// Encode calls writeHead for each upload, and then writePart for each piece of the upload's bytes. DecodeHead and DecodePart rebuild the
+// Set from the same sequence.
+func (s *Set) Encode(writeHead, writePart func(text string)) {
 	for _, u := range s.uploads {
 		b := wire.AppendBytes(nil, u.id)
 		b = binary.AppendUvarint(b, uint64(u.size))
-		head(string(binary.AppendUvarint(b, uint64(u.deadline))))
+		writeHead(string(binary.AppendUvarint(b, uint64(u.deadline))))
 		for p := range slices.Chunk(u.data, encodedPart) {
-			part(string(p))
+			writePart(string(p))
 		}
 	}
 }
 
-// DecodeHead adds an upload without parts.
+// DecodeHead adds an upload that has no data yet, from the text that Encode passed to writeHead.
 func (s *Set) DecodeHead(text string) error {
 	r := wire.NewReader([]byte(text))
 	u := &upload{id: string(r.Bytes()), size: int64(r.Uvarint()), deadline: int64(r.Uvarint())}
@@ -242,7 +242,7 @@ func (s *Set) DecodeHead(text string) error {
 	return nil
 }
 
-// DecodePart adds a part to the upload that DecodeHead has added last.
+// DecodePart adds a part to the upload that DecodeHead added most recently.
 func (s *Set) DecodePart(text string) error {
 	if len(s.uploads) == 0 {
 		return ErrInvalid

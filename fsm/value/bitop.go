@@ -30,7 +30,7 @@ func (op BitOp) Combine(sources [][]byte) []byte {
 	return op.CombineStrings(all)
 }
 
-// CombineStrings is like Combine, but for strings in either form.
+// CombineStrings is like Combine, but for strings that may be flat or paged.
 func (op BitOp) CombineStrings(sources []String) []byte {
 	longest := 0
 	shortest := sources[0].Len()
@@ -77,7 +77,7 @@ func (op BitOp) fold(out []byte, sources []String) {
 	}
 }
 
-// combineString is like combineInto, but for the bytes that both out and s have.
+// combineString is like combineInto, but s may have any length. It stops at the end of out or s, whichever is shorter.
 func (op BitOp) combineString(out []byte, s String) {
 	for piece := range s.Pieces(0, min(len(out), s.Len())) {
 		op.combineInto(out[:len(piece)], piece)
@@ -85,7 +85,7 @@ func (op BitOp) combineString(out []byte, s String) {
 	}
 }
 
-// keepUnique sets the bits of out that are in exactly one source. It works in blocks, so that it needs little memory besides out.
+// keepUnique sets the bits of out that are set in exactly one source. It works in blocks, so that it needs little memory besides out.
 func keepUnique(out []byte, sources []String) {
 	const blockSize = 16 << 10
 	sources = slices.Clone(sources)
@@ -105,19 +105,19 @@ func keepUnique(out []byte, sources []String) {
 	}
 }
 
-// markBits adds the bits of s to seen, and those that were already there to repeated.
-func markBits(seen, repeated, s []byte) {
+// markBits sets the bits of s in seenBits. Those that were already set there are also set in repeatedBits.
+func markBits(seenBits, repeatedBits, s []byte) {
 	word := binary.LittleEndian
 	i := 0
 	for ; i+8 <= len(s); i += 8 {
-		before := word.Uint64(seen[i:])
+		before := word.Uint64(seenBits[i:])
 		added := word.Uint64(s[i:])
-		word.PutUint64(repeated[i:], word.Uint64(repeated[i:])|before&added)
-		word.PutUint64(seen[i:], before|added)
+		word.PutUint64(repeatedBits[i:], word.Uint64(repeatedBits[i:])|before&added)
+		word.PutUint64(seenBits[i:], before|added)
 	}
 	for ; i < len(s); i++ {
-		repeated[i] |= seen[i] & s[i]
-		seen[i] |= s[i]
+		repeatedBits[i] |= seenBits[i] & s[i]
+		seenBits[i] |= s[i]
 	}
 }
 
@@ -133,8 +133,8 @@ func (op BitOp) combineInto(out, s []byte) {
 	}
 }
 
-// combineWord combines the result so far with a source. For BitDiff, BitDiff1 and BitAndOr, b is the first source, and a combines
-// all the others.
+// combineWord combines the result so far with a source. For BitDiff, BitDiff1 and BitAndOr, b is the first source, and a is the OR of all
+// the other sources.
 func (op BitOp) combineWord(a, b uint64) uint64 {
 	switch op {
 	case BitAnd, BitAndOr:

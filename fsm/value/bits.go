@@ -49,14 +49,14 @@ func bitRange(b []byte, from, to uint64) (covered []byte, head, tail byte) {
 	return b[from>>3 : (to+7)>>3], 0xff >> (from & 7), 0xff << (-to & 7)
 }
 
-// FindBit returns the position of the first bit in [from, to) that equals want, which is 0 or 1. The range must be inside b. ok is false
+// FindBit returns the position of the first bit in [from, to) that equals wantBit, which is 0 or 1. The range must be inside b. ok is false
 // if there is no such bit.
-func FindBit(b []byte, want byte, from, to uint64) (at uint64, ok bool) {
+func FindBit(b []byte, wantBit byte, from, to uint64) (at uint64, ok bool) {
 	if from >= to {
 		return 0, false
 	}
 	covered, mask, tail := bitRange(b, from, to)
-	skipByte := ^(byte(0) - want) // a byte without the wanted bit
+	skipByte := ^(byte(0) - wantBit) // a byte without the wanted bit
 	for i := 0; i < len(covered); i++ {
 		if mask == 0xff {
 			i += countLeading(covered[i:len(covered)-1], skipByte)
@@ -110,12 +110,12 @@ func ParseBitField(b []byte) (f BitField, ok bool) {
 	return f, ok && n >= 1 && fits
 }
 
-// Span returns the range of bytes that contain the field at an offset in bits. end is not included.
+// Span returns the range of bytes [first, end) that contains the field at the given bit offset.
 func (f BitField) Span(offset uint64) (first, end uint64) {
 	return offset >> 3, (offset + f.Bits + 7) >> 3
 }
 
-// Get returns the field at an offset in bits.
+// Get returns the value of the field at the given bit offset.
 func (f BitField) Get(b []byte, offset uint64) int64 {
 	var n uint64
 	for i := range f.Bits {
@@ -133,27 +133,27 @@ func (f BitField) truncate(n uint64) int64 {
 	return int64(n << unused >> unused)
 }
 
-// Put writes the lowest bits of n to the field at an offset in bits, which must be inside b.
+// Put writes the lowest bits of n to the field at the given bit offset. The field must be inside b.
 func (f BitField) Put(b []byte, offset uint64, n int64) {
 	for i := range f.Bits {
 		setBit(b, offset+i, uint64(n)>>(f.Bits-1-i))
 	}
 }
 
-// Add returns n + by as the field can hold it. n may be outside the field's range. fits is false if the sum is out of
-// range. In that case the argument how determines the result, which is meaningless for Fail.
-func (f BitField) Add(n, by int64, how Overflow) (result int64, fits bool) {
+// Add returns n + delta, limited to the field's range. n may be outside the field's range. fits is false if the sum is out of
+// range. In that case onOverflow determines the result, which is meaningless for Fail.
+func (f BitField) Add(n, delta int64, onOverflow Overflow) (result int64, fits bool) {
 	lowest, highest := int64(0), int64(math.MaxInt64)>>(63-f.Bits)
 	if f.Signed {
 		highest = math.MaxInt64 >> (64 - f.Bits)
 		lowest = -highest - 1
 	}
-	over, under := f.overflows(n, by, lowest, highest)
+	over, under := f.overflows(n, delta, lowest, highest)
 	switch {
 	case !over && !under:
-		return n + by, true
-	case how == Wrap:
-		return f.truncate(uint64(n) + uint64(by)), false
+		return n + delta, true
+	case onOverflow == Wrap:
+		return f.truncate(uint64(n) + uint64(delta)), false
 	case over:
 		return highest, false
 	default:
@@ -161,18 +161,18 @@ func (f BitField) Add(n, by int64, how Overflow) (result int64, fits bool) {
 	}
 }
 
-// overflows reports whether n + by is greater than highest or less than lowest. As in Redis the differences may wrap
-// around: an n more than 2^63 below highest is considered greater.
-func (f BitField) overflows(n, by, lowest, highest int64) (over, under bool) {
+// overflows reports whether n + delta is greater than highest or less than lowest. As in Redis, the subtractions may wrap around: if n is
+// more than 2^63 below highest, the sum can be reported as too large.
+func (f BitField) overflows(n, delta, lowest, highest int64) (over, under bool) {
 	up, down := highest-n, lowest-n
 	if !f.Signed {
-		over = uint64(n) > uint64(highest) || by > 0 && by > up
-		return over, !over && by < 0 && by < down
+		over = uint64(n) > uint64(highest) || delta > 0 && delta > up
+		return over, !over && delta < 0 && delta < down
 	}
-	// With 64 bits, up and down are reliable only if n and by have the same sign.
-	upIsValid := f.Bits != 64 || n >= 0 && by > 0
-	downIsValid := f.Bits != 64 || n < 0 && by < 0
-	over = n > highest || upIsValid && by > up
-	under = n < lowest || downIsValid && by < down
+	// With 64 bits, up and down are reliable only if n and delta have the same sign.
+	upIsValid := f.Bits != 64 || n >= 0 && delta > 0
+	downIsValid := f.Bits != 64 || n < 0 && delta < 0
+	over = n > highest || upIsValid && delta > up
+	under = n < lowest || downIsValid && delta < down
 	return over, under && !over
 }

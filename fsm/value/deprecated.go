@@ -101,10 +101,12 @@ func TimedHash(m *Memory, t *ExpiringDict) Hash { return LargeExpiringHash(m, t)
 // Deprecated: Use [SmallExpiringHash].
 func TimedPack(m *Memory, pack listpack.Listpack) Hash { return SmallExpiringHash(m, pack) }
 
-// Fit returns n + by as the field can hold it.
+// Fit returns n + delta, limited to the field's range.
 //
 // Deprecated: Use [BitField.Add].
-func (f BitField) Fit(n, by int64, how Overflow) (result int64, fits bool) { return f.Add(n, by, how) }
+func (f BitField) Fit(n, delta int64, onOverflow Overflow) (result int64, fits bool) {
+	return f.Add(n, delta, onOverflow)
+}
 
 // At hides the fields that have expired at now.
 //
@@ -186,7 +188,7 @@ func (in LexInterval) Above(member []byte, score float64) bool { return in.Start
 // Deprecated: Use [LexInterval.EndsBefore].
 func (in LexInterval) Below(member []byte, score float64) bool { return in.EndsBefore(member, score) }
 
-// Cells returns the bytes of the cells.
+// Cells returns the total size of the cells.
 //
 // Deprecated: Use [Dict.CellBytes].
 func (d *Dict) Cells() int64 { return d.CellBytes() }
@@ -198,7 +200,7 @@ func (d *Dict) Evacuate(m *Memory, from uint32, limit int) (next uint32, more bo
 	return d.Defragment(m, from, limit)
 }
 
-// Cells returns the bytes of the cells.
+// Cells returns the total size of the cells.
 //
 // Deprecated: Use [ExpiringDict.CellBytes].
 func (t *ExpiringDict) Cells() int64 { return t.CellBytes() }
@@ -210,7 +212,7 @@ func (t *ExpiringDict) Evacuate(m *Memory, from uint32, limit int) (next uint32,
 	return t.Defragment(m, from, limit)
 }
 
-// Cells returns the bytes of the cells.
+// Cells returns the total size of the cells.
 //
 // Deprecated: Use [SortedDict.CellBytes].
 func (z *SortedDict) Cells() int64 { return z.CellBytes() }
@@ -222,7 +224,7 @@ func (z *SortedDict) Evacuate(m *Memory, from uint32, limit int) (next uint32, m
 	return z.Defragment(m, from, limit)
 }
 
-// Cells returns the bytes of the cells.
+// Cells returns the total size of the cells.
 //
 // Deprecated: Use [Quicklist.CellBytes].
 func (q *Quicklist) Cells() int64 { return q.CellBytes() }

@@ -13,17 +13,17 @@ import (
 // Fields are ordered by hash and, where their 32-bit fragments are equal, by their bytes. The order depends only on the
 // fields and the cluster's seed, not on the history of changes, so it is the same on every node, and after a restart.
 //
-// A Dict that a view can see must not be changed. Writable and Clone return a Dict that may be changed. All methods
-// need the Memory in which the Dict was created. Slices that they return or pass to visit refer to the Dict's memory.
-// They are valid until the next change, and only while the lock is held.
+// A Dict that a view can see must not be changed (see "Views" in the package comment). Writable and Clone return a Dict that may be
+// changed. All methods need the Memory in which the Dict was created. Slices that they return or pass to visit refer to the Dict's memory.
+// They are valid until the next change, and only while the caller holds the lock that protects the Memory.
 type Dict struct {
 	table     table.Table
 	long      longStrings
 	cellBytes int64  // total size of the cells
 	seed      uint64 // seed of the hash by which the table is ordered
-	born      uint32 // epoch in which the Dict was created; segments and cells have their own
+	born      uint32 // epoch in which the Dict was created; segments and cells record their own epochs
 
-	// These may be written even while a view reads the Dict:
+	// These fields may be written even while a view reads the Dict:
 
 	freeNext      uint32 // fragment at which FreeSome continues
 	cellsReleased bool   // the cells were freed, or belong to a clone
@@ -36,7 +36,7 @@ func NewDict(m *Memory) *Dict { return &Dict{seed: m.Seed, born: m.Epoch} }
 func (d *Dict) Len() int { return d.table.Len() }
 
 // Bytes estimates the memory that the Dict takes. The result depends on its contents alone, so that all nodes
-// agree: entries of the table count with their average size.
+// agree: every entry of the table is counted at a fixed average size.
 func (d *Dict) Bytes() int64 {
 	const overhead, perField = 160, 11
 	return overhead + d.cellBytes + perField*int64(d.Len()) + d.long.bytes
@@ -53,7 +53,7 @@ func (d *Dict) CellBytes() int64 {
 // Private reports whether the Dict may be changed because no view sees it.
 func (d *Dict) Private(m *Memory) bool { return m.Private(d.born) }
 
-// Writable returns the Dict itself if it may be changed, and a Clone otherwise.
+// Writable returns the Dict itself if it may be changed, and a clone otherwise.
 func (d *Dict) Writable(m *Memory) *Dict {
 	if d.Private(m) {
 		return d
@@ -62,8 +62,8 @@ func (d *Dict) Writable(m *Memory) *Dict {
 }
 
 // Clone returns a Dict with the same contents, which the owner uses from now on instead of d. Only the view that sees d keeps using d.
-// It takes constant time: both share the table's segments and the cells, and the clone copies what it changes. The clone takes over the
-// cells, so freeing d does nothing from then on.
+// Clone takes constant time: both Dicts share the table's segments and the cells, and the clone copies what it changes. The clone takes
+// over the cells, so freeing d does nothing from then on.
 //
 // Clone is only for a Dict that a view sees. Copy makes a second Dict that lives on alongside the first.
 func (d *Dict) Clone(m *Memory) *Dict {
@@ -73,18 +73,18 @@ func (d *Dict) Clone(m *Memory) *Dict {
 	return &c
 }
 
-// Copy returns an independent copy of d in another Memory, or the same one. cells gives access to the cells of d.
-func (d *Dict) Copy(cells Cells, to *Memory) *Dict {
-	c := NewDict(to)
+// Copy returns an independent copy of d in dst, which may be d's own Memory. cells gives access to the cells of d.
+func (d *Dict) Copy(cells Cells, dst *Memory) *Dict {
+	c := NewDict(dst)
 	if c.seed == d.seed { // the order stays, so no field has to be hashed or searched for
 		c.table = d.table.Map(func(ref uint32) uint32 {
 			field, v := d.pair(cells.Bytes(arena.Ref(ref)))
-			return uint32(c.newCell(to, field, v))
-		}, to.Epoch)
+			return uint32(c.newCell(dst, field, v))
+		}, dst.Epoch)
 		return c
 	}
 	d.Each(cells, func(field, v []byte) bool {
-		c.Set(to, field, v)
+		c.Set(dst, field, v)
 		return true
 	})
 	return c
@@ -100,7 +100,7 @@ func (d *Dict) Get(m *Memory, field []byte) (v []byte, ok bool) {
 	return v, true
 }
 
-// Set sets a field to a value and reports whether the field is new. It copies both, which may point into the Dict itself.
+// Set sets a field to a value and reports whether the field is new. It copies field and v, so they may point into the Dict itself.
 func (d *Dict) Set(m *Memory, field, v []byte) (added bool) {
 	_, added = d.set(m, field, v)
 	return added
@@ -174,15 +174,15 @@ func (d *Dict) Each(cells Cells, visit func(field, v []byte) bool) bool {
 	return proceed && !more
 }
 
-// Free frees all cells of a Dict that was deleted. Cells that a view can see stay until Memory.Release.
+// Free frees all cells of a Dict that was deleted. Cells that a view can see are kept until that view ends.
 func (d *Dict) Free(m *Memory) {
 	for done := d.cellsReleased; !done; {
 		_, done = d.FreeSome(m, d.Len())
 	}
 }
 
-// FreeSome is an incremental Free: it frees about limit cells, returns how many, and reports whether these
-// were the last. After the first call only FreeSome may be called.
+// FreeSome is an incremental Free: it frees about limit cells, returns how many it freed, and reports whether they were the last. After the
+// first call, no other method may be called on the Dict.
 func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	if d.cellsReleased {
 		return 0, true
@@ -204,8 +204,8 @@ func (d *Dict) Defragment(m *Memory, from uint32, limit int) (next uint32, more 
 	return d.defragment(m, from, limit, func(_, _ arena.Ref) {})
 }
 
-// defragment implements Defragment. It calls moving after a cell was copied and before the old one is freed.
-func (d *Dict) defragment(m *Memory, from uint32, limit int, moving func(old, to arena.Ref)) (next uint32, more bool) {
+// defragment implements Defragment. It calls onMove after a cell was copied and before the old cell is freed.
+func (d *Dict) defragment(m *Memory, from uint32, limit int, onMove func(old, to arena.Ref)) (next uint32, more bool) {
 	type entry struct{ frag, ref uint32 }
 	var sparse []entry
 	next, more = d.table.Scan(from, func(frag, ref uint32) bool {
@@ -225,7 +225,7 @@ func (d *Dict) defragment(m *Memory, from uint32, limit int, moving func(old, to
 		copy(moved, old)
 		setBorn(moved, m.Epoch)
 		d.table.Replace(e.frag, e.ref, uint32(ref), m.Epoch)
-		moving(arena.Ref(e.ref), ref)
+		onMove(arena.Ref(e.ref), ref)
 		m.Free(arena.Ref(e.ref), bornIn(old))
 	}
 	return next, more

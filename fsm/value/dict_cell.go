@@ -20,7 +20,7 @@ import (
 // on the Go heap; its code is 1, and the cell contains its index in Dict.long, as a u32. Numbers are little-endian. The
 // cell may be larger than its contents.
 const (
-	// maxInCell is the longest field or value in bytes that is stored in the cell. Two of them, with codes of three
+	// maxInCell is the longest field or value in bytes that is stored in the cell. Two such strings, with codes of three
 	// bytes, fill the largest cell of the arena.
 	maxInCell = (arena.MaxCell - 4 - 2*3) / 2
 
@@ -41,7 +41,7 @@ func codeAt(cell []byte, at int) (code, next int) {
 	return int(u), at + n
 }
 
-// codeOf returns the code of a string and the number of bytes that it takes in the cell.
+// codeOf returns the code of a string and the number of bytes that the string takes in the cell.
 func codeOf(b []byte) (code, size int) {
 	if len(b) > maxInCell {
 		return codeLong, 4
@@ -96,7 +96,7 @@ func (d *Dict) newCell(m *Memory, field, v []byte) arena.Ref {
 }
 
 // overwriteValue replaces the value in a cell in place. It does so only if no view sees the cell, the new value
-// would need a cell of the same size, and nothing else in the cell has to move. It reports whether it did.
+// would need a cell of the same size, and nothing else in the cell has to move. It reports whether it replaced the value.
 func (d *Dict) overwriteValue(m *Memory, ref arena.Ref, v []byte) bool {
 	cell := m.Arena.Bytes(ref)
 	code, size := codeOf(v)

@@ -1,6 +1,6 @@
 // Package value implements Redis' collections: hashes, sets, lists and sorted sets. It defines how they are laid out in
 // memory and in a snapshot, and what can be done with them. It knows nothing about keys, commands, replies or clocks.
-// Streams are in package stream, below this one.
+// Streams are in the subpackage stream.
 //
 // Each collection has a small form, which is one slice of bytes in Redis' own format, and a large form, which is a
 // structure that implements Large:
@@ -12,7 +12,7 @@
 //	List   listpack                                  Quicklist: a tree of listpacks
 //
 // Command handlers use Hash, Set, ZSet and List, which hide the difference. A change may turn a small value into a
-// large one, and leaves the result in memory that the next changes reuse. So the handler stores the value again
+// large one, and leaves the result in a scratch buffer that later changes reuse. So the handler stores the value again
 // after the change:
 //
 //	h := value.SmallHash(mem, pack)
@@ -32,6 +32,6 @@
 // # Views
 //
 // A snapshot is written by another goroutine, without a lock, from a view: the values as they were at one moment. What
-// a view can see is never changed in place. It is copied first, piece by piece. Memory keeps the epochs that decide
-// this.
+// a view can see is never changed in place. It is copied first, piece by piece. Each piece records the epoch in which it was created, and
+// the Memory type uses that epoch to tell whether a view can see the piece.
 package value

@@ -3,9 +3,9 @@ package value
 import "github.com/redraftdb/redraft/snapshot/bigcopy"
 
 // ExpiringDict is the large form of a hash with field deadlines: a Dict with all fields, and a SortedDict with those
-// that have a deadline, sorted by it. A hash that never had deadlines is only a Dict.
+// that have a deadline (an expiry time), sorted by deadline. A hash that never had deadlines is only a Dict.
 //
-// Deadlines are the scores of the SortedDict, in ms since the epoch. As integers below 2^53 they are exact.
+// Deadlines are the scores of the SortedDict, in ms since the Unix epoch. They are integers below 2^53, so a float64 holds them exactly.
 type ExpiringDict struct {
 	dict      *Dict
 	deadlines *SortedDict
@@ -49,8 +49,8 @@ func (t *ExpiringDict) CopyTo(to *Memory, from Cells) Large {
 	return &ExpiringDict{t.dict.Copy(from, to), t.deadlines.CopyTo(to, from).(*SortedDict)}
 }
 
-// FreeSome frees up to limit cells of fields, and as many cells of deadlines. It counts only the cells of fields, so
-// that the total is Len.
+// FreeSome frees about limit cells of fields, and as many cells of deadlines. Its result counts only the cells of fields, so that the
+// results of all calls add up to Len.
 func (t *ExpiringDict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	freed, done = t.dict.FreeSome(m, limit)
 	_, deadlinesDone := t.deadlines.FreeSome(m, limit)

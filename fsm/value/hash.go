@@ -19,15 +19,14 @@ type HashLimits struct {
 }
 
 // Hash is a hash in either form, for command handlers. The small form is a listpack of alternating fields and values;
-// the large form is a Dict. Set converts a hash to the large form when it exceeds the limits. It never becomes small
-// again.
+// the large form is a Dict. Set converts a hash to the large form when it exceeds the limits. Deleting fields does not make it small again.
 //
 // Fields may have deadlines (see hash_expire.go). Then the forms are a listpack of fields, values and deadlines,
 // and an ExpiringDict.
 //
 // A Hash does not know its key, and changing it stores nothing. After a change the caller must store Small or Large,
-// whichever is not nil: a small value lies in a scratch buffer of the Memory, which is overwritten two changes later; a
-// large one may have been replaced by a clone. Methods that only read may run in parallel. The zero Hash is not valid.
+// whichever is not nil: a small value lies in a scratch buffer of the Memory, which is overwritten two changes later; a large value may
+// have been replaced by a clone. Methods that only read may run in parallel. The zero Hash is not valid.
 type Hash struct {
 	m    *Memory
 	pack listpack.Listpack // nil in the large form
@@ -36,7 +35,7 @@ type Hash struct {
 	expiring     *ExpiringDict // the large form with deadlines, of which dict is a part; or nil
 	expiringPack bool          // pack has a deadline after each value
 	sorts        bool          // see SortByDeadline
-	now          int64         // set by HideExpired if a field has expired; else 0
+	now          int64         // the time passed to HideExpired, if a field had expired by then; else 0
 }
 
 // NewHash returns an empty small hash.
@@ -299,8 +298,8 @@ func (h *Hash) convertToLarge() {
 	h.pack = nil
 }
 
-// ConvertForm converts a hash from another server's snapshot to the form that it has on this server: small if it
-// is within the limits, and large if it has too many fields.
+// ConvertForm converts a hash from another server's snapshot to the form that it should have on this server: small if it is within the
+// limits, and large if it has too many fields. A hash that is an ExpiringDict stays large.
 func (h *Hash) ConvertForm(limits HashLimits) {
 	switch {
 	case h.dict == nil && h.Len() > limits.Entries:
@@ -368,7 +367,7 @@ func (d *Dict) Encode(w *snapshot.Writer, cells Cells) {
 // give the form that the limits allow.
 //
 // A listpack refers to the reader's buffer or to the Memory's scratch and is valid until either is used again.
-// Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate field.
+// An error is either the reader's error, ErrEmpty, or snapshot.ErrFormat for a duplicate field.
 func DecodeHash(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {
 	if t == snapshot.TypeHashListpack {
 		pack, err := readPairs(r)

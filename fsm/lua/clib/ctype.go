@@ -39,9 +39,9 @@ func SkipSpace(s string) int {
 	return n
 }
 
-// HasPrefixFold reports whether s begins with a word, ignoring case.
-func HasPrefixFold(s, word string) bool {
-	return len(s) >= len(word) && strings.EqualFold(s[:len(word)], word)
+// HasPrefixFold reports whether s begins with prefix, ignoring case.
+func HasPrefixFold(s, prefix string) bool {
+	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
 // UntilNUL returns s up to the first zero byte, where strings end in C.

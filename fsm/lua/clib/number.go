@@ -29,8 +29,8 @@ func ToInt32(f float64) int32 {
 	return math.MinInt32
 }
 
-// FormatG formats f as "%.<digits>g" does. NaN is always "-nan", which is what x86-64 CPUs produce for 0/0; the sign of
-// other NaNs is accidental.
+// FormatG formats f as "%.<digits>g" does. NaN is always "-nan", which is what x86-64 CPUs produce for 0/0; the sign of any other NaN is
+// arbitrary.
 func FormatG(f float64, digits int) string {
 	smallInteger := math.Abs(f) < 1e14 && f == float64(int64(f))
 	negativeZero := f == 0 && math.Signbit(f)

@@ -24,15 +24,16 @@ func (d Conversion) Pad(s string) string {
 	return fill + s
 }
 
-// padNumber adds spaces or zeros to a number. prefix is the sign or "0x", which comes before zeros.
-func (d Conversion) padNumber(prefix, digits string, zero bool) string {
-	if zero && !d.Minus {
+// padNumber pads a number to the width with spaces or, if zeroPad is set and the number is right-aligned, with zeros. prefix is the sign or
+// "0x", which comes before the zeros.
+func (d Conversion) padNumber(prefix, digits string, zeroPad bool) string {
+	if zeroPad && !d.Minus {
 		digits = strings.Repeat("0", max(0, d.Width-len(prefix)-len(digits))) + digits
 	}
 	return d.Pad(prefix + digits)
 }
 
-// sign returns what the flags put before a number.
+// sign returns the sign to print before a number, taking the flags into account.
 func (d Conversion) sign(negative bool) string {
 	switch {
 	case negative:
@@ -118,7 +119,7 @@ func (d Conversion) Float(f float64) string {
 	return d.padNumber(d.sign(negative), digits, d.Zero)
 }
 
-// formatAlternateG formats a non-negative number as %g, or as %#g, which keeps trailing zeros.
+// formatAlternateG formats a non-negative number as %g or, if alternate is set, as %#g, which keeps trailing zeros.
 func formatAlternateG(f float64, digits int, alternate bool) string {
 	if !alternate {
 		return strconv.FormatFloat(f, 'g', digits, 64)

@@ -6,7 +6,7 @@ import (
 )
 
 // Strtod reads the longest number at the beginning of s, after white space, and returns it with the number of
-// bytes used. That is 0 if there is no number.
+// bytes consumed. It consumes 0 bytes if s does not begin with a number.
 func Strtod(s string) (float64, int) {
 	if f, n := scanInteger(s); n > 0 {
 		return f, n
@@ -34,7 +34,8 @@ func Strtod(s string) (float64, int) {
 	return f, p + n
 }
 
-// scanInteger reads the most common numbers quickly: at most 15 digits, before a byte that cannot continue a number.
+// scanInteger is the fast path for the most common numbers: at most 15 digits that are not followed by a byte that could continue the
+// number. It returns a length of 0 for anything else.
 func scanInteger(s string) (float64, int) {
 	n, value := 0, int64(0)
 	for ; n < min(len(s), 15) && IsDigit(s[n]); n++ {

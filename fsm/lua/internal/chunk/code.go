@@ -8,11 +8,12 @@ import (
 )
 
 const (
-	// MaxJump is the longest distance of a jump, and the largest number of jump targets in a function. The compiler checks only the
-	// distance of some jumps.
+	// MaxJump is the longest distance of a jump, and the largest number of jump targets in a function. The compiler does not check the
+	// number of targets, and checks the distance only for some jumps.
 	MaxJump = 1<<17 - 1
 
-	// ShortTable is the number of fields up to which the compiler gets a table constructor right. It stores them in blocks.
+	// ShortTable is the largest number of fields for which the compiler generates correct code for a table constructor. That code stores
+	// the fields in numbered blocks, one per SETLIST instruction, and the instruction has room for block numbers up to 511.
 	ShortTable = 511 * blockFields
 
 	blockFields = 50
@@ -30,7 +31,7 @@ func Functions(p *lua.FunctionProto) []*lua.FunctionProto {
 	return all
 }
 
-// Compact frees the unused room in a function, which is 16 KB for a small one.
+// Compact frees the unused capacity of the slices in a compiled function, which is 16 KB for a small function.
 func Compact(p *lua.FunctionProto) {
 	p.Code = exact(p.Code)
 	p.Constants = exact(p.Constants)
@@ -43,16 +44,16 @@ func Compact(p *lua.FunctionProto) {
 
 func exact[T any](s []T) []T { return append([]T(nil), s...) }
 
-// PrepareLongTables prepares the body of a function for NumberBlocks, by declaring a dummy variable that occupies register 0. The
-// compiler mistakes a block number for a move to register 0, and may remove it if no variable has that register.
+// PrepareLongTables prepares the body of a function for NumberBlocks, by declaring a dummy variable that occupies register 0. The compiler
+// mistakes the word that holds a block number for a move to register 0, and may optimize it away if no variable occupies that register.
 func PrepareLongTables(body []ast.Stmt) []ast.Stmt {
 	return slices.Insert(body, 0, ast.Stmt(&ast.LocalAssignStmt{Names: []string{"(table)"}}))
 }
 
-// NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into
-// SETLIST belongs in the next word, where the compiler writes 0.
+// NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into the SETLIST
+// instruction belongs in the next word of the code, but the compiler writes 0 there.
 func NumberBlocks(p *lua.FunctionProto) {
-	var last [256]uint32 // by the register of the table
+	var lastBlock [256]uint32 // the last block number, indexed by the register that holds the table
 	for pc, inst := range p.Code {
 		if opcode(inst) != lua.OP_SETLIST {
 			continue
@@ -63,13 +64,13 @@ func NumberBlocks(p *lua.FunctionProto) {
 		afterKey := setsKey && registerOf(before) == table
 		switch block := inst >> 9 & 0x1ff; {
 		case block != 0:
-			last[table] = block
+			lastBlock[table] = block
 		case afterKey && inst&0x1ff == blockFields: // the compiler stores the last block again, from registers that may have changed
 			p.Code[pc] = uint32(lua.OP_NOP) << 26
 			p.Code[pc+1] = uint32(lua.OP_NOP) << 26
 		default:
-			last[table]++
-			p.Code[pc+1] = last[table]
+			lastBlock[table]++
+			p.Code[pc+1] = lastBlock[table]
 		}
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// Literals are strings and numbers that are hidden from the compiler. It sees the same global variable in place of each, on a line
-// whose number identifies the literal. Restore turns each instruction that reads this variable into one that loads the constant.
+// Literals are strings and numbers that are hidden from the compiler. In place of each literal, the compiler sees the same global variable,
+// with a fake line number that identifies the literal. Restore turns each instruction that reads this variable into one that loads the
+// constant.
 type Literals []literal
 
 type literal struct {
@@ -18,12 +19,12 @@ type literal struct {
 }
 
 const (
-	placeholder  = "(literal)" // not a name that a source can have
+	placeholder  = "(literal)" // not a valid identifier, so no script can use this name
 	firstLine    = 1 << 30     // first line number of hidden literals
 	maxConstants = 1<<18 - 1   // per function, as in Lua
 )
 
-// Hide replaces an expression if it is a string, or a number in Go's format.
+// Hide replaces an expression with the placeholder variable if it is a string literal, or a number that strconv.ParseFloat accepts.
 func (l *Literals) Hide(e *ast.Expr) {
 	var value lua.LValue
 	switch e := (*e).(type) {
@@ -44,7 +45,7 @@ func (l *Literals) Hide(e *ast.Expr) {
 	*e = variable
 }
 
-// Line returns the line of the source for a line that the compiler reports.
+// Line converts a line number that the compiler reports, which may be fake, to the real line number in the source.
 func (l Literals) Line(line int) int {
 	if line >= firstLine {
 		return l[line-firstLine].line

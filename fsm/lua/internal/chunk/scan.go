@@ -12,11 +12,11 @@ import (
 	"github.com/yuin/gopher-lua/parse"
 )
 
-// Limits are the limits of a source.
+// Limits are the limits that Check applies to source code.
 type Limits struct {
 	Depth     int // nesting of brackets, blocks and operators; the parser needs 600 bytes per level
-	Tokens    int // the syntax tree needs up to 150 bytes for each
-	Functions int // the compiler needs 17 KB for each
+	Tokens    int // the syntax tree needs up to 150 bytes per token
+	Functions int // the compiler needs 17 KB per function
 }
 
 // Check returns an error if a source exceeds a limit. It leaves syntax errors to the parser.
@@ -53,7 +53,7 @@ type nesting struct {
 
 // level is the inside of a pair of brackets, or of a block.
 type level struct {
-	base    int // depth at its beginning
+	base    int // nesting depth at the start of the level
 	concats int // number of .. operators whose right operand is not complete
 	unary   int // the same for unary operators and ^
 }
@@ -97,7 +97,7 @@ func (n *nesting) add(token int) {
 	}
 }
 
-// beginsStatement reports whether a name or the beginning of a block ends the expression of the operand before it.
+// beginsStatement reports whether a token is a name or opens a block. Directly after an operand, such a token ends the expression.
 func beginsStatement(token int) bool {
 	return token == parse.TIdent || token == parse.TFunction || token == parse.TDo || token == parse.TIf || token == parse.TRepeat
 }

@@ -8,7 +8,7 @@ import (
 const (
 	nearBase    = 1024 // keys up to this value are near
 	nearPerKey  = 8    // each key in the hash part raises that limit by this much
-	nearPastEnd = 16   // this many keys after the array are also near
+	nearPastEnd = 16   // keys up to this far past the end of the array are also near
 )
 
 // Put is like Set, but for tables that may be sparse or very long.
@@ -20,7 +20,7 @@ const (
 //  2. The key len(Array)+1 is not set. So the array contains the whole sequence, in whatever order it was filled.
 //  3. Keys move only when a new key is added, which Lua forbids during a traversal.
 //
-// Set does not maintain them, so numeric keys must not be added to one table with both Set and Put.
+// Set does not maintain these invariants, so numeric keys must not be added to one table with both Set and Put.
 func Put(table *lua.LTable, key, value lua.LValue) {
 	t := TableOf(table)
 	k, _ := key.(lua.LNumber)
@@ -66,7 +66,7 @@ func Extend(table *lua.LTable, n int) {
 	}
 }
 
-// removeKey removes a key from the hash part and returns its value. Its position stays, with nil as the key.
+// removeKey removes a key from the hash part and returns its value. The key's position is kept, and holds nil as its key.
 func removeKey(table *lua.LTable, key lua.LNumber) lua.LValue {
 	t := TableOf(table)
 	at, found := t.Position(key)
@@ -84,7 +84,7 @@ func removeKey(table *lua.LTable, key lua.LNumber) lua.LValue {
 	return value
 }
 
-// Append is append(values, v). Moving a very long slice does not hold up other goroutines; see package bigcopy.
+// Append is like append(values, v), except that reallocating a very long slice does not hold up other goroutines; see package bigcopy.
 func Append(values []lua.LValue, v lua.LValue) []lua.LValue {
 	if len(values) == cap(values) {
 		values = grow(values, 1)

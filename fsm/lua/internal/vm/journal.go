@@ -13,9 +13,9 @@ type Shared struct {
 	upvalues map[*lua.Upvalue]bool
 }
 
-// Share returns everything that can be reached from the roots, except through values for which constant is true. It reports false
+// Share returns everything that can be reached from the roots, except through values for which isConstant returns true. It reports false
 // if it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator written in Go.
-func Share(roots []lua.LValue, constant func(lua.LValue) bool) (Shared, bool) {
+func Share(roots []lua.LValue, isConstant func(lua.LValue) bool) (Shared, bool) {
 	s := Shared{tables: map[*lua.LTable]bool{}, upvalues: map[*lua.Upvalue]bool{}}
 	for queue := slices.Clone(roots); len(queue) > 0; {
 		last := queue[len(queue)-1]
@@ -23,7 +23,7 @@ func Share(roots []lua.LValue, constant func(lua.LValue) bool) (Shared, bool) {
 		switch v := last.(type) {
 		case nil, *lua.LNilType, lua.LBool, lua.LNumber, lua.LString:
 		case *lua.LTable:
-			if !s.tables[v] && !constant(v) {
+			if !s.tables[v] && !isConstant(v) {
 				s.tables[v] = true
 				queue = append(append(queue, v.Metatable), TableOf(v).Array...)
 				for i := range TableOf(v).Keys() {
@@ -32,7 +32,7 @@ func Share(roots []lua.LValue, constant func(lua.LValue) bool) (Shared, bool) {
 				}
 			}
 		case *lua.LFunction:
-			if v.IsG && !constant(v) {
+			if v.IsG && !isConstant(v) {
 				return Shared{}, false
 			}
 			for _, u := range v.Upvalues {
@@ -67,7 +67,7 @@ func (j *Journal) BeforeChange(table *lua.LTable) {
 	}
 }
 
-// Save records a table, whether it is in Shared or not. The table continues with a copy of its contents.
+// Save records a table, whether it is in Shared or not. The Journal keeps the original slices and maps, and the table gets copies.
 func (j *Journal) Save(table *lua.LTable) {
 	if !addNew(&j.savedTables, table) {
 		return
@@ -79,7 +79,7 @@ func (j *Journal) Save(table *lua.LTable) {
 	t.k2i = maps.Clone(t.k2i)
 	t.dict = maps.Clone(t.dict)
 	t.strdict = maps.Clone(t.strdict)
-	if t.Array != nil { // with the same capacity, which may count as memory
+	if t.Array != nil { // keep the capacity, because the counted memory may depend on it
 		t.Array = append(make([]lua.LValue, 0, cap(t.Array)), t.Array...)
 	}
 }
@@ -92,7 +92,7 @@ func (j *Journal) BeforeAssignment(u *lua.Upvalue) {
 	}
 }
 
-// Undo restores what was recorded, and makes j the zero Journal.
+// Undo restores what was recorded, and resets j to the zero Journal.
 func (j *Journal) Undo() {
 	for _, undo := range j.undo {
 		undo()
@@ -100,7 +100,7 @@ func (j *Journal) Undo() {
 	*j = Journal{}
 }
 
-// addNew adds a member to a set, which may be nil, and reports whether it is new.
+// addNew adds a member to a set, which may be nil, and reports whether the member is new.
 func addNew[T comparable](set *map[T]bool, member T) bool {
 	if (*set)[member] {
 		return false

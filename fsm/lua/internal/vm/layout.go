@@ -9,7 +9,7 @@ import (
 )
 
 // The types below give access to unexported fields of gopher-lua, such as the next instruction and the open upvalues.
-// They have the fields of the types of version 1.1.2, in the same order. TestLayout compares them with the real types,
+// They have the same fields as the types in gopher-lua 1.1.2, in the same order. TestLayout compares them with the real types,
 // so a new version of gopher-lua requires reviewing this file.
 
 // State has the layout of lua.LState.
@@ -28,12 +28,12 @@ type State struct {
 	wrapped      bool
 	Upvalues     *Upvalue
 	HasErrorFunc bool
-	MainLoop     func(*lua.LState, *Frame) // runs the current call until the given one returns
+	MainLoop     func(*lua.LState, *Frame) // runs the current call until the given Frame returns
 	context      [2]unsafe.Pointer         // an interface
 	cancel       func()
 }
 
-// Registry is the registry: the stack of values of a thread.
+// Registry is a thread's stack of values, which holds the registers of its open calls.
 type Registry struct {
 	Array []lua.LValue
 	Top   int
@@ -43,7 +43,7 @@ type Registry struct {
 	_     [2]unsafe.Pointer // an interface
 }
 
-// Frame is an open call.
+// Frame is an open call, that is, a call that has not returned yet.
 type Frame struct {
 	Index     int // in the thread's stack of calls, from the bottom
 	Function  *lua.LFunction
@@ -87,10 +87,10 @@ func (s *State) Arguments() []lua.LValue {
 	return s.Registry.Array[s.CurrentFrame.LocalBase:s.Registry.Top]
 }
 
-// CloseUpvalues closes the open upvalues whose values are in the registry at an index or after it.
-func (s *State) CloseUpvalues(from int) {
+// CloseUpvalues closes the open upvalues whose values are in the registry at minIndex or above.
+func (s *State) CloseUpvalues(minIndex int) {
 	link := &s.Upvalues
-	for *link != nil && (*link).Index < from {
+	for *link != nil && (*link).Index < minIndex {
 		link = &(*link).Next
 	}
 	open := *link
@@ -100,8 +100,8 @@ func (s *State) CloseUpvalues(from int) {
 	}
 }
 
-// Reset empties the registry of a thread that has no open calls, and sets its size. A run can leave values above the top. If it ends
-// with a panic of gopher-lua, it also leaves open upvalues.
+// Reset empties the registry of a thread that has no open calls, and sets the registry's size. It clears every register and discards the
+// open upvalues, because a run can leave values above the top, and a run that ends with a panic in gopher-lua also leaves open upvalues.
 func (s *State) Reset(registers int) {
 	s.Upvalues = nil
 	s.Registry.Top = 0
@@ -121,9 +121,9 @@ func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 var instructions [lua.OP_NOP + 1]func(L *lua.LState, inst uint32, base *Frame) int
 
 // Execute lets gopher-lua execute an instruction of the current call, whose PC already points past it. It reports whether the
-// main loop must end, because the frame base has returned or the thread has yielded.
-func Execute(L *lua.LState, inst uint32, base *Frame) bool {
-	return instructions[inst>>26](L, inst, base) == 1
+// main loop must end, because baseFrame has returned or the thread has yielded.
+func Execute(L *lua.LState, inst uint32, baseFrame *Frame) bool {
+	return instructions[inst>>26](L, inst, baseFrame) == 1
 }
 
 // Store sets the value at an index of the registry, which it enlarges if necessary.
@@ -131,7 +131,7 @@ func Store(L *lua.LState, index int, v lua.LValue) {
 	r := StateOf(L).Registry
 	if index >= len(r.Array) {
 		f := StateOf(L).CurrentFrame
-		L.Insert(v, index-f.LocalBase+1) // above the top, this moves nothing
+		L.Insert(v, index-f.LocalBase+1) // index is above the top, so Insert shifts no values
 		return
 	}
 	r.Array[index] = v
@@ -171,13 +171,14 @@ func Copy[T string | []byte](text T) string { return StringOf(bigcopy.Append(nil
 
 // Join returns a + b. A very long result does not hold up other goroutines.
 func Join(a, b string) string {
-	if a == "" || b == "" { // no copy, which would count as memory
+	if a == "" || b == "" { // avoid a copy, which would add to the counted memory
 		return a + b
 	}
 	return StringOf(bigcopy.Append(bigcopy.Append(bigcopy.Reserve(len(a)+len(b)), a), b))
 }
 
-// Names converts strings that often repeat, such as the keys of objects, to values. The zero Names is ready for use.
+// Names converts strings that often repeat, such as the keys of objects, to Lua values, and caches the results. The zero Names is ready for
+// use.
 type Names [256]lua.LValue
 
 // Value returns NewString(name), or an equal value that it has returned before. name must be shorter than LongString: the counted

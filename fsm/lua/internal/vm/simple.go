@@ -13,7 +13,7 @@ const jumpBias = 1<<17 - 1
 // it executed. An instruction is simple if it takes constant time with its operands, raises no error, calls nothing, and changes
 // only registers. Afterwards, registers, top and PC are exactly as gopher-lua would leave them.
 //
-// In this file a value that is Go's nil means that the instruction is not simple.
+// In this file, a lua.LValue that is Go's nil (as opposed to lua.LNil) means that the instruction is not simple.
 func (s *State) RunSimple(limit int64, numbers *Numbers) int64 {
 	f, r := s.CurrentFrame, s.Registry
 	p := f.Function.Proto
@@ -27,7 +27,7 @@ loop:
 		if a+3 >= len(regs) { // the registry may have to grow
 			break
 		}
-		var v lua.LValue // for register a
+		var v lua.LValue // the result, to be stored in register a
 		switch op {
 		case lua.OP_MOVE:
 			v = regs[inst&0x1ff]
@@ -93,7 +93,7 @@ loop:
 	return limit - left
 }
 
-// operand returns the register or, if the ninth bit is set, the constant that the low bits of n name.
+// operand returns the register whose number is in the low eight bits of n or, if the ninth bit is set, the constant with that number.
 func operand(p *lua.FunctionProto, regs []lua.LValue, n uint32) lua.LValue {
 	if n&0x100 != 0 {
 		return p.Constants[n&0xff]
@@ -108,7 +108,8 @@ func isTrue(v lua.LValue) bool {
 	return !IsNil(v)
 }
 
-// global returns a global variable that exists in env or, for a function library, in the table that env inherits from.
+// global returns the value of a global variable in env or, for a function library, in the table that env inherits from. It returns nil if
+// the variable does not exist there.
 func global(env *lua.LTable, key lua.LValue) lua.LValue {
 	name, _ := key.(lua.LString)
 	if mt, ok := env.Metatable.(*lua.LTable); ok && len(TableOf(env).keys) == 0 {
@@ -155,8 +156,8 @@ func calculate(op int, x, y lua.LNumber) lua.LNumber {
 }
 
 // modulo returns x % y if y is positive and finite and the quotient is below 2^52, and otherwise NaN. It is much faster than
-// math.Mod, and just as exact: the rounded quotient is right or too large by one, and FMA rounds only the remainder, which needs no
-// rounding.
+// math.Mod, and just as exact: the rounded quotient is correct or too large by one, and FMA rounds only its final result, the remainder,
+// which is exactly representable.
 func modulo(x, y float64) float64 {
 	magnitude := math.Abs(x)
 	if quotient := magnitude / y; y > 0 && quotient < 1<<52 {
@@ -173,7 +174,7 @@ func modulo(x, y float64) float64 {
 	return math.NaN()
 }
 
-// compare returns the result of a comparison, and whether it is simple.
+// compare returns the result of a comparison, and whether the instruction is simple.
 func compare(op int, x, y lua.LValue) (holds, simple bool) {
 	switch x := x.(type) {
 	case lua.LNumber:

@@ -7,14 +7,14 @@ import (
 )
 
 // A table has an array for the keys starting at 1, and a hash part for the others. The hash part keeps its keys in the order in
-// which they were first set, including those whose value is nil again. It has one of two forms:
+// which they were first set, including those whose value was later set to nil. It has one of two forms:
 //
 //   - Small (k2i is nil): keys contains each key and then its value.
 //   - Indexed, which is gopher-lua's form: keys contains the keys, k2i their positions, and strdict and dict their values. Even with
 //     one key this takes 600 bytes in six allocations.
 //
-// gopher-lua does not know the small form. Before it may use the hash part of a script's table, as it does for a metatable, call Index.
-// The counted memory depends on the form, so the rules for changing it belong to a feature level.
+// gopher-lua does not know the small form. Call Index before gopher-lua can access the hash part of a script's table, as it does for a
+// metatable. The counted memory depends on the form, so the rules for when a table changes its form are part of a feature level.
 
 const (
 	// MaxArrayIndex is the first integer key that Set does not add to the array.
@@ -27,49 +27,49 @@ const (
 	SmallKeys = 16
 )
 
-// gopher-lua has this limit in a package variable. It is set during initialization and never changed, since
+// gopher-lua keeps MaxArrayIndex in a package variable. The variable is set during initialization and never changed, since
 // threads are created while others run.
 var _ = func() int {
 	lua.MaxArrayIndex = MaxArrayIndex
 	return MaxArrayIndex
 }()
 
-// NewTable returns an empty table with room for values in its array and for keys in its hash part.
-func NewTable(values, keys int) *lua.LTable {
+// NewTable returns an empty table with room for valueCount values in its array and keyCount keys in its hash part.
+func NewTable(valueCount, keyCount int) *lua.LTable {
 	table := &lua.LTable{Metatable: lua.LNil}
 	t := TableOf(table)
-	if values > 0 {
-		t.Array = make([]lua.LValue, 0, values)
+	if valueCount > 0 {
+		t.Array = make([]lua.LValue, 0, valueCount)
 	}
-	if keys > SmallKeys {
-		t.keys = make([]lua.LValue, 0, keys)
-		t.k2i = make(map[lua.LValue]int, keys)
-		t.strdict = make(map[string]lua.LValue, keys)
-	} else if keys > 0 {
-		t.keys = make([]lua.LValue, 0, 2*keys)
+	if keyCount > SmallKeys {
+		t.keys = make([]lua.LValue, 0, keyCount)
+		t.k2i = make(map[lua.LValue]int, keyCount)
+		t.strdict = make(map[string]lua.LValue, keyCount)
+	} else if keyCount > 0 {
+		t.keys = make([]lua.LValue, 0, 2*keyCount)
 	}
 	return table
 }
 
-// Reusable is room for one table that each run needs, and that does not outlive it.
+// Reusable is preallocated memory for a table that every run needs and that does not outlive the run, such as KEYS or ARGV.
 type Reusable struct {
 	table  lua.LTable
 	values [8]lua.LValue
 }
 
-// NewTable returns an empty table with room for values in its array. The table that it returned before must not be in use.
-func (r *Reusable) NewTable(values int) *lua.LTable {
-	if values > len(r.values) {
-		return NewTable(values, 0)
+// NewTable returns an empty table with room for valueCount values in its array. The table from the previous call must not be in use.
+func (r *Reusable) NewTable(valueCount int) *lua.LTable {
+	if valueCount > len(r.values) {
+		return NewTable(valueCount, 0)
 	}
 	r.table = (lua.LTable{Metatable: lua.LNil})
-	if values > 0 {
-		TableOf(&r.table).Array = r.values[:0:values]
+	if valueCount > 0 {
+		TableOf(&r.table).Array = r.values[:0:valueCount]
 	}
 	return &r.table
 }
 
-// IsNil reports whether v == lua.LNil, without the call that comparing interfaces takes.
+// IsNil reports whether v == lua.LNil, without the runtime call that a comparison of interfaces requires.
 func IsNil(v lua.LValue) bool {
 	_, ok := v.(*lua.LNilType)
 	return ok
@@ -102,7 +102,7 @@ func Get(table *lua.LTable, key lua.LValue) lua.LValue {
 	return lua.LNil
 }
 
-// Field is like Get, but for a string.
+// Field is like Get, but for a string key.
 func Field(table *lua.LTable, name string) lua.LValue {
 	t := TableOf(table)
 	if t.k2i != nil {
@@ -119,7 +119,7 @@ func (t *Table) InArray(k lua.LNumber) bool {
 	return k >= 1 && k <= lua.LNumber(len(t.Array)) && k == lua.LNumber(int(k))
 }
 
-// searchString is like Position, but for a string and the small form.
+// searchString is like Position, but for a string key in a table that has the small form.
 func (t *Table) searchString(name lua.LString) (at int, found bool) {
 	for i := 0; i < len(t.keys); i += 2 {
 		if s, ok := t.keys[i].(lua.LString); ok && s == name {
@@ -129,7 +129,7 @@ func (t *Table) searchString(name lua.LString) (at int, found bool) {
 	return 0, false
 }
 
-// Position returns the position of a key in the hash part. Its value may be nil.
+// Position returns the position of a key in the hash part. The key's value may be lua.LNil.
 func (t *Table) Position(key lua.LValue) (at int, found bool) {
 	if t.k2i != nil {
 		at, found = t.k2i[key]
@@ -154,7 +154,7 @@ func (t *Table) Keys() int {
 	return len(t.keys) / 2
 }
 
-// At returns the key and the value at a position of the hash part. The value may be nil.
+// At returns the key and the value at a position of the hash part. The value may be lua.LNil.
 func At(table *lua.LTable, at int) (key, value lua.LValue) {
 	t := TableOf(table)
 	if t.k2i != nil {
@@ -206,7 +206,7 @@ func (t *Table) setSmall(key, value lua.LValue) bool {
 	return true
 }
 
-// Replace is a faster Set for a key that has a position in an indexed table.
+// Replace is a faster Set for a string key. The table must be indexed, and the key must already have a position in it.
 func Replace(table *lua.LTable, name string, value lua.LValue) {
 	t := TableOf(table)
 	if IsNil(value) {
