@@ -2,18 +2,18 @@ package keyspace
 
 import "github.com/redraftdb/redraft/fsm/slots"
 
-// Rename moves the value at ref to another key, which may already exist, and deletes the old key. The deadline and the
-// access word move with the value. An object remains an object; see Inline.
-func (db *Database) Rename(ref Ref, to []byte) {
+// Rename moves the value at ref to newKey, which may already exist, and deletes the old key. The deadline and the access word move with
+// the value. A value that is stored as an object, outside its record, stays there even if it would fit into the new record; see Inline.
+func (db *Database) Rename(ref Ref, newKey []byte) {
 	at := ref.Deadline()
 	access := ref.Access()
 	if ref.has(flagObject) {
-		db.putObject(to, ref.Encoding(), db.takeObject(ref), at)
+		db.putObject(newKey, ref.Encoding(), db.takeObject(ref), at)
 	} else {
-		db.put(to, ref.Encoding(), ref.inline(), at)
+		db.put(newKey, ref.Encoding(), ref.inline(), at)
 	}
 	db.Delete(ref)
-	ref, _ = db.Find(to)
+	ref, _ = db.Find(newKey)
 	ref.SetAccess(access)
 	if db.needsNoObject(ref) {
 		db.renamed.Add(int(ref.slot))
@@ -26,8 +26,8 @@ func (db *Database) needsNoObject(ref Ref) bool {
 	return ref.has(flagObject) && v.large == nil && fits(db.Key(ref), len(v.bytes))
 }
 
-// Inline moves the value of a renamed key into its record, if it fits. Loading a snapshot does the same, so Size may differ between nodes
-// until Inline is called.
+// Inline moves the value of a renamed key into its record, if it fits. A node that loads a snapshot stores the value in the record right
+// away, so Size may differ between nodes until Inline is called.
 func (db *Database) Inline(key []byte) {
 	if ref, found := db.Find(key); found && db.needsNoObject(ref) {
 		access := ref.Access()

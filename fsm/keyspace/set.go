@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// SetAt returns the set at ref. A change may turn it into an intset of up to limit elements.
+// SetAt returns the set at ref. limit is the maximum number of elements in an intset, and matters only if the caller changes the set.
 func (db *Database) SetAt(ref Ref, limit int) value.Set {
 	return db.setOf(db.objects.load(ref.record), limit)
 }

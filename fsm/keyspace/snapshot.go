@@ -11,10 +11,10 @@ import (
 
 // A codec writes, reads and digests the values of one data type.
 type codec struct {
-	// write writes a key with its value in the form that Redis 7.0 gives it. A view calls it while the database changes;
-	// cells belongs to the view.
+	// write writes a key and its value in the format of Redis 7.0. A View calls it while the database changes, so it must read cells only
+	// through the cells argument, which then belongs to the View.
 	write func(out *snapshot.Writer, key []byte, v content, cells value.Cells)
-	// read reads the value of a key, in any of the forms that the type has had, and puts it into the database.
+	// read reads the value of a key, in any of the type's RDB formats, and puts it into the database.
 	read func(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error
 	// digest adds a value to a digest as DEBUG DIGEST does.
 	digest func(db *Database, v content, into *Digest)
@@ -39,7 +39,7 @@ func codecOf(t Type) codec {
 	}
 }
 
-// typeInFile returns the data type of a key whose type snapshot.Reader.CheckType accepts.
+// typeInFile returns the data type for an RDB type that snapshot.Reader.CheckType has accepted.
 func typeInFile(t snapshot.Type) Type {
 	switch t.Kind() {
 	case snapshot.KindList:
@@ -67,17 +67,17 @@ type Limits struct {
 	ZSet   value.ZSetLimits
 	Set    value.SetLimits
 
-	// Producers is what a new stream remembers of idempotent producers; zero for the default.
+	// Producers says how many records of idempotent producers a new stream keeps, and for how long. Zero means the default.
 	Producers idempotence.Retention
 }
 
-// ReadOptions say how the values of a snapshot are encoded.
+// ReadOptions control how the values of a snapshot are read, and which encodings they get in memory.
 type ReadOptions struct {
 	Limits Limits
 	// Foreign is set for a snapshot from another server: values get the encodings that Redis gives them. Values from
 	// our own snapshots keep their encodings.
 	Foreign bool
-	// StreamExtras lets the streams of another server be read with stream.DecodeAll. It needs feature level 9.
+	// StreamExtras keeps the stream.Extras of streams from another server; see stream.DecodeAll. It needs feature level 9.
 	StreamExtras bool
 	// Modules are the module types that may be read; see fsm.ModuleCodecs.
 	Modules module.Codecs
@@ -86,12 +86,12 @@ type ReadOptions struct {
 // ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and reading can continue.
 var ErrEmpty = value.ErrEmpty
 
-// ReadKey reads the value of a key from a file or a payload of any version, and adds the key. The key must not exist yet. The
-// deadline of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its
-// type and the offset.
+// ReadKey reads the value of a key from an RDB file or a DUMP payload of any version, and adds the key. The key must not exist yet.
+// e.ExpireMS may be snapshot.NoExpiry. Expired keys and expired hash fields are added like any others. An error names the key, its type
+// and the offset.
 func (db *Database) ReadKey(rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	if e.Type == snapshot.TypeModule2 {
-		rd.AcceptModules(o.Modules.Accepts) // for a payload, whose type is checked only now
+		rd.AcceptModules(o.Modules.Accepts) // needed for a DUMP payload, whose type has not been checked yet
 	}
 	if err := rd.CheckType(e.Type, e.Key); err != nil {
 		return err
@@ -121,15 +121,15 @@ func (db *Database) ReadKeyAux(key []byte, name string, b []byte) error {
 	return db.ReadFieldDeadlines(key, b)
 }
 
-// AppendPayload appends the payload of DUMP for the value at ref, in a version that snapshot.NewWriterFor accepts.
-// Below snapshot.VersionFieldDeadlines it leaves out the field deadlines; FieldDeadlines says how many.
+// AppendPayload appends the DUMP payload of the value at ref, in an RDB version that snapshot.NewWriterFor accepts. Versions below
+// snapshot.VersionFieldDeadlines leave out the deadlines of hash fields; FieldDeadlines tells how many would be lost.
 func (db *Database) AppendPayload(dst []byte, ref Ref, version int) []byte {
 	return snapshot.AppendPayload(dst, version, func(out *snapshot.Writer) {
 		codecOf(ref.Type()).write(out, nil, db.objects.load(ref.record), db.mem.Arena)
 	})
 }
 
-// StreamPayload passes the bytes of AppendPayload to emit in pieces, each of which is valid during the call.
+// StreamPayload is like AppendPayload, but passes the payload to emit in pieces. A piece is valid only until emit returns.
 func (db *Database) StreamPayload(emit func([]byte), ref Ref, version int) {
 	snapshot.StreamPayload(emit, version, func(out *snapshot.Writer) {
 		codecOf(ref.Type()).write(out, nil, db.objects.load(ref.record), db.mem.Arena)

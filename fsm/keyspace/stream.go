@@ -15,12 +15,12 @@ func (db *Database) StreamAt(ref Ref) *stream.Stream { return streamOf(db.object
 
 func streamOf(v content) *stream.Stream { return v.large.(*stream.Stream) }
 
-// PutStream makes s the value of key. It belongs to the database from then on.
+// PutStream makes s the value of key. The database takes ownership of s.
 func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 	db.putObject(key, encodingStream, s, deadline)
 }
 
-// changeStream calls change with the stream at ref in a writable state, and returns the stream. It does not count as a use of the key.
+// changeStream calls change with the Writable form of the stream at ref, and returns that form. It does not count as an access to the key.
 func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
 	old := db.StreamAt(ref)
 	access := ref.Access()

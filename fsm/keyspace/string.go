@@ -22,7 +22,7 @@ func (db *Database) TextAt(ref Ref, buf []byte) value.String {
 	return v.text()
 }
 
-// text returns a string that is not stored as an integer.
+// text returns v as a value.String. v must be a string that is not stored as an integer.
 func (v content) text() value.String {
 	paged, _ := v.large.(*value.PagedString)
 	return value.String{Flat: v.bytes, Paged: paged}
@@ -41,7 +41,7 @@ func (db *Database) ValueAt(ref Ref) value.Value {
 	return value.Text(v.text().Bytes())
 }
 
-// IntAt returns the integer that the string at ref stands for, if it is one.
+// IntAt returns the string at ref as an integer. ok is false if the string is not a valid integer.
 func (db *Database) IntAt(ref Ref) (n int64, ok bool) {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
@@ -62,7 +62,7 @@ func (ref Ref) IsRaw() bool { return ref.Encoding() == encodingRaw }
 // bytes that MutableBytes returned.
 func (ref Ref) SetRaw() { ref.setEncoding(encodingRaw) }
 
-// PutString sets key to a string, with the encoding that SET chooses: as an integer if it is one.
+// PutString sets key to a string, with the encoding that SET chooses: a string that is a valid integer is stored as an integer.
 func (db *Database) PutString(key, v []byte, deadline int64) {
 	if n, ok := number.ParseInt(v); ok {
 		db.PutInt(key, n, deadline)
@@ -100,8 +100,8 @@ func (db *Database) PutRawOwned(key, v []byte, deadline int64) {
 	db.putObject(key, encodingRaw, v, deadline)
 }
 
-// MutableBytes returns the bytes of the string at ref for a change in place. ok is false if a view sees them, or if the
-// string is stored as an integer or in pages.
+// MutableBytes returns the bytes of the string at ref, which the caller may change in place. ok is false if a View can see the bytes, or
+// if the string is stored as an integer or in pages.
 func (db *Database) MutableBytes(ref Ref) (b []byte, ok bool) {
 	switch {
 	case !db.mem.Private(ref.born()) || ref.IsInt():
@@ -160,8 +160,8 @@ func writeString(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 	}
 }
 
-// readString reads a string. In our own snapshots its form says which encoding it has; in a snapshot from another server, the
-// encoding is the one that SET chooses.
+// readString reads a string. In our own snapshots, the snapshot.Form in which the string was written determines its encoding. A string
+// from another server gets the encoding that SET would choose.
 func readString(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	v, form, err := rd.String()
 	if len(v) > 1<<20 { // let the database keep v itself: copying a large value would briefly double its memory

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// View is a database as it was when Freeze was called. It is read without a lock, while the database changes: what it
-// sees is neither written nor freed until it is released. It belongs to one goroutine.
+// View is a database as it was when Freeze was called. It can be read without a lock while the database changes, because the memory that
+// it sees is neither modified nor freed until the view is released. A View belongs to one goroutine.
 type View struct {
 	db            *Database
 	pin           *value.Pin
@@ -26,7 +26,7 @@ type View struct {
 }
 
 // Freeze returns a view of the database. It copies the roots of the tables and nothing else. A database may have any number of
-// views, which may be released in any order. Others may read the database during the call, but not freeze it.
+// views, which may be released in any order. Other goroutines may read the database during the call, but must not freeze it.
 func (db *Database) Freeze() *View {
 	return &View{
 		db:      db,
@@ -63,13 +63,13 @@ func (db *Database) FreezeReadable() (*View, *Database) {
 	return v, frozen
 }
 
-// Release ends the view and frees up to limit of the cells that were kept for it. The caller repeats it until it reports that
-// there are no more. It changes the database, so nobody may read the database at the same time.
+// Release ends the view and frees up to limit of the cells and objects that were kept for it. The caller must repeat the call until it
+// returns false. Release changes the database, so nobody may read the database at the same time.
 func (v *View) Release(limit int) (more bool) {
 	return v.db.mem.Unpin(v.pin, limit, v.db.objects.release) || v.db.compactStrings()
 }
 
-// Write writes the keys in canonical order, in the version of out.
+// Write writes the keys in canonical order, in the RDB version of out.
 func (v *View) Write(out *snapshot.Writer) {
 	out.ResizeDB(uint64(v.keys), uint64(v.expires))
 	var cells value.Cells = v.cells

@@ -16,10 +16,10 @@ type Draft struct {
 	Inner  []Draft  // nested items, each encoded as one more argument after Args
 }
 
-// headerRoom is enough for most headers.
+// headerRoom is a buffer size, in bytes, that is enough for most encoded headers.
 const headerRoom = 96
 
-// Len returns the length of the item.
+// Len returns the length of the encoded item.
 func (d *Draft) Len() int {
 	var room [headerRoom]byte
 	n := len(d.appendHead(room[:0]))
@@ -39,7 +39,7 @@ func (d *Draft) appendHead(dst []byte) []byte {
 	return d.Header.appendHeader(dst, uint64(len(d.Args)+len(d.Inner)))
 }
 
-// Encode returns the item.
+// Encode returns the encoded item.
 func (d *Draft) Encode() []byte {
 	n := d.Len()
 	e := encoder{buf: make([]byte, 0, n), limit: n}
@@ -59,7 +59,7 @@ func (d *Draft) Parts(size int) iter.Seq[[]byte] {
 	}
 }
 
-// An encoder writes items to a buffer. It passes the buffer to yield when more than limit bytes would be in it.
+// An encoder writes items to a buffer. When the buffer holds limit bytes and there is more to write, it passes the buffer to yield.
 type encoder struct {
 	buf     []byte
 	limit   int

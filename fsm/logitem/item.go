@@ -1,21 +1,21 @@
 // Package logitem encodes commands as the log carries them. A log entry consists of items, one for each command:
 //
-//	number        of the database, plus flags:
+//	number        the database number, plus flags:
 //	              1<<32: the author follows
 //	              1<<33: the author's client-side cache keeps what the command reads
 //	              1<<34: the command may cover only the keys of this group (feature level 5)
-//	              1<<35: a read that travels with writes (feature level 7)
+//	              1<<35: a read that is proposed together with writes (feature level 7)
 //	              1<<36: further items of the same pipeline follow (feature level 7)
 //	              1<<37: the client imports data from another server (feature level 9)
 //	              1<<38: the user follows (feature level 10)
 //	origin        the author, only with 1<<32
-//	number        of items that follow, only with 1<<36
+//	number        how many items follow, only with 1<<36
 //	byte string   the name of the user, only with 1<<38
-//	number        of arguments, the command's name included: at least 1
+//	number        how many arguments follow, including the command's name: at least 1
 //	byte strings  the arguments
 //
-// Numbers and byte strings are encoded by package wire. Nothing follows the last argument. The entry around the items has
-// a checksum.
+// Numbers and byte strings are encoded by package wire. Nothing follows the last argument. An item has no checksum of its own, because
+// the entry that contains it has one.
 package logitem
 
 import (
@@ -51,9 +51,9 @@ type Header struct {
 	Author *Origin
 	// Tracked is set if the author caches the keys that the command reads, and has to be told when they change.
 	Tracked bool
-	// Partial is set if the author knows that the cluster is sharded, and that a command on all keys covers only those of this
-	// group. It applies to the commands of a script too. FLUSHDB and FLUSHALL outside a script then have one more argument: the
-	// slots to flush. They reply with the slots that they flushed.
+	// Partial is set if the client knows that the cluster is sharded, so that a command on all keys covers only the keys of this group.
+	// It applies to the commands of a script too. FLUSHDB and FLUSHALL outside a script then have one more argument: the slots to flush.
+	// They reply with the slots that they flushed.
 	Partial bool
 	// Travels is set for a read that is proposed together with the writes around it.
 	Travels bool
@@ -62,7 +62,8 @@ type Header struct {
 	Following int
 	// Imports is set if the client has sent CLIENT IMPORT-SOURCE ON. With import-mode, the command then finds expired keys.
 	Imports bool
-	// User is the client's ACL user, for a command on a search index. Only the machine knows which keys the index covers.
+	// User is the client's ACL user, for a command on a search index. It is in the item because only the state machine knows which keys
+	// the index covers.
 	User string
 }
 
@@ -78,39 +79,39 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 	return dst
 }
 
-// AppendFollowed appends a valid item to dst, with a different value of Header.Following.
+// AppendFollowed appends a copy of item to dst, with Header.Following set to following. item must be valid.
 func AppendFollowed(dst, item []byte, following int) []byte {
 	r := wire.NewReader(item)
-	h, args := readHeader(&r)
+	h, numArgs := readHeader(&r)
 	h.Following = following
-	return append(h.appendHeader(dst, args), item[len(item)-r.Len():]...)
+	return append(h.appendHeader(dst, numArgs), item[len(item)-r.Len():]...)
 }
 
-// appendHeader appends what readHeader reads.
-func (h Header) appendHeader(dst []byte, args uint64) []byte {
-	first := uint64(h.DB)
+// appendHeader appends the header and the number of arguments. It is the inverse of readHeader.
+func (h Header) appendHeader(dst []byte, numArgs uint64) []byte {
+	dbAndFlags := uint64(h.DB)
 	if h.Tracked {
-		first |= flagTracked
+		dbAndFlags |= flagTracked
 	}
 	if h.Partial {
-		first |= flagPartial
+		dbAndFlags |= flagPartial
 	}
 	if h.Imports {
-		first |= flagImports
+		dbAndFlags |= flagImports
 	}
 	if h.Travels {
-		first |= flagTravels
+		dbAndFlags |= flagTravels
 	}
 	if h.Following > 0 {
-		first |= flagFollowing
+		dbAndFlags |= flagFollowing
 	}
 	if h.User != "" {
-		first |= flagUser
+		dbAndFlags |= flagUser
 	}
 	if h.Author != nil {
-		dst = h.Author.Append(binary.AppendUvarint(dst, first|flagAuthor))
+		dst = h.Author.Append(binary.AppendUvarint(dst, dbAndFlags|flagAuthor))
 	} else {
-		dst = binary.AppendUvarint(dst, first)
+		dst = binary.AppendUvarint(dst, dbAndFlags)
 	}
 	if h.Following > 0 {
 		dst = binary.AppendUvarint(dst, uint64(h.Following))
@@ -118,7 +119,7 @@ func (h Header) appendHeader(dst []byte, args uint64) []byte {
 	if h.User != "" {
 		dst = wire.AppendBytes(dst, h.User)
 	}
-	return binary.AppendUvarint(dst, args)
+	return binary.AppendUvarint(dst, numArgs)
 }
 
 // Size returns the size of the item that Append would append, or a little more.
@@ -147,32 +148,32 @@ func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
 	return h, args, nil
 }
 
-// readHeader reads the header and the number of arguments, which is 0 if they are invalid.
-func readHeader(r *wire.Reader) (h Header, args uint64) {
-	first := r.Uvarint()
-	if first&flagAuthor != 0 {
+// readHeader reads the header and the number of arguments. numArgs is 0 if the header is invalid.
+func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
+	dbAndFlags := r.Uvarint()
+	if dbAndFlags&flagAuthor != 0 {
 		o := ReadOrigin(r)
 		h.Author = &o
 	}
-	h.Tracked = first&flagTracked != 0
-	h.Partial = first&flagPartial != 0
-	h.Imports = first&flagImports != 0
-	h.Travels = first&flagTravels != 0
-	if first&flagFollowing != 0 {
+	h.Tracked = dbAndFlags&flagTracked != 0
+	h.Partial = dbAndFlags&flagPartial != 0
+	h.Imports = dbAndFlags&flagImports != 0
+	h.Travels = dbAndFlags&flagTravels != 0
+	if dbAndFlags&flagFollowing != 0 {
 		following := r.Uvarint()
 		if following == 0 || following > maxFollowing {
 			return h, 0
 		}
 		h.Following = int(following)
 	}
-	if first&flagUser != 0 {
+	if dbAndFlags&flagUser != 0 {
 		h.User = string(r.Bytes())
 	}
-	first &^= flags
-	if first > maxDatabase {
+	dbAndFlags &^= flags
+	if dbAndFlags > maxDatabase {
 		return h, 0
 	}
-	h.DB = int(first)
+	h.DB = int(dbAndFlags)
 	return h, r.Uvarint()
 }
 
@@ -193,16 +194,16 @@ func FirstKey(item []byte) []byte {
 	return r.Bytes()
 }
 
-// Travels reports whether an item has Header.Travels.
+// Travels reports whether Header.Travels is set in an item.
 func Travels(item []byte) bool {
-	first, _ := binary.Uvarint(item)
-	return first&flagTravels != 0
+	dbAndFlags, _ := binary.Uvarint(item)
+	return dbAndFlags&flagTravels != 0
 }
 
-// CutArgument takes the beginning of an item, and returns the full length of the argument that is cut off at its end. It returns 0 if no
-// argument is cut off.
-func CutArgument(beginning []byte) uint64 {
-	r := wire.NewReader(beginning)
+// CutArgument returns the full length of the argument that is cut off at the end of prefix, which holds the first bytes of an item. It
+// returns 0 if no argument is cut off.
+func CutArgument(prefix []byte) uint64 {
+	r := wire.NewReader(prefix)
 	for _, n := readHeader(&r); n > 0 && r.Len() > 0; n-- {
 		ahead := r
 		if size := ahead.Uvarint(); size > uint64(ahead.Len()) {

@@ -6,15 +6,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// An Origin identifies a client, or one of its blocking commands, on all nodes and forever.
+// An Origin identifies a client, or one of its blocking commands, uniquely across all nodes and restarts.
 type Origin struct {
 	Node        string // the node to which the client is connected
-	Incarnation uint64 // which start of that node
+	Incarnation uint64 // distinguishes the runs of that node's process
 	Session     uint64 // the client on that node
 	Request     uint64 // which of the client's blocking commands; 0 for the client itself
 }
 
-// Append appends the bytes of o to dst: the node as a byte string, then the numbers.
+// Append appends the encoding of o to dst: the node as a byte string, then the numbers.
 func (o *Origin) Append(dst []byte) []byte {
 	dst = wire.AppendBytes(dst, o.Node)
 	dst = binary.AppendUvarint(dst, o.Incarnation)

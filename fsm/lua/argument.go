@@ -16,7 +16,7 @@ import (
 // deeply the codecs nest and how many values they return.
 const maxLuaStack = 8000
 
-// badArgument raises the error for an invalid argument. For a method, the first argument is not counted.
+// badArgument raises the error for an invalid argument n. In a method call, the number in the message does not include self.
 func badArgument(L *lua.LState, n int, why string) {
 	name := "?"
 	countCallInfo(L)
@@ -34,8 +34,8 @@ func badArgument(L *lua.LState, n int, why string) {
 	fail(L, "bad argument #%d to '%s' (%s)", n, name, why)
 }
 
-// countCallInfo counts the steps of finding out how the running function was called. The interpreter searches all
-// calls in the calling function.
+// countCallInfo counts the steps of finding the name by which the running function was called. To find it, the interpreter searches all
+// call sites in the calling function.
 func countCallInfo(L *lua.LState) {
 	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG {
 		threadOf(L).engine.countStepsLevel2(L, len(f.Function.Proto.DbgCalls)/visitedValuesPerStep)
@@ -52,8 +52,8 @@ func isMethodCall(L *lua.LState) bool {
 	return ok && strings.HasPrefix(threadOf(L).engine.variableOf(L, f.Function, f.PC-1, int(register)), "method ")
 }
 
-// isName reports whether the interpreter's name for a function is the one by which the script called it. For other
-// functions it has descriptions such as "(anonymous)" and "main chunk".
+// isName reports whether s, the interpreter's name for a function, is an identifier by which the script called the function. If there is
+// no such identifier, the interpreter uses a description such as "(anonymous)" or "main chunk".
 func isName(s string) bool {
 	for i := range len(s) {
 		if !clib.IsAlnum(s[i]) && s[i] != '_' {

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// maxResults is the maximum number of values that a function returns from a table, limited by Lua's stack.
+// maxResults is the size of Lua's stack. unpack and string.byte must return fewer values than this.
 const maxResults = 8000
 
 // openBase adds Lua's basic functions to the globals.
@@ -43,7 +43,7 @@ func baseAssert(e *Engine, L *lua.LState) int {
 	return L.GetTop()
 }
 
-// baseCollectGarbage accepts the options of Lua but does nothing. The option "count" reports the allocated memory.
+// baseCollectGarbage accepts the options of Lua but does nothing. The option "count" reports the counted memory, in KiB.
 func baseCollectGarbage(e *Engine, L *lua.LState) int {
 	option := optString(L, 1, "collect")
 	e.countScanning(L, option)
@@ -73,8 +73,8 @@ func baseError(e *Engine, L *lua.LState) int {
 	return 0
 }
 
-// placePrefix returns the position of a call in the script, as it appears in front of error messages. Level 1 is the
-// function that called the running one, level 2 its caller. The result is empty if that is not a Lua function.
+// placePrefix returns the "source:line: " prefix of an error message, for the function at the given level of the call stack. Level 1 is
+// the caller of the running function, level 2 that function's caller, and so on. The result is empty if no Lua function is at that level.
 func placePrefix(L *lua.LState, level int) string {
 	f := vm.StateOf(L).CurrentFrame
 	for ; level > 0 && f != nil; level-- {
@@ -171,32 +171,32 @@ func baseNext(e *Engine, L *lua.LState) int {
 // next returns the key that follows key in t, and its value. The keys of the array come first, then the other keys in the order in which
 // they were added. It counts the steps of skipping removed keys.
 func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
-	in := vm.TableOf(t)
+	inner := vm.TableOf(t)
 	i, j := 0, 0 // where to continue in the array and in the list of other keys
 	n, _ := key.(lua.LNumber)
 	isIndex := n >= 1 && n <= math.MaxInt32 && n == lua.LNumber(int(n))
 	switch {
 	case key == lua.LNil:
-	case in.InArray(n):
+	case inner.InArray(n):
 		i = int(n)
 	default:
 		e.countHashing(L, key)
-		if at, ok := in.Position(key); ok {
-			i, j = len(in.Array), at+1
+		if at, ok := inner.Position(key); ok {
+			i, j = len(inner.Array), at+1
 		} else if isIndex && (n < maxArrayIndex || e.limits.Large) {
-			i = int(n) // the array has become shorter
+			i = int(n) // the key was in the array, which has shrunk since the previous call
 		} else {
 			throw(L, "invalid key to 'next'")
 		}
 	}
 	firstKey := j
-	for from := i; i < len(in.Array); i++ {
-		if v := in.Array[i]; v != lua.LNil && v != nil {
+	for from := i; i < len(inner.Array); i++ {
+		if v := inner.Array[i]; v != lua.LNil && v != nil {
 			e.countSteps(L, (i-from)/valuesPerStep)
 			return lua.LNumber(i + 1), v
 		}
 	}
-	for from := j; j < in.Keys(); j++ {
+	for from := j; j < inner.Keys(); j++ {
 		k, v := vm.At(t, j)
 		e.countHashing(L, k)
 		if v != lua.LNil {
@@ -204,8 +204,8 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 			return k, v
 		}
 	}
-	e.countSteps(L, len(in.Array)/valuesPerStep)
-	e.countStepsLevel1(L, in.Keys()-firstKey)
+	e.countSteps(L, len(inner.Array)/valuesPerStep)
+	e.countStepsLevel1(L, inner.Keys()-firstKey)
 	return lua.LNil, lua.LNil
 }
 
@@ -233,7 +233,7 @@ func baseLoad(e *Engine, L *lua.LState) int {
 	}
 }
 
-// load compiles source code from a script and pushes the function, or nil and the error.
+// load compiles source code that a script has supplied, and pushes the function, or nil and the error.
 func (e *Engine) load(L *lua.LState, source, name string) int {
 	const memoryPerByte, stepsPerByte = 100, 10 // per byte of source code
 	e.countMemory(L, memoryPerByte*len(source))
@@ -400,7 +400,7 @@ func (e *Engine) toString(L *lua.LState, v lua.LValue) lua.LValue {
 	return lua.LString(fmt.Sprintf("%s: 0x%014x", v.Type(), e.address(v)))
 }
 
-// address returns a number that represents the address of a value. It is unique within the run.
+// address returns the fake address that tostring shows for a value. It is unique within the run, and the same on all nodes.
 func (e *Engine) address(v lua.LValue) int {
 	n, ok := e.addresses[v]
 	if !ok {

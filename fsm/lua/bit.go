@@ -51,8 +51,8 @@ func bitShift(f func(b uint32, n int) uint32) function {
 	}
 }
 
-// bitFold returns a function of any number of arguments. It checks the first one, and then the others from last to
-// first, which determines the error that is raised.
+// bitFold returns a function that combines any number of arguments with f. That function checks the first argument, and then the others
+// from last to first. The order matters, because it determines which of several invalid arguments an error names.
 func bitFold(f func(a, b uint32) uint32) function {
 	return func(e *Engine, L *lua.LState) int {
 		b := bitWord(e, L, 1)

@@ -7,8 +7,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// jsonSettings are the settings that scripts can change. Each library has its own, including those that cjson.new
-// creates.
+// jsonSettings are the cjson settings that scripts can change. Each instance of the library has its own settings, including the instances
+// that cjson.new creates.
 type jsonSettings struct {
 	sparseConvert   int32 // 1: encode arrays with too many holes as objects; 0: raise an error
 	sparseRatio     int32 // maximum ratio of length to number of elements; 0: any
@@ -17,7 +17,7 @@ type jsonSettings struct {
 	decodeDepth     int32
 	encodeInvalid   int32 // infinities and NaN: 0 raises an error, 1 writes them, 2 writes null
 	decodeInvalid   int32 // numbers that are not valid in JSON: 0 raises an error, 1 accepts them
-	keepBuffer      int32 // for the buffer of the C library; has no effect
+	keepBuffer      int32 // accepted for compatibility with the C version of cjson; has no effect
 	numberPrecision int32 // significant digits
 	markArrays      int32 // 1: decoded arrays get a metatable with jsonArrayField
 }
@@ -30,12 +30,12 @@ func (s *jsonSettings) defaults() {
 	}
 }
 
-// openJSON returns the cjson library. Its settings are reset after each script, since a change that outlived a script would not reach
-// the other nodes.
+// openJSON returns the cjson library. Its settings are reset before each run, because a change that outlived a script would not reach the
+// other nodes.
 func openJSON(e *Engine) *lua.LTable { return e.newJSON(&e.json, e.opaque()) }
 
-// newJSON returns a library with its own settings. null represents JSON's null, since tables cannot contain nil.
-// All libraries of an Engine share it.
+// newJSON returns an instance of cjson with the settings s. null represents JSON's null, since tables cannot contain nil. The instances
+// that cjson.new creates use the same null.
 func (e *Engine) newJSON(s *jsonSettings, null *lua.LUserData) *lua.LTable {
 	t := e.table(map[string]function{
 		"encode":                  func(e *Engine, L *lua.LState) int { return jsonEncode(e, L, s, null) },
@@ -65,7 +65,7 @@ func (e *Engine) newJSON(s *jsonSettings, null *lua.LUserData) *lua.LTable {
 	return t
 }
 
-// jsonArrayField is a field of a metatable. It makes cjson encode the table as an array, even if it is empty or has other keys.
+// jsonArrayField is a metatable field. If it is true, cjson encodes the table as an array, even if the table is empty or has other keys.
 const jsonArrayField = "__is_cjson_array"
 
 // newJSONArrayMetatable returns the read-only metatable that all decoded arrays share.
@@ -76,8 +76,8 @@ func (e *Engine) newJSONArrayMetatable() *lua.LTable {
 	return mt
 }
 
-// setSparseArray sets and returns how arrays with holes are encoded: whether they are converted, the ratio, and
-// the safe length.
+// setSparseArray implements cjson.encode_sparse_array. It sets and returns sparseConvert, sparseRatio and sparseSafe, which control how
+// arrays with holes are encoded.
 func (s *jsonSettings) setSparseArray(e *Engine, L *lua.LState) int {
 	jsonArguments(e, L, 3)
 	setSwitch(e, L, 1, &s.sparseConvert, "off", "on")
@@ -86,7 +86,7 @@ func (s *jsonSettings) setSparseArray(e *Engine, L *lua.LState) int {
 	return 3
 }
 
-// jsonInteger returns a function that sets and returns an integer.
+// jsonInteger returns a function that sets and returns an integer setting.
 func jsonInteger(setting *int32, lowest, highest int32) function {
 	return func(e *Engine, L *lua.LState) int {
 		jsonArguments(e, L, 1)
@@ -95,7 +95,7 @@ func jsonInteger(setting *int32, lowest, highest int32) function {
 	}
 }
 
-// jsonSwitch returns a function that sets and returns one of several words.
+// jsonSwitch returns a function that sets and returns a setting whose value is one of the given words; see setSwitch.
 func jsonSwitch(setting *int32, words ...string) function {
 	return func(e *Engine, L *lua.LState) int {
 		jsonArguments(e, L, 1)
@@ -104,7 +104,7 @@ func jsonSwitch(setting *int32, words ...string) function {
 	}
 }
 
-// jsonArguments checks that there are at most the given number of arguments, and adds nil for missing ones.
+// jsonArguments checks that there are at most maxArgs arguments, and fills in nil for the missing arguments.
 func jsonArguments(e *Engine, L *lua.LState, maxArgs int) {
 	if L.GetTop() > maxArgs {
 		badArgument(L, maxArgs+1, "found too many arguments")
@@ -112,8 +112,8 @@ func jsonArguments(e *Engine, L *lua.LState, maxArgs int) {
 	L.SetTop(maxArgs)
 }
 
-// setInteger sets an integer to argument n, unless that is nil, and pushes it. The error for a value out of range
-// always names the first argument.
+// setInteger sets *setting to argument n, unless that argument is nil, and pushes the current setting. The error for a value that is out
+// of range always names the first argument, whatever n is.
 func setInteger(e *Engine, L *lua.LState, n int, setting *int32, lowest, highest int32) {
 	if L.Get(n) != lua.LNil {
 		value := int32(checkInt(L, n))

@@ -22,7 +22,7 @@ func jsonDecode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	if len(text) >= 2 && (text[0] == 0 || text[1] == 0) {
 		e.fail(L, "JSON parser does not support UTF-16 or UTF-32")
 	}
-	e.countStepsLevel2(L, len(text)/scannedBytesPerStep) // even if it is invalid
+	e.countStepsLevel2(L, len(text)/scannedBytesPerStep) // counted up front, even if the text turns out to be invalid
 	d := jsonDecoder{temporaryMemory: temporaryMemory{engine: e, L: L}, settings: s, null: null, text: clib.UntilNUL(text), slots: 1}
 	defer d.release()
 	d.values = e.room.jsonValues[:0]
@@ -71,7 +71,7 @@ type jsonDecoder struct {
 	depth    int          // number of open arrays and objects
 	slots    int          // number of values that Lua 5.1 would have on its stack, which limits nesting
 	values   []lua.LValue // the keys and elements of the open arrays and objects
-	counted  int          // the highest len(values) so far, whose memory has been counted; only with Limits.Large
+	counted  int          // the peak of len(values): memory has been counted for that many; only with Limits.Large
 }
 
 // add adds a key or an element to the innermost array or object.
@@ -114,9 +114,9 @@ func (d *jsonDecoder) descend(slots int) {
 func (d *jsonDecoder) object() lua.LValue {
 	d.descend(3)
 	d.slots += 2 // the table and a key
-	first := len(d.values)
+	start := len(d.values)
 	// The loop condition only accepts an empty object. A closing brace after a comma is an error.
-	for d.next(); d.token.kind != jsonObjectEnd || len(d.values) > first; d.next() {
+	for d.next(); d.token.kind != jsonObjectEnd || len(d.values) > start; d.next() {
 		if _, isString := d.token.value.(lua.LString); d.token.kind != jsonValue || !isString {
 			d.expected("object key string")
 		}
@@ -134,14 +134,14 @@ func (d *jsonDecoder) object() lua.LValue {
 			d.expected("comma or object end")
 		}
 	}
-	pairs := d.values[first:]
+	pairs := d.values[start:]
 	t := d.newTable(0, len(pairs)/2)
 	d.engine.countStepsLevel1(d.L, stepsOfKey*len(pairs)/2)
 	for i := 0; i < len(pairs); i += 2 {
 		d.engine.countHashing(d.L, pairs[i])
 		vm.Set(t, pairs[i], pairs[i+1])
 	}
-	d.leave(first, 2)
+	d.leave(start, 2)
 	return t
 }
 
@@ -149,9 +149,9 @@ func (d *jsonDecoder) object() lua.LValue {
 func (d *jsonDecoder) array() lua.LValue {
 	d.descend(2)
 	d.slots++ // the table
-	first := len(d.values)
+	start := len(d.values)
 	// The loop condition only accepts an empty array. A closing bracket after a comma is an error.
-	for d.next(); d.token.kind != jsonArrayEnd || len(d.values) > first; d.next() {
+	for d.next(); d.token.kind != jsonArrayEnd || len(d.values) > start; d.next() {
 		d.add(d.value())
 		d.next()
 		if d.token.kind == jsonArrayEnd {
@@ -160,7 +160,7 @@ func (d *jsonDecoder) array() lua.LValue {
 			d.expected("comma or array end")
 		}
 	}
-	elements := d.values[first:]
+	elements := d.values[start:]
 	t := d.newTable(len(elements), 0)
 	for i, v := range elements {
 		addElement(t, i+1, v, d.engine.limits.Large)
@@ -168,13 +168,13 @@ func (d *jsonDecoder) array() lua.LValue {
 	if d.settings.markArrays == 1 {
 		t.Metatable = d.engine.jsonArrayMetatable
 	}
-	d.leave(first, 1)
+	d.leave(start, 1)
 	return t
 }
 
-// leave exits an array or object.
-func (d *jsonDecoder) leave(first, slots int) {
-	d.values = d.values[:first]
+// leave exits the array or object whose contents begin at d.values[start], and frees its slots on Lua's stack.
+func (d *jsonDecoder) leave(start, slots int) {
+	d.values = d.values[:start]
 	d.slots -= slots
 	d.depth--
 }
@@ -231,7 +231,7 @@ func (d *jsonDecoder) setToken(n int, kind jsonKind, name string, v lua.LValue) 
 	d.at += n
 }
 
-// invalid makes an error the current token.
+// invalid sets the current token to a jsonError with the given description.
 func (d *jsonDecoder) invalid(what string) {
 	d.token = jsonToken{kind: jsonError, name: what, at: d.at}
 }
@@ -268,8 +268,8 @@ func isInvalidNumber(s string) bool {
 func (d *jsonDecoder) string() {
 	begin := d.at
 	d.at++
-	var unescaped []byte // the decoded text up to the index done; nil until the first escape
-	done := d.at
+	var unescaped []byte // the decoded form of the input before the index pending; nil until the first escape
+	pending := d.at
 	for {
 		d.at += plainLength(d.text[d.at:])
 		if d.at == len(d.text) {
@@ -280,7 +280,7 @@ func (d *jsonDecoder) string() {
 			break
 		}
 		d.engine.countStepsLevel1(d.L, 1)
-		unescaped = bigcopy.Append(unescaped, d.text[done:d.at])
+		unescaped = bigcopy.Append(unescaped, d.text[pending:d.at])
 		c, length, problem := jsonUnescape(d.text[d.at:])
 		if problem != "" {
 			d.invalid(problem)
@@ -288,9 +288,9 @@ func (d *jsonDecoder) string() {
 		}
 		unescaped = utf8.AppendRune(bigcopy.Grow(unescaped, utf8.UTFMax), c)
 		d.at += length
-		done = d.at
+		pending = d.at
 	}
-	s := d.text[done:d.at]
+	s := d.text[pending:d.at]
 	if unescaped != nil {
 		s = vm.StringOf(bigcopy.Append(unescaped, s))
 	}
@@ -299,7 +299,8 @@ func (d *jsonDecoder) string() {
 	d.token = jsonToken{kind: jsonValue, name: "T_STRING", at: begin, value: d.stringValue(s)}
 }
 
-// stringValue counts and returns the string that has just been read. Objects share their short keys.
+// stringValue counts the memory of the string that has just been read, and returns it as a value. With Limits.Large, short object keys
+// are interned, so that objects share them.
 func (d *jsonDecoder) stringValue(s string) lua.LValue {
 	if d.engine.limits.Large && len(s) < largeString && strings.HasPrefix(d.text[d.at:], ":") {
 		d.count(len(s))

@@ -34,7 +34,7 @@ func (e *jsonEncoder) unsupported(v lua.LValue, why string) {
 	e.engine.fail(e.L, "Cannot serialise %s: %s", v.Type(), why)
 }
 
-// value encodes a value at a depth of nested tables.
+// value encodes v. depth is the number of tables that enclose it.
 func (e *jsonEncoder) value(v lua.LValue, depth int) {
 	e.engine.countSteps(e.L, stepsPerValue)
 	switch v := v.(type) {
@@ -160,15 +160,15 @@ func (e *jsonEncoder) number(f float64) {
 func (e *jsonEncoder) quoted(s string) {
 	e.engine.countScanning(e.L, s)
 	e.addBytes('"')
-	done := 0
+	written := 0
 	for i := range len(s) {
 		if escape := jsonEscape(s[i]); escape != "" {
-			e.addText(s[done:i])
+			e.addText(s[written:i])
 			e.addText(escape)
-			done = i + 1
+			written = i + 1
 		}
 	}
-	e.addText(s[done:])
+	e.addText(s[written:])
 	e.addBytes('"')
 }
 

@@ -23,7 +23,7 @@ func openMsgpack(e *Engine) *lua.LTable {
 // msgpackDepth is the maximum nesting of tables. Deeper ones are encoded as nil.
 const msgpackDepth = 16
 
-// First bytes of values. For short values, they also contain the number or length.
+// The first byte of an encoded value gives its type. In the "fix" formats, its low bits also hold the number or the length.
 const (
 	msgpackFixMap     = 0x80
 	msgpackFixArray   = 0x90
@@ -71,7 +71,7 @@ func msgpackPack(e *Engine, L *lua.LState) int {
 // packer encodes values as MessagePack.
 type packer struct{ output }
 
-// value encodes a value at a depth of nested tables. Values that MessagePack does not have become nil.
+// value encodes v. depth is the number of tables that enclose it. Values that MessagePack cannot represent become nil.
 func (p *packer) value(v lua.LValue, depth int) {
 	p.engine.countSteps(p.L, stepsPerValue)
 	switch v := v.(type) {
@@ -102,17 +102,17 @@ func (p *packer) value(v lua.LValue, depth int) {
 func (p *packer) table(t *lua.LTable, depth int) {
 	p.engine.countTraversal(p.L, t)
 	count, isArray := 0, true
-	last := int32(0)
+	maxIndex := int32(0)
 	for k := range vm.All(t) {
 		count++
 		n, isNumber := k.(lua.LNumber)
 		if index := clib.ToInt32(float64(n)); !isNumber || index <= 0 || lua.LNumber(index) != n {
 			isArray = false
 		} else {
-			last = max(last, index)
+			maxIndex = max(maxIndex, index)
 		}
 	}
-	if isArray && int(last) == count {
+	if isArray && int(maxIndex) == count {
 		p.head(count, msgpackFixArray, 16, 0, msgpackArray16, msgpackArray32)
 		for i := 1; i <= count; i++ {
 			p.value(t.RawGetInt(i), depth)

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// msgpackUnpack returns all values in a string.
+// msgpackUnpack decodes and returns all values in a string.
 func msgpackUnpack(e *Engine, L *lua.LState) int {
 	return unpackFrom(e, L, L.GetTop(), 0, 0)
 }
@@ -29,8 +29,8 @@ func msgpackUnpackLimit(e *Engine, L *lua.LState) int {
 }
 
 // unpackFrom decodes at most limit values from the first argument, starting at an offset. If limit and offset are both 0, it decodes all
-// values and returns no position. arguments is the number of values that are already on the stack.
-func unpackFrom(e *Engine, L *lua.LState, arguments int, limit, offset int) int {
+// values and returns no position. stackUsed is the number of values that are already on the stack.
+func unpackFrom(e *Engine, L *lua.LState, stackUsed int, limit, offset int) int {
 	s := checkString(L, 1)
 	if offset < 0 || limit < 0 {
 		e.fail(L, "Invalid request to unpack with offset of %d and limit of %d.", int32(offset), int32(len(s)))
@@ -42,7 +42,7 @@ func unpackFrom(e *Engine, L *lua.LState, arguments int, limit, offset int) int 
 	if all {
 		limit = math.MaxInt32
 	}
-	u := msgpackReader{temporaryMemory: temporaryMemory{engine: e, L: L}, rest: s[offset:], slots: arguments}
+	u := msgpackReader{temporaryMemory: temporaryMemory{engine: e, L: L}, rest: s[offset:], slots: stackUsed}
 	defer u.release()
 	var values []lua.LValue
 	for u.rest != "" && len(values) < limit {
@@ -143,7 +143,7 @@ func (u *msgpackReader) long(head byte) lua.LValue {
 		return lua.LNumber(math.Float64frombits(u.word(8)))
 	case msgpackUint8, msgpackUint16, msgpackUint32:
 		return lua.LNumber(u.word(1 << (head - msgpackUint8)))
-	case msgpackUint64, msgpackInt64: // the C library reads both as signed
+	case msgpackUint64, msgpackInt64: // the C version of cmsgpack reads both as signed
 		return lua.LNumber(int64(u.word(8)))
 	case msgpackInt8:
 		return lua.LNumber(int8(u.word(1)))
@@ -173,7 +173,7 @@ func (u *msgpackReader) arrayOf(length int) lua.LValue {
 	u.slots++ // the table
 	u.checkStack("in function mp_decode_to_lua_array")
 	u.slots++               // an index
-	var values []lua.LValue // not allocated for length, which the input may exaggerate
+	var values []lua.LValue // not preallocated, because the input may claim a huge length
 	for range length {
 		values = vm.Append(values, u.value())
 	}
@@ -213,7 +213,7 @@ func (u *msgpackReader) set(t *lua.LTable, k, v lua.LValue) {
 	bytes, steps := entrySize, stepsOfKey
 	if u.engine.limits.Large {
 		bytes, steps = keyCost(t, k)
-	} else if n >= 1 && n < maxArrayIndex { // the table stores it in an array with room for all smaller keys
+	} else if n >= 1 && n < maxArrayIndex { // the table stores this key in its array, with room for all smaller keys
 		gap := max(0, int(n)-len(vm.TableOf(t).Array))
 		u.engine.countSteps(u.L, gap/valuesPerStep)
 		u.count(2 * valueSize * gap)

@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// commandReply converts a command's reply to a Lua value, as Redis does. It raises no errors: its costs are counted
-// after the command has ended, and when the memory exceeds maxCost it ignores further elements.
+// commandReply converts a command's reply to a Lua value, as Redis does. It raises no errors. Instead it adds up its memory in cost and
+// its time in steps, and callCommand counts both after the command has ended. Once cost exceeds maxCost, further elements are dropped.
 type commandReply struct {
 	protocol  int
 	dialect   *dialect.Dialect
@@ -100,7 +100,7 @@ func (s *commandReply) closeComplete() {
 // is complete. If field is not empty, the table is wrapped in another table, under that key.
 func (s *commandReply) beginAggregate(kind byte, elements int, field string) {
 	room := 0
-	if kind == '*' && s.countAll { // without countAll, the capacity counts as memory
+	if kind == '*' && s.countAll { // without countAll, tableBytes counts the capacity, so preallocating would change the count
 		room = min(elements, int((s.maxCost-s.cost)/valueSize))
 	}
 	inner := vm.NewTable(room, 0)
@@ -128,7 +128,7 @@ func (s *commandReply) addField(name, v lua.LValue, size int) {
 	s.addValue(t, tableSize+entrySize+size)
 }
 
-// Status adds a table with the text in the field ok.
+// Status adds the table {ok = text}.
 func (s *commandReply) Status(text string) {
 	var v lua.LValue = lua.LString("OK") // a constant needs no allocation
 	if text != "OK" {
@@ -141,16 +141,17 @@ func (s *commandReply) Int(n int64)      { s.addValue(lua.LNumber(n), valueSize)
 func (s *commandReply) Bulk(b []byte)    { s.addValue(vm.NewString(b), stringSize+len(b)) }
 func (s *commandReply) Text(text string) { s.addValue(s.text(text), stringSize+len(text)) }
 
-// text returns a string of the reply. Long strings are copied. Memory is counted by the address of a string, and the
-// same name may have one address on a node that copied a stream and several on a node that read it from a snapshot.
-func (s *commandReply) text(text string) lua.LString {
-	if s.countRest && len(text) >= largeString {
-		text = vm.Copy(text)
+// text converts a string in the reply to a Lua string. With countRest it copies long strings, because memoryWalk counts a long string once
+// per address, and addresses could otherwise differ between nodes: several uses of a name may share one address on a node that copied a
+// stream, but not on a node that read the stream from a snapshot.
+func (s *commandReply) text(str string) lua.LString {
+	if s.countRest && len(str) >= largeString {
+		str = vm.Copy(str)
 	}
-	return lua.LString(text)
+	return lua.LString(str)
 }
 
-// Error adds a table with the text in the field err. If that is the whole reply, the command has failed.
+// Error adds the table {err = text}. If that is the whole reply, the command has failed.
 func (s *commandReply) Error(text string) {
 	text = normalizeError(text)
 	if len(s.open) == 0 {
@@ -165,16 +166,16 @@ func (s *commandReply) Error(text string) {
 // Failed returns the error, if the reply is an error.
 func (s *commandReply) Failed() string { return s.failed }
 
-// Work counts steps.
+// Work adds to the steps that the command has taken.
 func (s *commandReply) Work(steps int64) { s.steps += steps }
 
 // Left returns the number of steps that the script has left.
 func (s *commandReply) Left() int64 { return max(0, s.stepsLeft-s.steps) }
 
-// errorCountedField is a field of an error table. It says that the Host has already counted the error. Redis has it too.
+// errorCountedField is a field of an error table. It says that the error is already in the Host's statistics. Redis has it too.
 const errorCountedField = "ignore_error_stats_update"
 
-// normalizeError removes line endings around the text of an error and adds the code ERR if there is none.
+// normalizeError removes line endings around the text of an error. A text without a space has no error code, so it gets ERR.
 func normalizeError(text string) string {
 	text = strings.Trim(text, "\r\n")
 	if !strings.Contains(text, " ") {
@@ -183,7 +184,7 @@ func normalizeError(text string) string {
 	return text
 }
 
-// Double adds a table with the number in the field double, or for RESP2 its text.
+// Double adds the table {double = f}. In RESP2 it adds the number as a string.
 func (s *commandReply) Double(f float64) {
 	if s.protocol == 3 {
 		s.addField(lua.LString("double"), lua.LNumber(f), valueSize)
@@ -206,7 +207,7 @@ func (s *commandReply) Decimal(digits []byte) {
 	s.addField(lua.LString("double"), lua.LNumber(f), valueSize)
 }
 
-// BigNumber adds a table with the digits in the field big_number, or for RESP2 the digits.
+// BigNumber adds the table {big_number = digits}. In RESP2 it adds the digits as a string.
 func (s *commandReply) BigNumber(digits string) {
 	if s.protocol == 3 {
 		s.addField(lua.LString("big_number"), lua.LString(digits), stringSize+len(digits))
@@ -215,7 +216,7 @@ func (s *commandReply) BigNumber(digits string) {
 	s.Text(digits)
 }
 
-// Bool adds a boolean, or for RESP2 the integer 1 or 0.
+// Bool adds a boolean. In RESP2 it adds the integer 1 or 0.
 func (s *commandReply) Bool(b bool) {
 	switch {
 	case s.protocol == 3:
@@ -227,7 +228,7 @@ func (s *commandReply) Bool(b bool) {
 	}
 }
 
-// Verbatim adds a table with text and format in the field verbatim_string, or for RESP2 the text.
+// Verbatim adds the table {verbatim_string = {string = text, format = format}}. In RESP2 it adds only the text.
 func (s *commandReply) Verbatim(format, text string) {
 	if s.protocol != 3 {
 		s.Text(text)
@@ -239,7 +240,7 @@ func (s *commandReply) Verbatim(format, text string) {
 	s.addField(lua.LString("verbatim_string"), t, tableSize+2*entrySize+len(text))
 }
 
-// Null adds nil, or for RESP2 false.
+// Null adds nil. In RESP2 it adds false.
 func (s *commandReply) Null() {
 	if s.protocol == 3 {
 		s.addValue(lua.LNil, valueSize)
@@ -273,7 +274,8 @@ func (s *commandReply) Set(n int) {
 
 func (s *commandReply) RESP3() bool { return s.protocol == 3 }
 
-// commandArguments returns the arguments of redis.call as command arguments. Numbers are converted with all digits.
+// commandArguments returns the arguments of redis.call as command arguments. Numbers are converted at full precision. It
+// reports false if an argument is neither a string nor a number.
 func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	values := vm.StateOf(L).Arguments()
 	size := 0
@@ -315,7 +317,7 @@ type argumentRoom struct {
 	bytes []byte // the unused part of the current block
 }
 
-// allocate returns n words, and an empty buffer with room for size bytes.
+// allocate returns a slice for n arguments, and an empty buffer with room for size bytes.
 func (r *argumentRoom) allocate(n, size int) (words [][]byte, room []byte) {
 	const block = 2048
 	if !r.reuse || n > len(r.words) || size > block/4 {
@@ -336,7 +338,7 @@ func appendArgument(b []byte, f float64, d *dialect.Dialect) []byte {
 	switch {
 	case !d.Scripts.ShortNumbers || math.IsNaN(f):
 		return append(b, clib.FormatG(f, 17)...)
-	case f == 0: // unlike a score, it has no sign
+	case f == 0: // -0 becomes "0", although a score would keep its sign
 		return append(b, '0')
 	}
 	return d.AppendDouble(b, f)

@@ -38,7 +38,7 @@ func compile(source, name string, large bool, pay func(steps int) error) (c comp
 	return c, err
 }
 
-// checkSource returns an error if parsing a source would take too much memory.
+// checkSource returns an error if parsing the source would take too much memory.
 func checkSource(source string, large bool) error {
 	switch {
 	case !large && len(source) > maxSource:
@@ -77,11 +77,11 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 	if err != nil {
 		return nil, syntaxError(err, name, hidden)
 	}
-	code.IsVarArg &^= lua.VarArgNeedsArg // a chunk has no local arg, but the interpreter would build that table for each run
+	code.IsVarArg &^= lua.VarArgNeedsArg // a chunk has no local variable "arg", but the interpreter would build that table for each run
 	return code, nil
 }
 
-// generate runs the compiler and completes its code.
+// generate runs the compiler, and then repairs and compacts the code that it has generated; see package chunk.
 func (w *syntaxWalk) generate(statements []ast.Stmt, name string, hidden chunk.Literals) (code *lua.FunctionProto, err error) {
 	defer func() {
 		if recover() != nil { // a panic would stop all nodes
@@ -126,8 +126,9 @@ func syntaxError(err error, name string, hidden chunk.Literals) error {
 // maxChunkName is the maximum length of a chunk's name in errors. As in Lua it includes the terminating NUL.
 const maxChunkName = 60
 
-// chunkName returns the name of a chunk in errors: what follows "=", the end of what follows "@", or the first
-// line of the source. Each function stores it, and each error repeats it, so its length is limited as in Lua.
+// chunkName returns the name of a chunk as it appears in errors. A name that begins with "=" or "@" loses that prefix, and if it is too
+// long, its end ("=") or its beginning ("@") is cut off. Any other name is source code, of which the first line is shown. Each function
+// stores the name, and each error repeats it, so its length is limited as in Lua.
 func chunkName(name string) string {
 	const dots = "..."
 	switch {
@@ -152,7 +153,7 @@ func chunkName(name string) string {
 	return `[string "` + line + `"]`
 }
 
-// chunkNameLevel0 returns the chunk's name before feature level 2, which had no maximum length.
+// chunkNameLevel0 is like chunkName, but for feature levels below 2, where a name that begins with "=" or "@" has no maximum length.
 func chunkNameLevel0(name string) string {
 	if name != "" && (name[0] == '=' || name[0] == '@') {
 		return name[1:]

@@ -8,7 +8,7 @@ import (
 
 // openCoroutine returns the coroutine library.
 func openCoroutine(e *Engine) *lua.LTable {
-	own := e.main.NewTable()
+	library := e.main.NewTable()
 	e.main.Push(e.main.NewFunction(lua.OpenCoroutine))
 	e.main.Call(0, 1)
 	builtin := e.main.Get(-1).(*lua.LTable)
@@ -33,12 +33,12 @@ func openCoroutine(e *Engine) *lua.LTable {
 		}},
 		{"yield", coroutineYield},
 	} {
-		own.RawSetString(f.name, e.function(f.do))
+		library.RawSetString(f.name, e.function(f.do))
 	}
-	return own
+	return library
 }
 
-// createThread implements coroutine.create. The new thread has its own context, which counts against the same Engine.
+// createThread implements coroutine.create. The new lua.LState gets its own thread, whose costs count against the same Engine.
 func (e *Engine) createThread(L *lua.LState, create lua.LGFunction) int {
 	if fn, ok := L.Get(1).(*lua.LFunction); !ok || fn.IsG {
 		badArgument(L, 1, "Lua function expected")
@@ -46,7 +46,7 @@ func (e *Engine) createThread(L *lua.LState, create lua.LGFunction) int {
 	e.countMemory(L, threadSize)
 	e.countStepsLevel1(L, stepsOfThread)
 	t := threadOf(L)
-	L.RemoveContext() // otherwise the interpreter derives the new thread's context from it
+	L.RemoveContext() // otherwise the interpreter derives the new thread's context from L's
 	n := create(L)
 	t.attach()
 	e.newThread(L.Get(-1).(*lua.LState))
@@ -78,7 +78,8 @@ func (e *Engine) resume(L *lua.LState, resume lua.LGFunction) int {
 	}
 	e.countStepsLevel1(L, L.GetTop()/movedValuesPerStep)
 	if f := t.inside.CurrentFrame; e.limits.Large && f != nil && !f.Function.IsG && f.PC > 0 {
-		// gopher-lua does not set missing results of yield to nil. Operand C of a call is the number of results plus 1.
+		// gopher-lua does not set missing results of yield to nil, so pad the arguments of resume, which become those results. Operand C
+		// of the suspended call is the number of results that it expects, plus 1.
 		L.SetTop(max(L.GetTop(), int(operandC(f.Function.Proto.Code[f.PC-1]))))
 	}
 	n := resume(L)
@@ -137,20 +138,20 @@ func coroutineStatus(_ *Engine, L *lua.LState) int {
 	return 1
 }
 
-// coroutineYield implements coroutine.yield. As in Lua it fails if the interpreter has called itself since the
-// coroutine was resumed, because such a call cannot be suspended.
+// coroutineYield implements coroutine.yield. As in Lua, it fails if a Go function, a metamethod or a for loop's iterator is active in the
+// coroutine: the interpreter runs those by calling itself recursively, and such a call cannot be suspended.
 func coroutineYield(e *Engine, L *lua.LState) int {
 	if L == e.main {
 		e.fail(L, "attempt to yield from outside a coroutine")
 	}
-	passed := 0
+	frames := 0
 	for f := vm.StateOf(L).CurrentFrame.Parent; f != nil; f = f.Parent {
-		passed++
+		frames++
 		if !isCallInstruction(f) {
 			e.fail(L, "attempt to yield across metamethod/C-call boundary")
 		}
 	}
-	e.countSteps(L, passed/valuesPerStep)
+	e.countSteps(L, frames/valuesPerStep)
 	return -1 // tells the interpreter to yield
 }
 

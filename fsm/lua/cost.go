@@ -30,7 +30,7 @@ const (
 	stepsOfName      = 20  // tostring of a table or a function
 	stepsOfDirective = 8   // a conversion of string.format
 	stepsOfDigits    = 200 // a number with more digits than a float64 has, or with a large exponent
-	stepsOfNumber    = 8   // converting a number with a fraction to text
+	stepsOfNumber    = 8   // converting a number to text
 	stepsOfElement   = 4   // an element of a reply
 )
 
@@ -39,28 +39,28 @@ const (
 	hashedBytesPerStep   = 128 // bytes of a key, or bytes compared at once
 	scannedBytesPerStep  = 16  // bytes read one by one
 	movedValuesPerStep   = 4   // values copied in the registry
-	countedRegisters     = 16  // functions with at least this many registers count them at each call
+	countedRegisters     = 16  // a call counts steps for the callee's registers if it has at least this many
 	visitedValuesPerStep = 8   // values visited in a table
 )
 
-// longText is the length in bytes at or above which an operand counts by its length.
+// longText is the length in bytes at or above which the cost of a string operand depends on its length.
 const longText = vm.LongString
 
-// countStepsLevel1 counts n steps with Limits.CountAll. It returns only if the run may continue.
+// countStepsLevel1 counts n steps if Limits.CountAll is set. It returns only if the run may continue.
 func (e *Engine) countStepsLevel1(L *lua.LState, n int) {
 	if n > 0 && e.limits.CountAll {
 		e.countSteps(L, n)
 	}
 }
 
-// countStepsLevel2 counts n steps with Limits.CountRest.
+// countStepsLevel2 counts n steps if Limits.CountRest is set.
 func (e *Engine) countStepsLevel2(L *lua.LState, n int) {
 	if n > 0 && e.limits.CountRest {
 		e.countSteps(L, n)
 	}
 }
 
-// countMemoryLevel1 counts n bytes with Limits.CountAll.
+// countMemoryLevel1 counts n bytes if Limits.CountAll is set.
 func (e *Engine) countMemoryLevel1(L *lua.LState, n int) {
 	if e.limits.CountAll {
 		e.countMemory(L, n)
@@ -119,7 +119,7 @@ func commonPrefix(s, u string) int {
 	return n
 }
 
-// countModulo counts the steps of math.Mod, which processes the difference of the exponents bit by bit.
+// countModulo counts the steps of math.Mod, whose time grows with the difference between the exponents of a and b.
 func (e *Engine) countModulo(L *lua.LState, a, b float64) {
 	const bits, maxExponent = 52, 0x7ff // the mantissa's width, and the exponent of infinity and NaN
 	exponent := func(f float64) int { return int(math.Float64bits(f) >> bits & maxExponent) }
@@ -139,11 +139,12 @@ func (e *Engine) countLookup(L *lua.LState, t *lua.LTable, key lua.LValue, event
 	}
 }
 
-// uncountedMetatables is the number of different metatables that a run may have before countLookup follows them.
-// With so few, a search through more tables than that would be a loop, which is an error.
+// uncountedMetatables is the number of different metatables that a run may set before countLookup starts to count the cost of following
+// them. With so few metatables, a chain is either short or a loop, and a loop ends in an error.
 const uncountedMetatables = 8
 
-// countInheritance counts the steps of following __index or __newindex, except for the first table.
+// countInheritance counts the steps of following the chain of __index or __newindex tables that starts at t. A chain that leads to only
+// one other table is free.
 func (e *Engine) countInheritance(L *lua.LState, t *lua.LTable, key lua.LValue, event string) {
 	levels := 0
 	for ; levels < lua.MaxTableGetLoop; levels++ {
@@ -164,10 +165,10 @@ func (e *Engine) countInheritance(L *lua.LState, t *lua.LTable, key lua.LValue, 
 	}
 }
 
-// countMetatable records a metatable that was set, unless it is one of the most recent ones.
+// countMetatable adds a metatable that the script has set to e.metatables, unless it is among e.lastMetatables.
 func (e *Engine) countMetatable(mt *lua.LTable) {
-	for _, known := range e.lastMetatables {
-		if known == mt {
+	for _, recent := range e.lastMetatables {
+		if recent == mt {
 			return
 		}
 	}
@@ -193,26 +194,26 @@ func (e *Engine) length(L *lua.LState, t *lua.LTable) int {
 	if !e.limits.CountAll {
 		return t.Len()
 	}
-	in := vm.TableOf(t)
-	n := len(in.Array)
-	if n == 0 || !vm.IsNil(in.Array[n-1]) {
+	inner := vm.TableOf(t)
+	n := len(inner.Array)
+	if n == 0 || !vm.IsNil(inner.Array[n-1]) {
 		return n
 	}
 	length := t.Len()
 	e.countSteps(L, (n-length)/visitedValuesPerStep)
 	e.journal.BeforeChange(t)
-	clear(in.Array[length:])
-	in.Array = in.Array[:length]
-	if length < cap(in.Array)/4 { // release the memory, which is no longer counted
-		in.Array = append(make([]lua.LValue, 0, length), in.Array...)
+	clear(inner.Array[length:])
+	inner.Array = inner.Array[:length]
+	if length < cap(inner.Array)/4 { // release the memory, which is no longer counted
+		inner.Array = append(make([]lua.LValue, 0, length), inner.Array...)
 	}
 	return length
 }
 
 // countTraversal counts the steps of iterating a table once.
 func (e *Engine) countTraversal(L *lua.LState, t *lua.LTable) {
-	in := vm.TableOf(t)
-	e.countStepsLevel1(L, len(in.Array)/visitedValuesPerStep+in.Keys())
+	inner := vm.TableOf(t)
+	e.countStepsLevel1(L, len(inner.Array)/visitedValuesPerStep+inner.Keys())
 }
 
 // numberOf calls the package-level numberOf, and counts the steps of reading a long string.

@@ -10,21 +10,21 @@
 // # Determinism
 //
 // All nodes run the same script with the same result. A run depends only on the source, the keys and arguments, the Host's replies,
-// and the Limits. The interpreter has no clock and no random numbers other than those from the given seed, scripts cannot see
-// memory addresses, and pairs() returns keys in the order in which they were added. A script that exceeds its limits is stopped by
-// all nodes at the same instruction.
+// and the Limits. The interpreter has no clock and no random numbers other than those from the given seed, and scripts cannot see
+// memory addresses. pairs() returns the keys of a table's array part first, and then the others in the order in which they were added.
+// A script that exceeds its limits is stopped by all nodes at the same instruction.
 //
 // # How limits work
 //
-// The main loop (execute.go) replaces gopher-lua's. Before an instruction, thread (thread.go) counts it, looks at what it is going
-// to do, and raises an error if that exceeds a limit or changes a read-only table. Simple instructions, which count one step and
-// cannot fail, run in package vm. That package also gives access to unexported fields of the interpreter.
+// The main loop (execute.go) replaces gopher-lua's. Before an instruction runs, thread.count (thread.go) counts its cost, and raises an
+// error if the instruction would exceed a limit or change a read-only table. Simple instructions, which count as one step and cannot
+// fail, run in package vm. That package also gives access to unexported fields of the interpreter.
 //
 // Go functions that loop or allocate count that cost themselves, in steps (Engine.countSteps) and bytes (Engine.countMemory). A
 // step is the time of an average instruction. cost.go defines the costs, and TestEverythingCounts measures them. When the counted
 // memory reaches the limit, memory.go determines how much of it is still reachable.
 //
-// A cluster of mixed versions must count identically. So costs that were introduced by a feature level have their own methods:
+// Nodes of different versions must count identically. So costs that were introduced by a feature level have their own methods:
 // countStepsLevel1 and countStepsLevel2. What countSteps counts must never change.
 //
 // # Libraries
@@ -43,16 +43,16 @@
 //   - Check arguments with checkString, optInt and the others in argument.go. Raise errors with Engine.fail, which adds the
 //     position in the script, or badArgument.
 //   - Before allocating n bytes call e.countMemory(L, n), and before n cheap steps e.countStepsLevel1(L, n). These do not return
-//     if a limit is exceeded. Add cases to priceCases (prices_test.go).
+//     if a limit is exceeded. Add test cases for the new costs to priceCases (prices_test.go).
 //   - Create tables with e.newTable. Change a script's tables with e.set only, since they may be read-only. Call functions of
 //     the script with e.call.
 //   - Read tables with vm.Get, vm.Field and vm.All. The methods of lua.LTable cannot see the hash part of small tables.
-//     Store a number as a key with rawSet, which knows the rules of the feature level.
-//     Call e.journal.BeforeChange before changing a table without e.set: it may belong to a function library.
+//     Store a value under a numeric key with rawSet, which follows the rules of the feature level.
+//     Call e.journal.BeforeChange before changing a table without e.set: the table may belong to a function library.
 //   - Convert between numbers and text with formatNumber and parseNumber. The conversions of gopher-lua differ from Lua's.
 //   - A value that is not one of Lua's, such as cjson.null, is an *lua.LUserData made by e.opaque.
 //
 // An Engine has one copy of the redis and cjson libraries for each Edition (edition.go).
 //
-// All tables of a library are read-only after its open function has returned. A library has no other state.
+// All tables of a library are read-only after its open function has returned. A library keeps no other state between runs.
 package lua

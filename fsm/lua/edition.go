@@ -8,14 +8,14 @@ import (
 )
 
 // An Edition says what the tables redis and cjson contain, and which version of Redis a script sees. The zero Edition applies to
-// feature levels below 9. Starting at level 9, there is an Edition for each value of redis-version. The numbers are part of
-// snapshots.
+// feature levels below 9. Starting at level 9, there is an Edition for each value of redis-version. Snapshots store the numeric values,
+// so they must not change.
 type Edition uint8
 
 // EditionOf returns the Edition for a value of redis-version, starting at feature level 9.
 func EditionOf(v dialect.Version) Edition { return Edition(v) + 1 }
 
-// Known reports whether this version has the Edition.
+// Known reports whether this version of redraft supports the Edition.
 func (ed Edition) Known() bool { return ed.version().Known() }
 
 func (ed Edition) version() dialect.Version { return dialect.Version(max(ed, 1) - 1) }
@@ -30,7 +30,7 @@ type editionTables struct {
 	redis, cjson *lua.LTable
 
 	loadingGlobals   *lua.LTable         // the globals of a library while it registers its functions
-	loadingConstants map[lua.LValue]bool // the tables and functions that the library can reach while it registers
+	loadingConstants map[lua.LValue]bool // the read-only tables and functions that a library can reach at that time
 }
 
 // useEdition puts the tables of an Edition into the globals. It creates them on first use, which scripts cannot notice.

@@ -16,8 +16,8 @@ type Host interface {
 	// returned, so that statistics can count it once.
 	ErrorRepeated(text string)
 	// CheckPermission reports whether a command exists, and whether the user who runs the script may run it. steps
-	// is the cost of the check. If it exceeds left, the script is stopped.
-	CheckPermission(args [][]byte, left int64) (known, permitted bool, steps int64)
+	// is the cost of the check. If it exceeds stepsLeft, the script is stopped.
+	CheckPermission(args [][]byte, stepsLeft int64) (known, permitted bool, steps int64)
 	// Log writes to the server's log. level is from 0 (debug) to 3 (warning).
 	Log(level int, text string)
 	// Interrupted is called regularly and reports whether to stop the script. The script then fails with the error of
@@ -33,7 +33,7 @@ type arityChecker interface {
 
 // memoryExplainer is a Host that may have set Limits.Memory to less than lua-max-memory.
 type memoryExplainer interface {
-	// MemoryError returns the whole error for a run that has exceeded Limits.Memory, or "" for the usual one.
+	// MemoryError returns the complete error reply for a run that has exceeded Limits.Memory, or "" to use the default error.
 	MemoryError() string
 }
 
@@ -42,10 +42,10 @@ type CommandReply interface {
 	reply.Sink
 	// Failed returns the error that was written, or "" if the reply is not an error.
 	Failed() string
-	// Work counts the steps that the command takes.
+	// Work charges the script for steps that the command has taken.
 	Work(steps int64)
 	// Left returns how many steps the script has left. A command that needs more should stop and call Work with the
-	// steps that it has taken. The script ends when the command returns.
+	// steps that it has taken. The script then ends when the command returns.
 	Left() int64
 }
 
@@ -86,7 +86,7 @@ type reusedRoom struct {
 
 // functionLoader is the part of an Engine that loads function libraries (see functions.go).
 type functionLoader struct {
-	libraryGlobals *lua.LTable // an empty table; its metatable refers to loadingGlobals or Engine.globals
+	libraryGlobals *lua.LTable // an empty table whose __index is loadingGlobals or Engine.globals
 	loadLimits     Limits      // see SetLoadLimits
 	instances      instanceCache
 
@@ -123,7 +123,7 @@ type run struct {
 
 	ownError   lua.LValue // the last error that the script raised itself
 	errorPlace codePlace  // where the last error was raised
-	usedServer bool       // the script has used the name server for the table redis
+	usedServer bool       // the script has used the global "server", an alias of "redis"
 
 	metatables     int // number of metatables that the script has set; see countMetatable
 	lastMetatables [uncountedMetatables]*lua.LTable
@@ -217,7 +217,7 @@ type Call struct {
 	Limits     Limits
 	Seed       uint64 // seed of math.random
 
-	// ReuseArgs promises that Host does not keep the slice args after its methods return. It may keep the elements.
+	// ReuseArgs promises that Host does not keep the args slice after its methods return. It may keep the slice's elements.
 	ReuseArgs bool
 }
 
@@ -286,7 +286,7 @@ func (e *Engine) end() {
 	e.ownError = nil
 }
 
-// arrayOf returns a table with strings.
+// arrayOf returns a Lua array that holds the words as strings. A small array is stored in room.
 func (e *Engine) arrayOf(room *vm.Reusable, words [][]byte) *lua.LTable {
 	t := room.NewTable(len(words))
 	for i, w := range words {

@@ -9,23 +9,23 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// mainLoop replaces the main loop of gopher-lua. It runs the current call until the frame base returns or the thread yields. Simple
+// mainLoop replaces the main loop of gopher-lua. It runs until the call in the frame base returns or the thread yields. Simple
 // instructions run in package vm, which checks only the step limit. Every other instruction is counted and then executed.
 func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
-	e, in := t.engine, t.inside
-	if in.CurrentFrame.Function.IsG {
+	e, state := t.engine, t.inside
+	if state.CurrentFrame.Function.IsG {
 		t.callGo(L, base)
 		return
 	}
 	var inst uint32 // the last instruction that this loop fetched
 	for {
-		f := in.CurrentFrame
+		f := state.CurrentFrame
 		// A function is being entered, unless a jump has led back to its first instruction.
 		if f.PC == 0 && inst>>26 != uint32(lua.OP_JMP) {
 			t.countArgTable(f)
 		}
-		if e.steps > e.checkpoint && t.depth() <= maxCalls && cap(in.Registry.Array) <= t.countedRegisters && !t.singleStep {
-			e.steps -= in.RunSimple(e.steps-e.checkpoint, &t.numbers)
+		if e.steps > e.checkpoint && t.depth() <= maxCalls && cap(state.Registry.Array) <= t.countedRegisters && !t.singleStep {
+			e.steps -= state.RunSimple(e.steps-e.checkpoint, &t.numbers)
 		}
 		inst = f.Function.Proto.Code[f.PC]
 		f.PC++
@@ -36,8 +36,8 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 	}
 }
 
-// execute executes an instruction if it cannot be left to gopher-lua, and reports whether it did. gopher-lua knows neither small tables
-// nor the journal, its powers are not portable, and it copies long strings in one piece.
+// execute executes an instruction if it cannot be left to gopher-lua, and reports whether it did. gopher-lua knows nothing about the small
+// tables of package vm or about the journal, its operator ^ is not portable, and it copies long strings in one piece.
 func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 	e := t.engine
 	L := t.L
@@ -68,7 +68,7 @@ func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 	return false
 }
 
-// prepareList prepares a table for gopher-lua, which is about to store a block of the values of a constructor.
+// prepareList prepares a table for gopher-lua, which is about to store a block of values from a table constructor in it.
 func (t *thread) prepareList(f *vm.Frame, inst uint32) {
 	table, ok := t.register(f, operandA(inst)).(*lua.LTable)
 	if !ok {
@@ -76,7 +76,7 @@ func (t *thread) prepareList(f *vm.Frame, inst uint32) {
 	}
 	t.engine.journal.BeforeChange(table)
 	block := int(operandC(inst))
-	if block == 0 { // a very long constructor, whose keys are wrong if it was compiled without Limits.Large
+	if block == 0 { // a very long constructor: the block number is in the next word, and is wrong if compiled without Limits.Large
 		vm.Index(table)
 		block = int(f.Function.Proto.Code[f.PC])
 	}
@@ -105,7 +105,8 @@ func (t *thread) concat(f *vm.Frame, inst uint32) bool {
 	return true
 }
 
-// index returns object[key]. Values of all types except tables have the metamethods __index and __newindex (operators.go).
+// index returns object[key]. It needs no check for values that cannot be indexed, because their __index metamethod raises the error
+// (operators.go).
 func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 	for range lua.MaxTableGetLoop {
 		if table, ok := object.(*lua.LTable); ok {
@@ -143,7 +144,7 @@ func (e *Engine) assign(L *lua.LState, object, key, value lua.LValue) {
 		}
 		handler := L.GetMetaField(object, "__newindex")
 		if ok && (vm.IsNil(handler) || !vm.IsNil(vm.Get(table, key))) {
-			if e.isReadOnly(table) { // it is the __newindex of another table, without Limits.Large
+			if e.isReadOnly(table) { // without Limits.Large it can be changed as another table's __newindex; undo that after the run
 				e.journal.Save(table)
 			}
 			e.store(L, table, key, value)
@@ -180,10 +181,10 @@ func rawSet(table *lua.LTable, key, value lua.LValue, large bool) {
 
 // addElement stores element i of a new sequence, after all earlier ones. large is Limits.Large.
 func addElement(table *lua.LTable, i int, v lua.LValue, large bool) {
-	in := vm.TableOf(table)
+	inner := vm.TableOf(table)
 	switch {
 	case large:
-		in.Array = vm.Append(in.Array, v)
+		inner.Array = vm.Append(inner.Array, v)
 	case i < maxArrayIndex:
 		table.RawSetInt(i, v)
 	default:

@@ -24,7 +24,7 @@ func (e *Engine) find(L *lua.LState, withPositions bool) int {
 		if at < 0 {
 			scanned = len(s) - from
 		}
-		if len(pattern) > 1 { // the search may compare many prefixes
+		if len(pattern) > 1 { // extra cost: the search may have to reject many partial matches
 			e.countStepsLevel1(L, scanned/scannedBytesPerStep)
 		}
 		if at < 0 {
@@ -57,7 +57,7 @@ func (e *Engine) find(L *lua.LState, withPositions bool) int {
 	return 1
 }
 
-// findPlain is like strings.Index, but works in pieces.
+// findPlain is like strings.Index, but works in pieces; see pieceSize.
 func findPlain(s, substring string) int {
 	step := max(pieceSize, len(substring))
 	for from := 0; from <= len(s); from += step {
@@ -142,7 +142,7 @@ func stringGSub(e *Engine, L *lua.LState) int {
 	return 2
 }
 
-// substitute writes the replacement of a match.
+// substitute writes the replacement for the match m.subject[s:end] to out.
 func (m *matcher) substitute(out *builder, s, end int, replacement lua.LValue) {
 	var v lua.LValue
 	switch replacement := replacement.(type) {
@@ -171,7 +171,7 @@ func (m *matcher) substitute(out *builder, s, end int, replacement lua.LValue) {
 	out.write(m.L, text)
 }
 
-// expand writes a replacement string in which %1 stands for a capture.
+// expand writes a replacement string to out, with %1 to %9 replaced by the captures and %0 by the match m.subject[s:end].
 func (m *matcher) expand(out *builder, replacement string, s, end int) {
 	for i := 0; i < len(replacement); i++ {
 		plain := strings.IndexByte(replacement[i:], '%')

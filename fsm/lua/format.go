@@ -42,7 +42,7 @@ func stringFormat(e *Engine, L *lua.LState) int {
 	return e.push(L, vm.StringOf(out))
 }
 
-// parseDirective reads what follows a %, and returns it with its length.
+// parseDirective parses the conversion at the beginning of s, which is the text after a %. n is the number of bytes that it has read.
 func (e *Engine) parseDirective(L *lua.LState, s string) (d clib.Conversion, n int) {
 	for ; n < len(s) && strings.IndexByte("-+ #0", s[n]) >= 0; n++ {
 		switch s[n] {
@@ -121,7 +121,8 @@ func unsigned(f float64) uint64 {
 	return uint64(clib.ToInt64(f))
 }
 
-// quote writes a string so that Lua reads it back. With Limits.Large it gives up when stringFormat will reject the result anyway.
+// quote returns s as a Lua string literal, for %q. With Limits.Large it stops early once the result is so long that it will exceed the
+// memory limit in stringFormat anyway.
 func quote(s string, limits Limits) string {
 	out := []byte{'"'}
 	for s != "" && (!limits.Large || 2*int64(len(out)) <= limits.Memory) {

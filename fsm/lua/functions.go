@@ -13,15 +13,15 @@ import (
 )
 
 // A function library is source code that registers functions with redis.register_function when it runs. It runs with its own
-// globals, which contain little else.
+// globals, which contain little besides that function.
 //
 // Redis runs a library once and keeps the functions that it created. Here each Engine does so too (instance.go), but undoes the changes
 // of each call. Otherwise what a call leaves in the library's variables would differ between nodes: a node that
 // starts from a snapshot has not seen earlier calls, and calls that only read run on a single node.
 
-// loading returns the limits for a library that registers its functions: the steps of half a second, which is the
-// time that Redis allows. They are not configurable, so that a library that was loaded once can always be loaded
-// again. The other fields do not change.
+// loading returns the limits for a library while it registers its functions: half a second's worth of steps, which is the time that Redis
+// allows, and a fixed amount of memory. Neither is configurable, so that a library that was loaded once can always be loaded again. The
+// rules for counting remain those of l.
 func (l Limits) loading() Limits {
 	l.Steps = StepsPerSecond / 2
 	l.Spent = 0
@@ -134,26 +134,26 @@ func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, err
 	return l, nil
 }
 
-// CallFunction calls a function of a library, which must exist, and writes its reply, or its error, to out.
+// CallFunction calls the named function, which must exist in l, and writes its reply, or its error, to out.
 //
 // The function runs with the Edition of the call. The library registers its functions with the Edition with which it was loaded, because
-// it may choose them by redis.REDIS_VERSION.
+// it may decide which functions to register based on redis.REDIS_VERSION.
 func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) Outcome {
 	loading := c.Limits.loading()
 	loading.Edition = l.Edition
-	in, problem := e.instantiate(l, loading)
+	inst, problem := e.instantiate(l, loading)
 	if problem != "" {
 		out.Error(problem)
 		return Replied
 	}
 	defer e.end()
 	keys, args := e.beginCall(&c)
-	e.libraryStepsUsed = in.steps
-	e.journal.Shared = in.shared
-	e.reset(in.registers)
-	threadOf(e.main).countedRegisters = in.countedRegisters
+	e.libraryStepsUsed = inst.steps
+	e.journal.Shared = inst.shared
+	e.reset(inst.registers)
+	threadOf(e.main).countedRegisters = inst.countedRegisters
 	e.runningCode = l.code.forLimits(c.Limits)
-	callback := in.callbacks[name]
+	callback := inst.callbacks[name]
 	if callback == nil {
 		out.Error("ERR " + errNoFunctions)
 		return Replied
@@ -213,8 +213,8 @@ func (l loadingHost) Log(level int, text string) {
 	}
 }
 
-// openLoadingGlobals creates the globals of libraries that register their functions: a table redis with
-// register_function and everything related to redis.log.
+// openLoadingGlobals creates the globals that a library sees while it registers its functions: only a table redis, with
+// register_function, log, the log levels and the version constants.
 func (e *Engine) openLoadingGlobals() {
 	api := e.table(map[string]function{"register_function": registerFunction})
 	for _, name := range []string{
@@ -222,7 +222,7 @@ func (e *Engine) openLoadingGlobals() {
 	} {
 		api.RawSetString(name, vm.Field(e.redis, name))
 	}
-	if e.edition.extended() { // with any redis-version, because a missing field is an error here
+	if e.edition.extended() { // for every redis-version, because reading a missing field of this table is an error
 		addValkeyConstants(api)
 	}
 	e.loadingGlobals = e.main.NewTable()
@@ -232,7 +232,7 @@ func (e *Engine) openLoadingGlobals() {
 	e.loadingConstants = constantsOf(api, vm.Field(e.globals, "string").(*lua.LTable))
 }
 
-// openFunctions creates the environment of the functions of all libraries.
+// openFunctions creates libraryGlobals, the environment that the functions of all function libraries share.
 func (e *Engine) openFunctions() {
 	e.libraryGlobals = e.main.NewTable()
 	e.libraryMark = e.main.NewTable()

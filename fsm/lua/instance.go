@@ -6,9 +6,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// instance is the result of running a library on one Engine. A call that uses it must behave exactly like a call that runs the
-// library first. So the instance also holds everything that the run leaves in the Engine, and each call counts the steps of the
-// run.
+// instance is the result of running a function library on one Engine. A call that uses a cached instance must behave exactly like a call
+// that runs the library first. So the instance also holds everything that running the library leaves in the Engine, and each call counts
+// the steps that running the library took.
 type instance struct {
 	library   *Library
 	limits    Limits
@@ -31,47 +31,47 @@ const (
 )
 
 // add adds an instance. If there is no room, it empties the cache first. That is also how the instances of deleted libraries are dropped.
-func (c *instanceCache) add(in *instance) {
-	if old := c.byName[in.library.Name]; old != nil {
+func (c *instanceCache) add(inst *instance) {
+	if old := c.byName[inst.library.Name]; old != nil {
 		c.bytes -= old.bytes
 	}
-	if c.byName == nil || c.bytes+in.bytes > maxInstanceBytes {
+	if c.byName == nil || c.bytes+inst.bytes > maxInstanceBytes {
 		*c = instanceCache{byName: map[string]*instance{}}
 	}
-	c.byName[in.library.Name] = in
-	c.bytes += in.bytes
+	c.byName[inst.library.Name] = inst
+	c.bytes += inst.bytes
 }
 
-// instantiate returns the instance of a library, or the error of the library. It runs the library unless the instance is in the cache.
-func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem string) {
+// instantiate returns the instance of a library, or the error that the library raised. It runs the library unless the instance is cached.
+func (e *Engine) instantiate(l *Library, limits Limits) (inst *instance, problem string) {
 	t := threadOf(e.main)
-	in = e.instances.byName[l.Name]
-	if in != nil && in.library == l && in.limits == limits {
-		return in, ""
+	inst = e.instances.byName[l.Name]
+	if inst != nil && inst.library == l && inst.limits == limits {
+		return inst, ""
 	}
 	registered, problem := e.register(l, limits, nil)
 	if problem != "" {
 		return nil, problem
 	}
-	in = &instance{
+	inst = &instance{
 		library: l, limits: limits, callbacks: make(map[string]*lua.LFunction, len(registered)),
 		steps: e.StepsUsed(), bytes: limits.Memory - e.memory + codePerByte*int64(len(l.Source)),
 		registers: cap(t.inside.Registry.Array), countedRegisters: t.countedRegisters,
 	}
 	roots := make([]lua.LValue, len(registered))
 	for i, r := range registered {
-		in.callbacks[r.Name] = r.callback
+		inst.callbacks[r.Name] = r.callback
 		roots[i] = r.callback
 	}
 	var reusable bool
-	in.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })
+	inst.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })
 	if reusable {
-		e.instances.add(in)
+		e.instances.add(inst)
 	}
-	return in, ""
+	return inst, ""
 }
 
-// constantsOf returns the set of read-only tables and their values.
+// constantsOf returns a set that contains the given read-only tables and the values in them.
 func constantsOf(tables ...*lua.LTable) map[lua.LValue]bool {
 	constants := map[lua.LValue]bool{}
 	for _, t := range tables {

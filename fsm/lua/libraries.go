@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// scriptLibrary is a library that scripts find under a name.
+// scriptLibrary is a built-in library, which scripts find in the global variable of that name.
 type scriptLibrary struct {
 	name string
 	open func(*Engine) *lua.LTable
@@ -84,7 +84,7 @@ func (e *Engine) isReadOnly(t *lua.LTable) bool {
 	return ok && (mt == e.readOnlyMark || mt == e.globalsMark || mt == e.libraryMark)
 }
 
-// function is a function of a library.
+// function is a function of a built-in library, written in Go.
 type function func(e *Engine, L *lua.LState) int
 
 func (e *Engine) function(f function) *lua.LFunction {
@@ -108,7 +108,7 @@ func (e *Engine) opaque() *lua.LUserData {
 // newConcatIdentity returns the value for Engine.concatIdentity.
 func (e *Engine) newConcatIdentity() lua.LValue {
 	mt := e.main.NewTable()
-	mt.RawSetString("__concat", e.function(func(_ *Engine, L *lua.LState) int { return 1 })) // the last argument
+	mt.RawSetString("__concat", e.function(func(_ *Engine, L *lua.LState) int { return 1 })) // returns its last argument
 	return &lua.LUserData{Env: e.globals, Metatable: mt}
 }
 

@@ -26,24 +26,24 @@ type Limits struct {
 	// others. It requires CountAll.
 	CountRest bool
 
-	// Lenient accepts two things that are errors without it, starting at feature level 4: strings that contain numbers in a numeric
-	// for loop, as Lua does, and the name server for the table redis, as Valkey does.
+	// Lenient accepts two things that are errors without it, starting at feature level 4: numeric strings as the bounds or the step of a
+	// for loop, as Lua does, and "server" as an alias of the table redis, as Valkey does.
 	Lenient bool
 
-	// Large enables the rules for large values and sources, starting at feature level 8. It requires all fields above.
+	// Large enables the rules for large values and sources, starting at feature level 8. It requires all flags above.
 	//   - Sources may be longer, and are checked before they are parsed (compile.go).
 	//   - Only Memory limits the length of a sequence. Sparse integer keys are in the hash part (vm.Put).
-	//   - Errors for limits name the limit and the size.
-	//   - Small tables, cjson and the search for garbage count by their actual cost.
-	//   - Garbage does not shorten the results of string.rep and redis.call.
-	//   - Assigning nil does not enlarge a table, and __newindex cannot change a read-only one.
+	//   - The error for an exceeded limit states the limit and the amount that was needed.
+	//   - Small tables, cjson and the walk over reachable memory (memory.go) count by their actual cost.
+	//   - The results of string.rep and redis.call are not truncated because of garbage that still counts as memory.
+	//   - Assigning nil does not enlarge a table, and __newindex cannot change a read-only table.
 	//   - Missing results of coroutine.yield are nil.
 	Large bool
 
 	// Edition chooses the libraries and the version of Redis, starting at feature level 9.
 	Edition Edition
 
-	// Spent is the part of the configured limit that was used before the run, and is not in Steps. It only appears in errors.
+	// Spent is the part of the configured step limit that was used up before the run, and is not in Steps. It only appears in errors.
 	Spent int64
 }
 
@@ -86,10 +86,10 @@ const (
 	checkInterval   = 1 << 12 // steps between two calls to checkpointReached
 )
 
-// maxArrayIndex is the first integer key in the hash part of a table, without Limits.Large.
+// maxArrayIndex bounds the array part of a table without Limits.Large: this key and all larger keys are stored in the hash part.
 const maxArrayIndex = vm.MaxArrayIndex
 
-// haltReason says why a run was stopped. A script cannot catch the error.
+// haltReason says why a run was stopped. A script cannot catch the error that stops it.
 type haltReason int
 
 const (
@@ -155,7 +155,7 @@ func (e *Engine) memoryError() string {
 	return ""
 }
 
-// stepsExceeded returns the end of the error for too many steps.
+// stepsExceeded returns the details that are appended to the error for too many steps. They are empty without Limits.Large.
 func (e *Engine) stepsExceeded() string {
 	if !e.limits.Large {
 		return ""
@@ -164,8 +164,8 @@ func (e *Engine) stepsExceeded() string {
 	return fmt.Sprintf(": it needs at least %d steps, and the limit is %d", uint64(limit-e.steps), limit)
 }
 
-// countSteps counts n steps for work in Go. It returns only if the run may continue. n is negative if a script has
-// made it overflow.
+// countSteps counts n steps for work in Go. It returns only if the run may continue. A negative n means that a script has made the
+// caller's computation overflow, so it counts as a huge number of steps.
 func (e *Engine) countSteps(L *lua.LState, n int) {
 	const tooMuch = 1 << 62
 	if n < 0 {

@@ -69,7 +69,7 @@ func mathMod(e *Engine, L *lua.LState) int {
 	return 1
 }
 
-// extreme returns a function that returns the argument that beats all others.
+// extreme returns math.max or math.min: a function whose result is the argument that beats all others.
 func extreme(beats func(a, b float64) bool) function {
 	return func(e *Engine, L *lua.LState) int {
 		best := checkNumber(L, 1)

@@ -27,8 +27,8 @@ type memoryWalk struct {
 // Shorter ones count for each reference, since remembering them would cost more.
 const largeString = vm.LongString
 
-// copySubstring returns a copy of a substring. Without Limits.CountRest a large substring is not copied: below feature
-// level 2 it counts once, however often it is taken.
+// copySubstring returns a copy of a substring. Without Limits.CountRest a large substring is not copied: below feature level 2 it must
+// keep its address, so that it counts only once, however often the script extracts it.
 func (e *Engine) copySubstring(s string) lua.LValue {
 	if len(s) < largeString || e.limits.CountRest {
 		return vm.NewString(s)
@@ -58,9 +58,9 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 		s.add(t)
 	}
 	for len(s.queue) > 0 {
-		last := s.queue[len(s.queue)-1]
+		object := s.queue[len(s.queue)-1]
 		s.queue = s.queue[:len(s.queue)-1]
-		s.visit(last)
+		s.visit(object)
 	}
 	steps = s.steps / valuesPerStep
 	if e.limits.Large {
@@ -102,7 +102,7 @@ func (s *memoryWalk) addCode(p *lua.FunctionProto) {
 	}
 }
 
-// add adds a value. Tables, functions and threads are queued for visit.
+// add adds a value. Tables, functions and threads are queued, and visited later.
 func (s *memoryWalk) add(v lua.LValue) {
 	s.steps++
 	if s.steps%checkInterval == 0 && s.engine.host.Interrupted() {
@@ -129,8 +129,8 @@ func (s *memoryWalk) add(v lua.LValue) {
 	}
 }
 
-// addressSet is a set of addresses of objects on the heap, which Go does not move. It has a bit for each address of a page, because
-// objects that are visited together are mostly neighbors.
+// addressSet is a set of addresses of heap objects, which Go does not move. It keeps a bitmap per page, with one bit per address,
+// because objects that are visited together are mostly neighbors.
 type addressSet struct {
 	pages map[uintptr]*pageBits
 	size  int64
@@ -173,12 +173,12 @@ func (s *memoryWalk) visit(object lua.LValue) {
 			}
 		}
 	case *lua.LState:
-		in := vm.StateOf(v)
-		s.bytes += int64(threadSize + valueSize*cap(in.Registry.Array))
-		for _, x := range in.Registry.Array[:in.Registry.Top] {
+		state := vm.StateOf(v)
+		s.bytes += int64(threadSize + valueSize*cap(state.Registry.Array))
+		for _, x := range state.Registry.Array[:state.Registry.Top] {
 			s.add(x)
 		}
-		for f := in.CurrentFrame; f != nil; f = f.Parent {
+		for f := state.CurrentFrame; f != nil; f = f.Parent {
 			s.add(f.Function)
 		}
 	}
@@ -186,20 +186,21 @@ func (s *memoryWalk) visit(object lua.LValue) {
 
 func (s *memoryWalk) visitTable(t *lua.LTable) {
 	e := s.engine
-	in := vm.TableOf(t)
-	// Libraries do not belong to the script. But a script can give the metatable of the globals to one of its own tables.
+	inner := vm.TableOf(t)
+	// Read-only tables do not belong to the script, so they do not count. But a script can make one of its own tables look read-only, by
+	// giving it the metatable of the globals. With Limits.Large, such a table counts.
 	looksReadOnly := e.limits.Large && t != e.globals && t.Metatable == e.globalsMark
 	if e.isReadOnly(t) && !looksReadOnly {
 		return
 	}
-	s.bytes += int64(tableBytes(in, e.limits))
+	s.bytes += int64(tableBytes(inner, e.limits))
 	s.add(t.Metatable)
-	for _, x := range in.Array {
+	for _, x := range inner.Array {
 		s.add(x)
 	}
-	for i := range in.Keys() {
+	for i := range inner.Keys() {
 		key, value := vm.At(t, i)
-		if name, ok := key.(lua.LString); ok && e.limits.Large && !in.Indexed() {
+		if name, ok := key.(lua.LString); ok && e.limits.Large && !inner.Indexed() {
 			s.bytes += int64(len(name))
 		} else {
 			s.add(key)
@@ -245,7 +246,7 @@ func (e *Engine) recountMemory(L *lua.LState, n int64) {
 }
 
 // builder builds a string while functions of the script may be called. Its buffer counts as memory of the run
-// until release.
+// until release is called.
 type builder struct {
 	text    []byte
 	e       *Engine

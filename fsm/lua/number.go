@@ -11,7 +11,7 @@ import (
 // formatNumber formats a number as Lua does, like "%.14g" in C.
 func formatNumber(f float64) string { return clib.FormatG(f, 14) }
 
-// parseDigits reads an integer in a base, with white space around it, like strtoul in C.
+// parseDigits parses an integer in the given base, like strtoul in C. White space around it is ignored.
 func parseDigits(s string, base int) (float64, bool) {
 	s = strings.Trim(s, " \t\n\v\f\r")
 	digits, negative := strings.CutPrefix(s, "-")
@@ -33,8 +33,8 @@ func parseDigits(s string, base int) (float64, bool) {
 	return float64(n), true
 }
 
-// parseNumber reads the number that a whole string contains, as Lua 5.1 does: white space around it is ignored, a
-// zero byte ends the text, and hexadecimal numbers, infinity and NaN are accepted as in C.
+// parseNumber parses all of s as a number, as Lua 5.1 does: white space around the number is ignored, a zero byte ends the text, and
+// hexadecimal numbers, infinity and NaN are accepted as in C.
 func parseNumber(s string) (float64, bool) {
 	if i := strings.IndexByte(s, 0); i >= 0 {
 		s = s[:i]

@@ -9,10 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// This file defines what operators do to operands of the wrong type: raise Lua's errors, and convert strings to
-// numbers. gopher-lua has different error messages, some with memory addresses, and converts a different set of
-// strings. But it first consults the metatables of such operands. So all types have metatables here, which scripts
-// cannot see.
+// This file defines what operators do to operands of the wrong type: raise Lua's errors, and convert strings to numbers. Left to itself,
+// gopher-lua would raise different errors, some with memory addresses, and convert a different set of strings. But it first consults the
+// metatables of such operands. So every type except table gets a metatable here, which scripts cannot see.
 
 // openOperators sets the metatables of all types except tables.
 func (e *Engine) openOperators() {
@@ -148,9 +147,9 @@ func callError(e *Engine, L *lua.LState) int {
 
 // concatOperand returns the last register that holds v among the operands of the concatenation inst.
 func concatOperand(L *lua.LState, v lua.LValue, inst uint32) (uint32, bool) {
-	in := vm.StateOf(L)
+	state := vm.StateOf(L)
 	for n := operandC(inst); opcode(inst) == lua.OP_CONCAT && n >= operandB(inst) && n < constantBit; n-- {
-		if in.Registry.Array[in.CurrentFrame.Parent.LocalBase+int(n)] == v {
+		if state.Registry.Array[state.CurrentFrame.Parent.LocalBase+int(n)] == v {
 			return n, true
 		}
 	}

@@ -23,8 +23,8 @@ const (
 // capture is a part of the subject that the pattern captures.
 type capture struct{ from, length int }
 
-// matcher matches a pattern against a subject. It counts each step, so a pattern that backtracks too much is
-// stopped with the script.
+// matcher matches a pattern against a subject, the string that is searched. It counts each step, so a pattern that backtracks too much
+// runs into the script's step limit. In its methods, s is an index into the subject, and p is an index into the pattern.
 type matcher struct {
 	e        *Engine
 	L        *lua.LState
@@ -162,7 +162,7 @@ func (m *matcher) classEnd(p int) int {
 	return p + 1
 }
 
-// setEnd returns the index of the bracket that ends the set starting at p, or an index past the pattern if there is no such bracket.
+// setEnd returns the index of the bracket that closes the set whose contents begin at p, or an index past the pattern if there is none.
 func (m *matcher) setEnd(p int) int {
 	if m.patternByte(p) == '^' {
 		p++
@@ -194,28 +194,28 @@ func (m *matcher) matchSingle(s, p, end int) bool {
 func (m *matcher) inSet(c byte, p, end int) bool {
 	p++
 	m.e.countSteps(m.L, (end-p)/valuesPerStep)
-	in := true
+	ifListed := true
 	if m.pattern[p] == '^' {
-		in = false
+		ifListed = false
 		p++
 	}
-	for last := end - 1; p < last; p++ {
+	for closing := end - 1; p < closing; p++ {
 		switch {
 		case m.pattern[p] == '%':
 			p++
 			if inClass(c, m.pattern[p]) {
-				return in
+				return ifListed
 			}
-		case p+2 < last && m.pattern[p+1] == '-':
+		case p+2 < closing && m.pattern[p+1] == '-':
 			if m.pattern[p] <= c && c <= m.pattern[p+2] {
-				return in
+				return ifListed
 			}
 			p += 2
 		case m.pattern[p] == c:
-			return in
+			return ifListed
 		}
 	}
-	return !in
+	return !ifListed
 }
 
 // matchGreedy matches a character class as often as possible, and then the rest of the pattern.
@@ -277,7 +277,7 @@ func (m *matcher) closeCapture(s, p int) int {
 	return r
 }
 
-// matchBalanced matches %bxy. x and y are at p.
+// matchBalanced matches %bxy, where p is the index of x.
 func (m *matcher) matchBalanced(s, p int) int {
 	if p+1 >= len(m.pattern) {
 		m.e.fail(m.L, "unbalanced pattern")
@@ -302,7 +302,7 @@ func (m *matcher) matchBalanced(s, p int) int {
 	return -1
 }
 
-// matchBackreference matches the text of an earlier capture: %1.
+// matchBackreference matches %1 to %9, which stand for the text of an earlier capture.
 func (m *matcher) matchBackreference(s int, digit byte) int {
 	i := int(digit) - '1'
 	if i < 0 || i >= len(m.captures) || m.captures[i].length == captureOpen {
@@ -355,35 +355,35 @@ func (m *matcher) push(s, end int, whole bool) int {
 	return n
 }
 
-// inClass reports whether a byte belongs to the class of a letter, such as %a, in the C locale.
+// inClass reports whether c belongs to a character class in the C locale. class is the byte after the %, such as 'a' for %a.
 func inClass(c, class byte) bool {
-	var in bool
+	var member bool
 	switch clib.ToLower(class) {
 	case 'a':
-		in = clib.IsAlpha(c)
+		member = clib.IsAlpha(c)
 	case 'c':
-		in = c < ' ' || c == 0x7f
+		member = c < ' ' || c == 0x7f
 	case 'd':
-		in = clib.IsDigit(c)
+		member = clib.IsDigit(c)
 	case 'l':
-		in = 'a' <= c && c <= 'z'
+		member = 'a' <= c && c <= 'z'
 	case 'p':
-		in = '!' <= c && c <= '~' && !clib.IsAlpha(c) && !clib.IsDigit(c)
+		member = '!' <= c && c <= '~' && !clib.IsAlpha(c) && !clib.IsDigit(c)
 	case 's':
-		in = c == ' ' || '\t' <= c && c <= '\r'
+		member = c == ' ' || '\t' <= c && c <= '\r'
 	case 'u':
-		in = 'A' <= c && c <= 'Z'
+		member = 'A' <= c && c <= 'Z'
 	case 'w':
-		in = clib.IsAlpha(c) || clib.IsDigit(c)
+		member = clib.IsAlpha(c) || clib.IsDigit(c)
 	case 'x':
-		in = clib.IsDigit(c) || 'a' <= clib.ToLower(c) && clib.ToLower(c) <= 'f'
+		member = clib.IsDigit(c) || 'a' <= clib.ToLower(c) && clib.ToLower(c) <= 'f'
 	case 'z':
-		in = c == 0
+		member = c == 0
 	default:
 		return c == class
 	}
 	if 'A' <= class && class <= 'Z' {
-		return !in
+		return !member
 	}
-	return in
+	return member
 }

@@ -28,9 +28,8 @@ func (c compiledCode) forLimits(l Limits) *lua.FunctionProto {
 	return c.plain
 }
 
-// foldPower computes a power of constants. It replaces the expression with a product of the result and 1, which the
-// compiler computes immediately. It does not use the number itself, because the compiler generates different code for
-// an if whose condition is a number.
+// foldPower computes a power whose operands are constants. It replaces the expression with "result * 1", which the compiler folds in turn.
+// A plain number would not do, because the compiler generates different code for an if statement whose condition is a number.
 func (w *syntaxWalk) foldPower(e *ast.ArithmeticOpExpr) {
 	a, ok1 := constantOf(e.Lhs)
 	b, ok2 := constantOf(e.Rhs)
@@ -46,7 +45,7 @@ func (w *syntaxWalk) foldPower(e *ast.ArithmeticOpExpr) {
 	e.Rhs = &ast.NumberExpr{Value: "1"}
 }
 
-// constantOf returns the value of an expression of constants, in which powers were already folded.
+// constantOf returns the value of a constant expression, or false if e is not constant. Powers within e must already be folded.
 func constantOf(e ast.Expr) (float64, bool) {
 	switch e := e.(type) {
 	case *ast.NumberExpr:

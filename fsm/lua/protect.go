@@ -9,8 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// protect calls a function that is on L below its nargs arguments. It replaces them with the results, or returns the
-// error that was raised. The error of a run that was stopped propagates.
+// protect calls the function that is on L's stack below its nargs arguments. It replaces the function and the arguments with the results,
+// or returns the error that was raised. If the run was stopped, only the outermost call of protect returns; the others raise the error
+// again.
 //
 // It replaces PCall of gopher-lua. When an error is raised, PCall closes all open upvalues, even in calls that keep running, so the
 // closures of those calls stop sharing their variables. callProtected closes upvalues only in the calls that the error unwinds.
@@ -78,8 +79,8 @@ func omitStackTrace() {
 	}
 }
 
-// errorObject returns the value of an error: the one that the script raised, or the text of the interpreter's error in
-// Lua's wording.
+// errorObject returns the value of an error as the script should see it. A value that the script raised itself is unchanged, and a
+// message of the interpreter is translated to Lua's wording.
 func (e *Engine) errorObject(object lua.LValue) lua.LValue {
 	text, ok := object.(lua.LString)
 	if !ok || e.ownError == object {
@@ -98,7 +99,7 @@ func currentPlace(L *lua.LState) codePlace {
 	return codePlace{}
 }
 
-// call calls a function of the script for a library and leaves the results on L.
+// call calls a function of the script on behalf of a built-in library, and leaves the results on L.
 func (e *Engine) call(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	e.countStepsLevel1(L, stepsOfCall)
 	callValue(L, fn, results, args...)
@@ -113,8 +114,8 @@ func callValue(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	L.Call(len(args), results)
 }
 
-// fail raises an error. Its text begins with the position in the script that is running or that called the running
-// function. If pcall called that function, there is no position.
+// fail raises an error whose text begins with a position in the script: that of the running Lua function or, if a Go function is running,
+// that of its caller. If the caller is a Go function too, such as pcall, there is no position.
 func (e *Engine) fail(L *lua.LState, format string, args ...any) { fail(L, format, args...) }
 
 // fail implements Engine.fail, for callers that have no Engine.
@@ -144,7 +145,7 @@ func (e *Engine) errorReply(L *lua.LState, text string) *lua.LTable {
 	return t
 }
 
-// newTable returns an empty table with room for the given number of values, and counts its memory.
+// newTable returns an empty table with the given capacities for its array part and its hash part, and counts its memory.
 func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
 	e.countMemory(L, e.newTableBytes(array, hash))
 	e.countStepsLevel1(L, stepsOfKey)
@@ -156,7 +157,7 @@ func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
 // failReadOnly raises the error for a function that would change a read-only table. As in Redis it has no position.
 func (e *Engine) failReadOnly(L *lua.LState) { L.Error(lua.LString(errReadOnly), 0) }
 
-// set stores a value in a table of the script, which may be read-only.
+// set stores a value in a table of the script and counts the cost. It raises an error if the table is read-only.
 func (e *Engine) set(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
 	if e.isReadOnly(t) {
 		e.failReadOnly(L)

@@ -5,9 +5,9 @@ package lua
 type rand48 uint64
 
 // begin sets the state of the generator.
-func (r *rand48) begin(at uint64) { *r = rand48(at & (1<<48 - 1)) }
+func (r *rand48) begin(state uint64) { *r = rand48(state & (1<<48 - 1)) }
 
-// seed sets the state that follows from a seed, like srand48.
+// seed derives the state from the seed n, like srand48.
 func (r *rand48) seed(n int32) { *r = rand48(uint64(uint32(n))<<16 | 0x330e) }
 
 // next returns the next number, which has 31 bits.

@@ -88,7 +88,7 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 	e.countSteps(L, stepsOfCommand+size/bytesPerStep)
 	e.reply = commandReply{protocol: e.protocol, dialect: e.dialect, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
 		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0]}
-	if e.limits.Large { // what is counted so far may be garbage
+	if e.limits.Large { // the memory counted so far may be garbage, so allow up to the whole limit
 		e.reply.maxCost = e.limits.Memory
 	}
 	proceed := e.callHost(words, &e.reply)
@@ -107,7 +107,8 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 	return 1
 }
 
-// callHost lets the Host run a command. It records a panic in the Host, since the interpreter recovers from all panics.
+// callHost lets the Host run a command. The interpreter recovers from all panics, so callHost records a panic in the Host, and
+// Engine.execute raises it again.
 func (e *Engine) callHost(words [][]byte, out *commandReply) (proceed bool) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -207,7 +208,7 @@ func redisSetResp(e *Engine, L *lua.LState) int {
 }
 
 // redisSetRepl checks its argument as Redis does but has no effect: a script cannot choose where its writes go,
-// since the log contains the script.
+// because the log contains the script itself, not its writes.
 func redisSetRepl(e *Engine, L *lua.LState) int {
 	if L.GetTop() != 1 {
 		e.failReply(L, e.dialect.Scripts.ErrSetReplArity)
@@ -252,7 +253,7 @@ func redisBreakpoint(_ *Engine, L *lua.LState) int {
 
 func redisDebug(*Engine, *lua.LState) int { return 0 }
 
-// textOf returns a string, or the text of a number.
+// textOf returns v if it is a string, or its text if it is a number. It reports false for other types.
 func textOf(v lua.LValue) (string, bool) {
 	switch v := v.(type) {
 	case lua.LString:
@@ -263,7 +264,7 @@ func textOf(v lua.LValue) (string, bool) {
 	return "", false
 }
 
-// numberOf returns a number, or the number that a string contains.
+// numberOf returns v if it is a number, or its value if it is a numeric string. It reports false otherwise.
 func numberOf(v lua.LValue) (float64, bool) {
 	switch v := v.(type) {
 	case lua.LNumber:

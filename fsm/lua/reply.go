@@ -16,8 +16,8 @@ const maxReplyDepth = 7990
 
 const errDepth = "ERR reached lua stack limit"
 
-// writeReply writes the value that a script returned. It counts the whole reply first, so that a table that contains
-// itself is not written partially.
+// writeReply writes the value that a script returned. It counts the cost of the whole reply first, so that a reply that exceeds a limit
+// is not written partially. A table that contains itself can produce such a reply.
 func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	e.temporaryBytes = 0
 	if e.countReply(v, 0) {
@@ -39,7 +39,7 @@ func (e *Engine) countReplyElement(steps, bytes int) bool {
 	return e.steps >= e.checkpoint || e.mayContinue()
 }
 
-// countReplyString is like countReplyElement, but for a string. A reply may contain the same string many times.
+// countReplyString is like countReplyElement, but for a string. Each occurrence counts, because a reply may repeat a string.
 func (e *Engine) countReplyString(s string) bool {
 	if !e.limits.CountAll {
 		return e.countReplyElement(0, 0)
@@ -54,7 +54,7 @@ func (e *Engine) countReply(v lua.LValue, depth int) bool {
 		return e.countReplyString(string(s))
 	}
 	bytes := 0
-	if e.limits.Large { // a script that only reads has no limit on steps
+	if e.limits.Large { // a script that only reads has no limit on steps, so the memory limit must bound its reply
 		bytes = 2 * valueSize
 	}
 	t, isTable := v.(*lua.LTable)
@@ -139,8 +139,8 @@ func (e *Engine) writeValue(v lua.LValue, depth int, out reply.Sink) {
 	}
 }
 
-// writeTable writes a table: as the reply that a certain field stands for (err, ok, double, map …), or as an
-// array.
+// writeTable writes a table. A table with one of the special fields (err, ok, double, map and so on) becomes the type of reply that the
+// field stands for. Any other table becomes an array.
 func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 	if text, ok := vm.Field(t, "err").(lua.LString); ok {
 		if depth == 0 {
@@ -239,7 +239,7 @@ func (e *Engine) errorText(object lua.LValue, name string) string {
 	return text
 }
 
-// reportRepeated tells the Host if the script's reply is an error that it has already counted.
+// reportRepeated calls Host.ErrorRepeated if the script's reply is a command's error, which is already in the Host's statistics.
 func (e *Engine) reportRepeated(object lua.LValue, text string) {
 	if t, ok := object.(*lua.LTable); ok && vm.Field(t, errorCountedField) == lua.LTrue {
 		e.host.ErrorRepeated(text)

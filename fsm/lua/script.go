@@ -14,7 +14,7 @@ import (
 
 // Flags are the flags in the first line of a script, "#!lua flags=…".
 type Flags struct {
-	Declared       bool // whether the line exists
+	Declared       bool // whether the script has that line, or the function was registered with flags
 	NoWrites       bool
 	AllowOOM       bool
 	AllowStale     bool
@@ -119,7 +119,7 @@ func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 	return f, source[end:], nil
 }
 
-// Set sets the flag with a name and reports whether such a flag exists.
+// Set sets the named flag and reports whether such a flag exists.
 func (f *Flags) Set(name string) bool {
 	switch name {
 	case "no-writes":
@@ -138,7 +138,7 @@ func (f *Flags) Set(name string) bool {
 	return true
 }
 
-// Names returns the names of the set flags in Redis' order.
+// Names returns the names of the flags that are set, in Redis' order.
 func (f Flags) Names() (names []string) {
 	for _, flag := range []struct {
 		name string

@@ -80,8 +80,8 @@ func (s *sorter) sort(low, high int) {
 	}
 }
 
-// partition moves the elements that come before the pivot, the middle element, to its left and the others to its right,
-// and returns its index. The first and the last element are already on the correct sides.
+// partition uses the element at middle as the pivot. It moves the elements that come before the pivot to its left and the others to its
+// right, and returns the pivot's new index. The elements at low and high are already on the correct sides.
 func (s *sorter) partition(low, high, middle int) int {
 	pivot := s.at(middle)
 	s.swap(middle, high-1)

@@ -26,18 +26,19 @@ func (e *Engine) push(L *lua.LState, s string) int {
 	return 1
 }
 
-// countString counts a string of n bytes. If the length is known, it is called before the string is created.
+// countString counts the memory and the steps for a string of n bytes. Callers that know the length call it before creating the string.
 func (e *Engine) countString(L *lua.LState, n int) {
 	e.countMemory(L, stringSize+n)
 	e.countSteps(L, n/bytesPerStep)
 }
 
-// position converts an index into a string of n bytes, where negative indexes count from the end.
-func position(at, n int) int {
-	if at < 0 {
-		at += n + 1
+// position returns the 1-based position that index refers to in a string of n bytes. A negative index counts from the end. The result is
+// never negative, but may be 0 or greater than n.
+func position(index, n int) int {
+	if index < 0 {
+		index += n + 1
 	}
-	return max(at, 0)
+	return max(index, 0)
 }
 
 func stringLen(_ *Engine, L *lua.LState) int {
@@ -122,11 +123,11 @@ func stringRep(e *Engine, L *lua.LState) int {
 		n = 0
 	}
 	room := int(e.memory)
-	if e.limits.Large { // what is counted so far may be garbage
+	if e.limits.Large { // the memory counted so far may be garbage, so let countMemory decide
 		room = 1 << 60
 	}
 	if n > 0 && len(s) > room/n {
-		n = room/len(s) + 1 // also too large, but without overflow
+		n = room/len(s) + 1 // still too large for countMemory, but n*len(s) cannot overflow
 	}
 	e.countMemory(L, stringSize+n*len(s))
 	e.countSteps(L, n*len(s)/bytesPerStep)
@@ -134,10 +135,10 @@ func stringRep(e *Engine, L *lua.LState) int {
 	return 1
 }
 
-// pieceSize is the most bytes that are passed at once to a standard library function that cannot be preempted. See package bigcopy.
+// pieceSize is the maximum number of bytes to pass at once to a standard library function that cannot be preempted. See package bigcopy.
 const pieceSize = 1 << 20
 
-// repeatString is like strings.Repeat, but works in pieces.
+// repeatString is like strings.Repeat, but works in pieces; see pieceSize.
 func repeatString(s string, n int) string {
 	size := n * len(s)
 	if size <= pieceSize || n == 1 {

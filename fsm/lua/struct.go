@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// The struct library encodes values like a C compiler for x86-64. A format is read from left to right. Each letter
-// encodes an element or changes the layout of the following ones:
+// The struct library lays out values as a C compiler for x86-64 would. A format is read from left to right. Each letter either encodes an
+// element or changes the layout of the elements that follow:
 //
 //	> < !N   big endian, little endian, alignment of at most N (a power of 2; 8 if missing)
-//	b B h H l L T iN IN   integers of 1, 2, 8 and N bytes (N is 4 if missing, and at most 32);
-//	                      lower-case letters are signed, T is not
+//	b B h H l L T iN IN   integers: b has 1 byte, h 2, l and T 8, and iN has N (4 if missing, and at most 32);
+//	                      lower-case letters are signed, upper-case letters unsigned
 //	f d      floating-point numbers of 4 and 8 bytes
-//	cN       N bytes of a string; c0 means all of it, or as many as the number decoded before
+//	cN       N bytes of a string; c0 packs the whole string, and unpacks as many bytes as the preceding number says
 //	s        a string and a terminating zero byte
 //	x        a byte of padding
 
@@ -47,7 +47,7 @@ func newLayout(e *Engine, L *lua.LState, format string) structLayout {
 	return structLayout{temporaryMemory: temporaryMemory{engine: e, L: L}, format: clib.UntilNUL(format), align: 1}
 }
 
-// next reads a letter and returns it with the size of its element, or 0 if that is not fixed.
+// next reads a letter and returns it with the size of its element. size is 0 if the letter has no element of a fixed size.
 func (l *structLayout) next() (letter byte, size uint64) {
 	l.engine.countSteps(l.L, stepsPerValue)
 	letter, l.format = l.format[0], l.format[1:]
@@ -88,14 +88,14 @@ func (l *structLayout) number(fallback uint64) uint64 {
 	return n
 }
 
-// padding returns the number of bytes between a position and the next aligned one for an element. For sizes that
-// are not powers of 2 it gives the same result as the C library.
-func (l *structLayout) padding(at uint64, letter byte, size uint64) uint64 {
+// padding returns the number of bytes that must be skipped at offset to align an element. For sizes that are not powers of 2, it gives the
+// same result as the C version of struct.
+func (l *structLayout) padding(offset uint64, letter byte, size uint64) uint64 {
 	if size == 0 || letter == 'c' {
 		return 0
 	}
 	size = min(size, l.align)
-	return (size - at&(size-1)) & (size - 1)
+	return (size - offset&(size-1)) & (size - 1)
 }
 
 // control applies a letter that has no element.
@@ -117,28 +117,28 @@ func (l *structLayout) control(letter byte) {
 	}
 }
 
-// put appends the lowest bytes of a word, padded with zeros beyond the eighth byte.
-func (l *structLayout) put(to []byte, word uint64, size uint64) []byte {
-	from := len(to)
+// put appends word to dst as an integer of size bytes. It is truncated if size is below 8, and extended with zeros if size is above 8.
+func (l *structLayout) put(dst []byte, word uint64, size uint64) []byte {
+	start := len(dst)
 	for ; size > 0; size-- {
-		to = append(to, byte(word))
+		dst = append(dst, byte(word))
 		word >>= 8
 	}
 	if l.bigEndian {
-		slices.Reverse(to[from:])
+		slices.Reverse(dst[start:])
 	}
-	return to
+	return dst
 }
 
 // get decodes an unsigned integer. If it is longer than eight bytes, only the lowest eight are kept.
-func (l *structLayout) get(from string) uint64 {
+func (l *structLayout) get(data string) uint64 {
 	word := uint64(0)
-	for i := range len(from) {
-		at := len(from) - 1 - i
+	for i := range len(data) {
+		at := len(data) - 1 - i
 		if l.bigEndian {
 			at = i
 		}
-		word = word<<8 | uint64(from[at])
+		word = word<<8 | uint64(data[at])
 	}
 	return word
 }
@@ -147,7 +147,7 @@ func (l *structLayout) get(from string) uint64 {
 func structPack(e *Engine, L *lua.LState) int {
 	l := newLayout(e, L, checkString(L, 1))
 	defer l.release()
-	L.Push(lua.LNil) // so that errors describe a missing argument as nil, as in the C library
+	L.Push(lua.LNil) // so that errors describe a missing argument as nil, as in the C version of struct
 	var out []byte
 	argument := 2
 	for l.format != "" {
@@ -271,7 +271,7 @@ func (u *unpacker) push(v lua.LValue) {
 	u.values = append(u.values, v)
 }
 
-// previous removes the last decoded number and returns it. It is the size of a string.
+// previous removes the last decoded value and returns it as a number. For the format c0, that number is the length of the string.
 func (u *unpacker) previous() uint64 {
 	if n := len(u.values); n > 0 {
 		if size, ok := numberOf(u.values[n-1]); ok {
@@ -283,8 +283,8 @@ func (u *unpacker) previous() uint64 {
 	return 0
 }
 
-// integer decodes an integer. If its size is not a multiple of 8 bytes, the position of the sign bit is taken modulo
-// 64, as the CPU does for the C library.
+// integer decodes an integer. If it is longer than 8 bytes, the position of the sign bit is taken modulo 64, because that is what the
+// CPU's shift instruction does in the C version of struct.
 func (u *unpacker) integer(letter byte, size uint64) float64 {
 	word := u.get(u.data[u.at : u.at+size])
 	if letter < 'a' { // upper-case letters are unsigned

@@ -16,7 +16,7 @@ const maxSyntaxDepth = 1000
 // syntaxWalk walks the syntax tree before it is compiled, for three purposes:
 //
 //   - It determines the depth of the tree.
-//   - It rewrites numbers that the compiler would read differently from Lua: 010 is ten.
+//   - It rewrites numbers that the compiler would read differently from Lua: in Lua, 010 is ten.
 //   - It estimates how long the compiler will take to look up names and constants. For each use, the compiler searches the
 //     visible variables, including those of the enclosing functions, and the constants of the function. Without a limit, a source of
 //     one MiB can take a minute.
@@ -30,7 +30,7 @@ type syntaxWalk struct {
 	functionWalk
 	locals    int // upper bound on the number of visible variables
 	lookups   int
-	operators int // arithmetic operators directly above the current expression; the compiler tries to fold it once for each
+	operators int // arithmetic operators directly above the current expression; the compiler tries to fold it once per operator
 
 	costlyLiterals []*ast.Expr // literals of the functions that have more than fewConstants constants
 	nodes          int         // statements and expressions so far
@@ -51,9 +51,9 @@ type functionWalk struct {
 const (
 	lookupsPerStep = 4
 	maxLookups     = 100_000_000 // half of this allows 10,000 different constants in one function
-	fewConstants   = 32          // up to this many constants, hiding a function's literals would save little
+	fewConstants   = 32          // for a function with at most this many constants, chunk.Literals would save little
 
-	instructionsPerNode = 6 // an upper bound
+	instructionsPerNode = 6 // upper bound on the instructions that a statement or an expression compiles to
 )
 
 var (
@@ -61,7 +61,7 @@ var (
 	errSyntaxDepth = errors.New("chunk has too many syntax levels")
 )
 
-// checkLookups returns an error if names and constants would take the compiler too long.
+// checkLookups returns an error if the compiler would take too long to look up names and constants.
 func checkLookups(steps int, rules Limits) error {
 	const limit = maxLookups / lookupsPerStep
 	switch {
@@ -113,7 +113,7 @@ func (w *syntaxWalk) loop(list []ast.Stmt, condition ...*ast.Expr) {
 	w.longLoop = w.longLoop || (w.nodes-before)*instructionsPerNode > chunk.MaxJump
 }
 
-// method counts the name of a method, which is a constant too. It may be empty.
+// method counts a lookup for the name of a method, which is a constant too. name is empty if the call or definition is not of a method.
 func (w *syntaxWalk) method(name string) {
 	if w.large && name != "" {
 		w.countLookup(name)
@@ -210,7 +210,7 @@ func (w *syntaxWalk) expression(list ...*ast.Expr) {
 	}
 }
 
-// countNode counts what only Limits.Large needs to know about an expression.
+// countNode updates the counts for an expression that are needed only with Limits.Large.
 func (w *syntaxWalk) countNode(e *ast.Expr) {
 	operators := w.operators
 	w.nodes++
@@ -260,7 +260,7 @@ func (w *syntaxWalk) children(e ast.Expr) {
 		w.expression(&e.Lhs, &e.Rhs)
 	case *ast.ArithmeticOpExpr:
 		w.expression(&e.Lhs, &e.Rhs)
-		if w.foldPowers && e.Operator == "^" && w.err == nil { // otherwise the operands may have any depth
+		if w.foldPowers && e.Operator == "^" && w.err == nil { // after an error, the operands may be too deep for constantOf
 			w.foldPower(e)
 		}
 	case *ast.UnaryMinusOpExpr:
