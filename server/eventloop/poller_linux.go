@@ -13,7 +13,7 @@ import (
 // event says that a socket has received something.
 type event = syscall.EpollEvent
 
-// poller reports which sockets have received something since the last time. It uses its own epoll instance.
+// poller reports which sockets have received something since the previous call of get. It uses its own epoll instance.
 type poller struct {
 	file   *os.File // the epoll instance. Go's scheduler waits until it has events
 	raw    syscall.RawConn
@@ -30,7 +30,8 @@ func newPoller() (*poller, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
 	}
-	_ = syscall.SetNonblock(fd, true) // so that NewFile leaves waiting to the scheduler. It cannot fail for an open descriptor
+	// NewFile leaves the waiting to Go's scheduler only if the descriptor is non-blocking. SetNonblock cannot fail for an open descriptor.
+	_ = syscall.SetNonblock(fd, true)
 	p := &poller{file: os.NewFile(uintptr(fd), "epoll")}
 	p.read = func(fd uintptr) bool {
 		p.count = p.poll(fd)
@@ -69,7 +70,8 @@ func (p *poller) add(socket net.Conn, id uint64) error {
 	return cmp.Or(err, socketErr, ctlErr)
 }
 
-// get returns the next events, which are valid until the next call. If there are none, it waits if wait is true. After close there are none.
+// get returns the next events, which are valid until the next call. If no event is pending and wait is true, it blocks until one arrives.
+// After close it returns no events.
 func (p *poller) get(wait bool) []event {
 	p.wait = wait
 	p.count = 0

@@ -7,7 +7,7 @@ import (
 	"net"
 )
 
-// Without epoll a Loop has no poller, and serves only connections that are a Notifier. In this file, only newPoller is ever called.
+// Without epoll a Loop has no poller, and serves only connections that implement Notifier. In this file, only newPoller is ever called.
 
 type (
 	poller struct{}

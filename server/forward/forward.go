@@ -1,5 +1,5 @@
-// Package forward defines the messages with which a follower passes writes on to the leader. A Frame carries a batch of writes there, and
-// an Answer carries the replies back. docs/internals/formats/forward.md describes the bytes, and how they may change.
+// Package forward defines the messages that a follower uses to pass writes on to the leader. A Frame carries a batch of writes to the
+// leader, and an Answer carries the replies back. docs/internals/formats/forward.md describes the encoding, and how it may change.
 package forward
 
 import (
@@ -17,8 +17,8 @@ var (
 	errVersion = errors.New("a forwarded frame is of another version")
 )
 
-// Frame is a batch of writes on its way to the leader. It has everything that the leader needs to know about the session, which
-// stays on its node.
+// Frame is a batch of writes on its way to the leader. It has everything that the leader needs to know about the client's session,
+// which stays on the follower.
 type Frame struct {
 	Group       int    // number of the Raft group
 	Request     uint64 // a number that the session has not used before
@@ -102,7 +102,7 @@ type Answer struct {
 	Request uint64  // the frame's request number
 	Index   uint64  // index of the entry, if Applied; index of the ACL change that the sender did not know about, if StaleACL
 	Times   []int64 // execution times of the items in ns; empty if they were not measured
-	Replies []byte  // in the frame's protocol, one for each item, if Applied; an error or nothing, if RefusedMemory
+	Replies []byte  // one reply per item in the frame's protocol, if Applied; an optional error reply, if RefusedMemory
 }
 
 // Append appends the bytes of the answer to dst.

@@ -22,7 +22,7 @@ type Pair struct {
 
 // Options are the values of Redis' TLS directives.
 type Options struct {
-	// Own is the certificate of the node. A server needs one; a client may do without.
+	// Own is the certificate of the node. It is required for a server, and optional for a client.
 	Own Pair
 	// Client replaces Own in connections that the node opens itself. If it is empty, Own is used.
 	Client Pair
@@ -50,7 +50,7 @@ type Identity struct {
 	options     Options
 }
 
-// Load reads and checks all files and lists of o. An error names the file.
+// Load reads and checks the files that o names, and its lists of protocols and ciphers. An error about a file includes the file's name.
 func Load(o Options) (*Identity, error) {
 	i := &Identity{options: o}
 	var err error
@@ -158,7 +158,7 @@ func (i *Identity) ServerConfig(auth Auth) *tls.Config {
 // ClientConfig returns the configuration for connections to host.
 //
 // As in Redis' own clients, a server is trusted if its certificate is from a CA in CAFile or CADir, whatever its name. The system's CAs
-// issue certificates to anybody, so with them the name must be host.
+// issue certificates to anybody, so when they are used, the certificate must also be valid for host.
 func (i *Identity) ClientConfig(host string) *tls.Config {
 	c := i.config(i.client)
 	c.ServerName = host

@@ -107,9 +107,9 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	return scheme.decrypt(secret, iv, key.Data)
 }
 
-// readParameters reads the parameters of an algorithm.
-func readParameters(a pkix.AlgorithmIdentifier, into any) bool {
-	_, err := asn1.Unmarshal(a.Parameters.FullBytes, into)
+// readParameters unmarshals the parameters of an algorithm into dst, and reports whether it succeeded.
+func readParameters(a pkix.AlgorithmIdentifier, dst any) bool {
+	_, err := asn1.Unmarshal(a.Parameters.FullBytes, dst)
 	return err == nil
 }
 
@@ -131,7 +131,7 @@ func prf(oid asn1.ObjectIdentifier) func() hash.Hash {
 // scheme is a block cipher in CBC mode.
 type scheme struct {
 	name, oid string
-	key       int // bytes
+	key       int // key length in bytes
 	block     func(key []byte) (cipher.Block, error)
 }
 
@@ -153,8 +153,8 @@ func schemeByOID(oid string) *scheme {
 	return nil
 }
 
-// decryptPEM decrypts a key in the traditional format of OpenSSL: PEM encryption as in RFC 1421, with its own key derivation. dek is the
-// header with the cipher and the initialisation vector.
+// decryptPEM decrypts a key in OpenSSL's traditional format: PEM encryption as in RFC 1421, with OpenSSL's own key derivation. dek is the
+// value of the DEK-Info header, which holds the cipher's name and the initialisation vector.
 func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
 	name, ivHex, _ := strings.Cut(dek, ",")
 	iv, err := hex.DecodeString(ivHex)
@@ -162,11 +162,11 @@ func decryptPEM(data []byte, dek, pass string) ([]byte, error) {
 		if s.name != name || err != nil || len(iv) < 8 {
 			continue
 		}
-		var secret, last []byte
+		var secret, previousSum []byte
 		for len(secret) < s.key {
-			sum := md5.Sum(bytes.Join([][]byte{last, []byte(pass), iv[:8]}, nil))
-			last = sum[:]
-			secret = append(secret, last...)
+			sum := md5.Sum(bytes.Join([][]byte{previousSum, []byte(pass), iv[:8]}, nil))
+			previousSum = sum[:]
+			secret = append(secret, previousSum...)
 		}
 		return s.decrypt(secret[:s.key], iv, data)
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// limitTickets rejects session tickets that are older than life; crypto/tls alone accepts them for a week. The time of issue is part of the
-// encrypted ticket.
-func limitTickets(c *tls.Config, life time.Duration) {
+// limitTickets makes c reject session tickets that are older than lifetime; by default, crypto/tls accepts them for a week. The time of
+// issue is stored in the encrypted ticket.
+func limitTickets(c *tls.Config, lifetime time.Duration) {
 	c.WrapSession = func(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 		session.Extra = append(session.Extra, binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix())))
 		return c.EncryptTicket(state, session)
@@ -19,8 +19,8 @@ func limitTickets(c *tls.Config, life time.Duration) {
 			return nil, err
 		}
 		issued := session.Extra[len(session.Extra)-1]
-		if len(issued) != 8 || time.Since(time.Unix(int64(binary.BigEndian.Uint64(issued)), 0)) > life {
-			return nil, nil // a full handshake
+		if len(issued) != 8 || time.Since(time.Unix(int64(binary.BigEndian.Uint64(issued)), 0)) > lifetime {
+			return nil, nil // fall back to a full handshake
 		}
 		return session, nil
 	}

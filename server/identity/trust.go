@@ -25,8 +25,8 @@ func (i *Identity) loadAuthorities(file, dir string) (trusted []*x509.Certificat
 	if dir == "" {
 		return trusted, nil
 	}
-	more, err := i.readDirectory(dir)
-	return append(trusted, more...), err
+	fromDir, err := i.readDirectory(dir)
+	return append(trusted, fromDir...), err
 }
 
 // readDirectory returns the certificates in the files of a directory. Other files are ignored, but there must be at least one certificate.
@@ -52,8 +52,8 @@ func (i *Identity) readDirectory(dir string) (trusted []*x509.Certificate, err e
 	return trusted, nil
 }
 
-// readBundle returns the certificates in a PEM file. It accepts the same blocks as x509.CertPool, which cannot list its content.
-// It notes the file in i.malformed if it skips a certificate.
+// readBundle returns the certificates in a PEM file. It accepts the same blocks as x509.CertPool, but parses them itself because a pool
+// cannot list its certificates. If it skips a certificate, it adds the path to i.malformed.
 func (i *Identity) readBundle(path string) ([]*x509.Certificate, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -74,7 +74,7 @@ func (i *Identity) readBundle(path string) ([]*x509.Certificate, error) {
 }
 
 // countCertificates returns how many certificates begin in the content of a file. It includes damaged ones that pem.Decode silently
-// skips, and those whose encoding differs from the rest of the file.
+// skips, and those whose text encoding differs from the rest of the file.
 func countCertificates(content string) (n int) {
 	narrow := strings.NewReplacer("\x00", "", "\xfe", "", "\xff", "").Replace(content) // turns ASCII in UTF-16 into plain ASCII
 	for line := range strings.Lines(command.PlainText(narrow)) {

@@ -13,7 +13,7 @@ type Protocols struct{ min, max uint16 }
 // ParseProtocols reads tls-protocols: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3, separated by spaces, in any order. An empty list means TLSv1.2
 // and TLSv1.3. A list with a gap is an error, because crypto/tls supports only a minimum and a maximum version.
 func ParseProtocols(list string) (Protocols, error) {
-	known := []struct {
+	versions := []struct {
 		name    string
 		version uint16
 	}{{"tlsv1", tls.VersionTLS10}, {"tlsv1.1", tls.VersionTLS11}, {"tlsv1.2", tls.VersionTLS12}, {"tlsv1.3", tls.VersionTLS13}}
@@ -22,7 +22,7 @@ func ParseProtocols(list string) (Protocols, error) {
 		return Protocols{tls.VersionTLS12, tls.VersionTLS13}, nil
 	}
 	var p Protocols
-	for _, k := range known {
+	for _, k := range versions {
 		wanted := slices.Contains(words, k.name)
 		words = slices.DeleteFunc(words, func(w string) bool { return w == k.name })
 		switch {
@@ -50,13 +50,13 @@ func ParseCiphers(list string) ([]uint16, error) {
 	if len(words) == 0 || len(words) == 1 && words[0] == "DEFAULT" {
 		return nil, nil
 	}
-	known, secure := suites()
+	byName, secure := suites()
 	var ids, banned []uint16
 	for _, w := range words {
 		name := strings.TrimLeft(w, "-!")
 		chosen := secure
 		if name != "DEFAULT" {
-			id, ok := known[name]
+			id, ok := byName[name]
 			if !ok {
 				return nil, fmt.Errorf("%q is not a supported cipher suite of TLS 1.2 or older", name)
 			}
@@ -80,18 +80,18 @@ func ParseCiphers(list string) ([]uint16, error) {
 }
 
 // suites returns the cipher suites of TLS 1.2 and older, keyed by both standard and OpenSSL name. It also lists the secure suites.
-func suites() (known map[string]uint16, secure []uint16) {
-	known = map[string]uint16{}
+func suites() (byName map[string]uint16, secure []uint16) {
+	byName = map[string]uint16{}
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		if slices.Contains(s.SupportedVersions, tls.VersionTLS12) {
-			known[s.Name] = s.ID
-			known[opensslName(s.Name)] = s.ID
+			byName[s.Name] = s.ID
+			byName[opensslName(s.Name)] = s.ID
 			if !s.Insecure {
 				secure = append(secure, s.ID)
 			}
 		}
 	}
-	return known, secure
+	return byName, secure
 }
 
 // opensslName returns the OpenSSL name of a suite.

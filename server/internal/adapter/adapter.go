@@ -1,7 +1,7 @@
 // Package adapter lets a server use a cluster.Node as its core.Cluster.
 //
 // The packages cluster and server do not import each other, so each has its own types for a status, a member and so on. Member converts
-// them. Package node uses it to connect a server to its cluster, and so do the tests of package server.
+// them. Package node uses Member to connect a server to its cluster, and so do the tests of package server.
 package adapter
 
 import (

@@ -26,8 +26,8 @@ func writeUser(out reply.Sink, notation acl.Notation, u *acl.User) {
 	}
 }
 
-// selectorFields returns names and values for each selector of a user. Redis has no field for databases, so only users with database rules
-// get that field.
+// selectorFields returns a list of alternating field names and values for each selector of a user. Redis has no field for databases, so
+// only users with database rules get that field.
 func selectorFields(notation acl.Notation, u *acl.User) (selectors [][]string) {
 	for _, s := range notation.Selectors(u) {
 		selectors = append(selectors, []string{"commands", s.Commands, "keys", s.Keys, "channels", s.Channels})

@@ -24,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// ACL implements ACL. Users are replicated, so each change is an entry in the log of group 0.
+// ACL implements the ACL command. Users are replicated, so each change is an entry in the log of group 0.
 type ACL struct {
 	Node   *core.Node
 	Groups *groups.Set
@@ -99,7 +99,7 @@ func aclWhoami(caller session.Caller, _ [][]byte, out reply.Sink) {
 	out.Text(caller.Client().Rights.User)
 }
 
-// currentUsers returns the ACL users, as up to date as the session's reads, or an error text.
+// currentUsers returns the ACL users, or an error text. It first waits until they are as up to date as the session's reads require.
 func (ac *ACL) currentUsers(caller session.Caller) (*acl.Users, string) {
 	if c := ac.Node.Cluster(); c != nil && caller.Client().ReadLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
 		if problem := caller.AwaitCluster(); problem != "" {
@@ -214,7 +214,7 @@ func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
 		out.Error("ERR User '" + string(args[2]) + "' not found")
 		return
 	}
-	for args = args[3:]; len(args) > 0; { // a command, and then the one that it wraps
+	for args = args[3:]; len(args) > 0; { // check the command, and then any command that it wraps
 		spec, found := ac.Node.Commands.Specs.Lookup(ac.Node.Renames().Translate(args))
 		switch {
 		case found != command.Found && found != command.MissingSub:
@@ -270,12 +270,12 @@ func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 		out.Error(problem)
 		return
 	}
-	channels := ac.Node.Machine.AllChannels()
+	allChannels := ac.Node.Machine.AllChannels()
 	u := ac.Node.Machine.Access().Users.Named(name)
 	if u == nil {
-		u = acl.NewUser(name, 0, channels)
+		u = acl.NewUser(name, 0, allChannels)
 	}
-	words, err := ac.notation().Words(u, stringsOf(args[3:]), channels)
+	words, err := ac.notation().Words(u, stringsOf(args[3:]), allChannels)
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
@@ -342,7 +342,7 @@ func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
 		return
 	}
-	if problem := caller.AwaitReadIndex(); problem != "" { // for the current feature level
+	if problem := caller.AwaitReadIndex(); problem != "" { // CheckLevel needs the current feature level
 		out.Error(problem)
 		return
 	}
@@ -371,8 +371,8 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// LoadUsers reads an ACL file. Its errors have the same text as those of ACL LOAD.
-func LoadUsers(path string, table *command.Table, channels bool) (*acl.Users, error) {
+// LoadUsers reads an ACL file. allChannels says whether new users may use all channels. The errors have the same text as those of ACL LOAD.
+func LoadUsers(path string, table *command.Table, allChannels bool) (*acl.Users, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		var e *fs.PathError
@@ -382,5 +382,5 @@ func LoadUsers(path string, table *command.Table, channels bool) (*acl.Users, er
 		reason := err.Error()
 		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(reason[:1])+reason[1:])
 	}
-	return acl.Load(path, string(content), table, channels)
+	return acl.Load(path, string(content), table, allChannels)
 }

@@ -68,12 +68,13 @@ func (rf *Raft) beginBackup(caller session.Caller, out reply.Sink) {
 	out.Int(size)
 }
 
-// begin sets the backup to fetch. The backup is closed if next is not called for the duration idle.
-func (d *download) begin(backup io.ReadCloser, idle time.Duration) {
+// begin sets the backup to fetch, and starts the idle timer, which closes the backup unless next is called within timeout. Each call of
+// next restarts the timer with backupIdle.
+func (d *download) begin(backup io.ReadCloser, timeout time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.backup = backup
-	d.idle = time.AfterFunc(idle, func() {
+	d.idle = time.AfterFunc(timeout, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.backup == backup {
@@ -82,7 +83,7 @@ func (d *download) begin(backup io.ReadCloser, idle time.Duration) {
 	})
 }
 
-// next replies with the next piece. After the last one it replies with an empty string, and closes the backup.
+// next replies with the next piece. After the last piece it replies with an empty string, and closes the backup.
 func (d *download) next(out reply.Sink) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -94,9 +95,9 @@ func (d *download) next(out reply.Sink) {
 	piece := make([]byte, backupChunk)
 	n, err := 0, error(nil)
 	for n < len(piece) && err == nil {
-		var more int
-		more, err = d.backup.Read(piece[n:])
-		n += more
+		var bytesRead int
+		bytesRead, err = d.backup.Read(piece[n:])
+		n += bytesRead
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		d.closeLocked()

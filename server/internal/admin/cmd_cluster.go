@@ -29,7 +29,7 @@ type Cluster struct {
 	Leaders  *leaders.View
 	Members  *Members
 	Shutdown func(save, now bool) error // stops the process; see server.Options
-	// Meet joins this node and another one; see server.Options. It may be nil.
+	// Meet joins this node and another node into one cluster; see server.Options. It may be nil.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
 	// Jobs lists the slot moves that clients have requested from this node. The server updates the list with each new cluster map.
 	Jobs slotjobs.List
@@ -123,37 +123,38 @@ func inClusterMode(run session.Handler) session.Handler {
 	}
 }
 
-// topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
-// A client asks for the map when its master has failed, and most clients give up after a few attempts.
+// topologyAfterElection returns the topology to show to a client. During an election it first waits for the new leader, for at most
+// readyTimeout. The wait matters because a client asks for the topology when its master has failed, and most clients give up after a few
+// attempts.
 //
-// After a restart it also waits until the node has caught up, and current says whether it has. Until then the map may be arbitrarily old,
-// and may be missing masters.
-func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map, current bool) {
-	until := time.Now().Add(min(readyTimeout, cl.Node.Settings.RequestTimeout()))
+// After a restart it also waits for the node to catch up, and caughtUp reports whether the node has done so. Until then the topology may be
+// arbitrarily old, and may be missing masters.
+func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map, caughtUp bool) {
+	deadline := time.Now().Add(min(readyTimeout, cl.Node.Settings.RequestTimeout()))
 	if !cl.Node.Ready.Load() {
 		caller.HandOff()
 		select {
 		case <-cl.Node.Start.CaughtUp:
-		case <-time.After(time.Until(until)):
+		case <-time.After(time.Until(deadline)):
 		}
 	}
-	current = cl.Node.Ready.Load()
+	caughtUp = cl.Node.Ready.Load()
 	m := cl.Node.ClusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() && cl.Groups.Hosted(g.Number) != nil {
 			caller.Client().Untimed(func() string {
-				problem := caller.AwaitLeader(g.Number, time.Until(until))
-				cl.awaitSuccessor(caller, g.Number, until)
+				problem := caller.AwaitLeader(g.Number, time.Until(deadline))
+				cl.awaitSuccessor(caller, g.Number, deadline)
 				return problem
 			})
 		}
 	}
-	return cl.Leaders.Topology(), current
+	return cl.Leaders.Topology(), caughtUp
 }
 
 func (cl *Cluster) clusterSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
-	m, current := cl.topologyAfterElection(caller)
-	if current {
+	m, caughtUp := cl.topologyAfterElection(caller)
+	if caughtUp {
 		rediscluster.WriteSlots(out, m)
 	} else {
 		out.Error(errs.CatchingUp)
@@ -161,8 +162,8 @@ func (cl *Cluster) clusterSlots(caller session.Caller, _ [][]byte, out reply.Sin
 }
 
 func (cl *Cluster) clusterShards(caller session.Caller, _ [][]byte, out reply.Sink) {
-	m, current := cl.topologyAfterElection(caller)
-	if current {
+	m, caughtUp := cl.topologyAfterElection(caller)
+	if caughtUp {
 		rediscluster.WriteShards(out, m)
 	} else {
 		out.Error(errs.CatchingUp)
@@ -270,7 +271,8 @@ func (cl *Cluster) clusterGetKeys(caller session.Caller, args [][]byte, out repl
 	}
 }
 
-// covers reports whether a slot is in the scope of the session. As in Redis, a node has no keys in the slots of other shards.
+// covers reports whether a slot belongs to the shard that the caller sees on this node (see router.Client.Scope). As in Redis, a node has
+// no keys in the slots of other shards.
 func (cl *Cluster) covers(caller session.Caller, slot int) bool {
 	if !cl.Node.ClusterMap().IsSpread() {
 		return true
@@ -279,13 +281,13 @@ func (cl *Cluster) covers(caller session.Caller, slot int) bool {
 	return scope.Has(slot)
 }
 
-// inSlot sets a subcommand's InCopy hook, which calls answer on a node that stores the slot. The subcommand's first argument must be a
+// inSlot sets a subcommand's InCopy hook, which calls writeReply on a node that stores the slot. The subcommand's first argument must be a
 // slot.
-func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
+func inSlot(writeReply func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
 	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 		n, _ := fsm.ParseInt(call.Args[2])
 		slot := uint16(n) % command.Slots
-		c.ReadSlot(g, c.ReadLevel(g.Leads()), int(slot), out, func() { answer(g.Machine, slot, call.Args, out) })
+		c.ReadSlot(g, c.ReadLevel(g.Leads()), int(slot), out, func() { writeReply(g.Machine, slot, call.Args, out) })
 	}}
 	return spec
 }
@@ -303,7 +305,8 @@ func listKeysIn(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink) {
 	}
 }
 
-// clusterFailover makes this node the leader. FORCE and TAKEOVER change nothing: no node can lead without the votes of a majority.
+// clusterFailover makes this node the leader of its shard. FORCE and TAKEOVER make no difference, because no node can lead without the
+// votes of a majority.
 func (cl *Cluster) clusterFailover(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
@@ -325,7 +328,7 @@ func (cl *Cluster) clusterFailover(caller session.Caller, args [][]byte, out rep
 }
 
 // takeLeadership asks the leader to transfer its leadership to this node, and waits until this node leads. It returns an error text
-// otherwise.
+// if that fails.
 func (cl *Cluster) takeLeadership(caller session.Caller) string {
 	if problem := caller.AwaitCluster(); problem != "" {
 		return problem
@@ -358,13 +361,14 @@ func ClusterOnlyCommands() []*command.Spec {
 // askingCommand has no effect on the next command, since a slot moves as a whole.
 func askingCommand(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
-// awaitSuccessor waits while a group has an interim leader (controller.Interim), but not beyond the time until.
-func (cl *Cluster) awaitSuccessor(caller session.Caller, number int, until time.Time) {
-	for time.Now().Before(until) && !cl.Node.Stopping.Load() {
+// awaitSuccessor waits while a group has an interim leader, which is about to pass the leadership on (see controller.Interim). It gives up
+// at deadline.
+func (cl *Cluster) awaitSuccessor(caller session.Caller, number int, deadline time.Time) {
+	for time.Now().Before(deadline) && !cl.Node.Stopping.Load() {
 		changed := cl.Groups.MapChanged()
 		m := cl.Node.ClusterMap()
-		own := cl.Node.Cluster().Status(number)
-		if g := m.Group(number); g == nil || !controller.Interim(m, g, own.LeaderID, own.Term) {
+		status := cl.Node.Cluster().Status(number)
+		if g := m.Group(number); g == nil || !controller.Interim(m, g, status.LeaderID, status.Term) {
 			return
 		}
 		caller.HandOff()

@@ -18,8 +18,9 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// jobCommands implements the subcommands of CLUSTER that move many slots in the background. Valkey's commands are sent to the source, and
-// Redis' to the target. Both reply once the move is planned, and create a job with which the client can follow its progress.
+// jobCommands implements the subcommands of CLUSTER that move many slots in the background. Clients send Valkey's MIGRATESLOTS to the
+// source node, and Redis' MIGRATION IMPORT to the target node. Both commands reply once the move is planned, and create a job that lets the
+// client follow the move's progress.
 type jobCommands struct{ *Cluster }
 
 func (jc jobCommands) subcommands() []*command.Spec {
@@ -43,7 +44,8 @@ func (jc jobCommands) subcommands() []*command.Spec {
 	return specs
 }
 
-// parseExports reads SLOTSRANGE first last … NODE name, once or several times. It returns the jobs, or an error text.
+// parseExports parses one or more clauses of the form "SLOTSRANGE start-slot end-slot … NODE name". It returns a job for each clause, or an
+// error text.
 func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, problem string) {
 	var all slots.Set
 	for len(rest) > 0 {
@@ -83,11 +85,11 @@ func (jc jobCommands) exportSlots(caller session.Caller, args [][]byte, out repl
 	}
 	okOrError(out, jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
 		for _, g := range goals {
-			more, err := g(m)
+			goalSteps, err := g(m)
 			if err != nil {
 				return nil, err
 			}
-			steps = append(steps, more...)
+			steps = append(steps, goalSteps...)
 		}
 		if len(steps) == 0 { // every move is in the map
 			for i := range jobs {
@@ -175,9 +177,10 @@ func (jc jobCommands) importSlots(caller session.Caller, ranges [][]byte, out re
 	out.Text(job.ID)
 }
 
-// newImport returns the job that brings slots to this node. They must belong to one other master, and none may be moving.
+// newImport returns the job that moves the slots in set to this node. They must all belong to the same master, which must not be this node,
+// and none of them may be moving already.
 func newImport(t topology.Map, set, moving slots.Set) (*slotjobs.Job, error) {
-	if own := t.ShardOf(t.Self); own == nil || own.Leader != t.Self {
+	if ownShard := t.ShardOf(t.Self); ownShard == nil || ownShard.Leader != t.Self {
 		return nil, errors.New(errs.ImportReplica)
 	}
 	var ranges []string

@@ -22,7 +22,7 @@ type SlotKeys struct {
 	tags hashtag.Tags
 }
 
-// Commands declares CLUSTERSCAN, TRIMSLOTS and CLUSTER FLUSHSLOT. In the table they must follow Cluster.Commands.
+// Commands declares CLUSTERSCAN, TRIMSLOTS and CLUSTER FLUSHSLOT. In the command table they must come after Cluster.Commands.
 func (k *SlotKeys) Commands() []*command.Spec {
 	const mode = "Requires [cluster mode](cluster-mode.md), and cannot be called from scripts. "
 	return []*command.Spec{
@@ -91,10 +91,10 @@ func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sin
 type scanOptions struct {
 	forScan   [][]byte // all options except SLOT
 	slot      int      // the value of SLOT, or command.NoSlot
-	matchSlot int      // the slot of all keys that MATCH allows, or command.NoSlot
+	matchSlot int      // the only slot in which the MATCH pattern can match keys, or command.NoSlot
 }
 
-// parseScanOptions returns the options, or an error text. It leaves the value of TYPE to SCAN.
+// parseScanOptions returns the options, or an error text. It leaves it to SCAN to check the value of TYPE.
 func parseScanOptions(args [][]byte) (o scanOptions, problem string) {
 	o.slot, o.matchSlot = command.NoSlot, command.NoSlot
 	for pair := range slices.Chunk(args, 2) {
@@ -128,9 +128,9 @@ func parseScanOptions(args [][]byte) (o scanOptions, problem string) {
 	return o, ""
 }
 
-// A CLUSTERSCAN cursor is "0" at the beginning and the end, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
+// A CLUSTERSCAN cursor is "0" at the start and end of a scan, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
 // tag leads them to the master of the slot. ORDER identifies the iteration order within a slot. All redraft nodes use the same order, so a
-// different value marks a cursor from another server.
+// different value marks a cursor from a server other than redraft.
 const (
 	edgeCursor = "0"
 	keyOrder   = "0"
@@ -140,7 +140,8 @@ func (k *SlotKeys) formatCursor(c router.Cursor) string {
 	return keyOrder + "-" + k.tags.Of(c.Slot) + "-" + strconv.FormatUint(uint64(c.Position), 10)
 }
 
-// parseCursor reads the result of formatCursor. Given a cursor from another server, the scan restarts at the beginning of the slot.
+// parseCursor parses a cursor in the format of formatCursor. For a cursor from a server other than redraft, it returns the beginning of the
+// cursor's slot.
 func parseCursor(cursor []byte) (c router.Cursor, ok bool) {
 	fields := bytes.SplitN(cursor, []byte("-"), 3)
 	if len(fields) < 3 {
@@ -185,18 +186,19 @@ func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.S
 	}
 }
 
-// scanPage returns the next cursor and some keys, or an error text. If oneSlot is set, the scan ends after the slot of from.
-func (k *SlotKeys) scanPage(caller session.Caller, from router.Cursor, options [][]byte, oneSlot bool) (string, [][]byte, string) {
+// scanPage scans from cursor, and returns the next cursor and a page of keys, or an error text. If oneSlot is set, the scan ends with the
+// cursor's slot.
+func (k *SlotKeys) scanPage(caller session.Caller, cursor router.Cursor, options [][]byte, oneSlot bool) (string, [][]byte, string) {
 	if problem := caller.Client().Untimed(caller.AwaitCluster); problem != "" {
 		return "", nil, problem
 	}
 	table := k.Node.Commands
 	scan := table.Of(table.Specs.Named("scan"))
-	next, keys, problem := caller.Client().ScanFrom(scan, from, options)
+	next, keys, problem := caller.Client().ScanFrom(scan, cursor, options)
 	if oneSlot {
-		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != from.Slot })
+		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != cursor.Slot })
 	}
-	if next == (router.Cursor{}) || oneSlot && next.Slot != from.Slot {
+	if next == (router.Cursor{}) || oneSlot && next.Slot != cursor.Slot {
 		return edgeCursor, keys, problem
 	}
 	return k.formatCursor(next), keys, problem

@@ -35,7 +35,8 @@ func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out re
 	}
 }
 
-// becomeEmptyMaster is the goal of REPLICATE NO ONE. A node that is not a replica of any group adds a home group on its own.
+// becomeEmptyMaster is the goal of REPLICATE NO ONE. It only has to clear this node's replica role and wait: a node that is not a replica
+// of any group adds a home group automatically.
 func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, error) {
 	role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID)
 	homeHasSlots := home != nil && !home.Slots.IsEmpty()
@@ -50,8 +51,10 @@ func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, erro
 	return nil, errPending
 }
 
-// replicateMaster makes this node a member of a master's group, instead of having a group of its own. It replies once the node is a voter
-// there, or after waiting long enough: a group has at most three members, and copying the data takes time.
+// replicateMaster makes this node a member of the named master's group, and the node gives up its own home group. It replies once the home
+// group is gone and the node is a voter in the master's group. It does not wait for the vote if the group has more replicas than it has
+// room for (see placement.GroupSize). Copying the data takes time, so after replicateWait it replies OK anyway, provided that the map has
+// recorded the new role.
 func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply.Sink) {
 	recorded := false
 	problem := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -224,8 +227,8 @@ func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	return nil
 }
 
-// drainSteps marks a node as draining. If the node has a replica that is a voter, the replica takes over its home group, so that no slots
-// have to move.
+// drainSteps returns the steps that mark a node as draining. If the node has a replica that is a voter, the replica takes over the node's
+// home group, so that no slots have to move.
 func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
 	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}
 	g := m.HomeGroup(id)
@@ -251,8 +254,8 @@ func isDrained(m *clustermap.Map, id string) bool {
 	return m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], hostsNode)
 }
 
-// clusterReset implements RESET. A node that is alone forgets the slots that it was given with ADDSLOTS. Any other node leaves its cluster,
-// if it has not already been removed, and shuts down: its directory still belongs to that cluster.
+// clusterReset implements RESET. A node that is alone (see isAlone) forgets the slots that it was given with ADDSLOTS. Any other node
+// leaves its cluster, unless it has already been removed. It then shuts down, because its data directory still belongs to that cluster.
 func (cl *Cluster) clusterReset(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
@@ -329,16 +332,16 @@ func (cl *Cluster) clusterSetEpoch(caller session.Caller, args [][]byte, out rep
 
 // clusterBumpEpoch raises the epochs of all masters, through a map change that has no other effect.
 func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply.Sink) {
-	var first *clustermap.Map
+	var initialMap *clustermap.Map
 	word := "BUMPED "
 	problem := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
-		first = cmp.Or(first, m)
+		initialMap = cmp.Or(initialMap, m)
 		switch {
 		case cl.isAlone():
 			word = "STILL "
 		case !m.IsSpread():
 			return nil, errors.New(errs.ChangeEpoch)
-		case m.Epoch == first.Epoch:
+		case m.Epoch == initialMap.Epoch:
 			return spreadSteps(), nil
 		}
 		return nil, nil

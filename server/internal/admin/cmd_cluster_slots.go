@@ -80,7 +80,8 @@ func slotError(format string, set slots.Set) error {
 	return nil
 }
 
-// addSlots implements ADDSLOTS and ADDSLOTSRANGE. A node that is alone only remembers the slots, so that it can still join another cluster.
+// addSlots implements ADDSLOTS and ADDSLOTSRANGE. A node that is alone (see isAlone) only remembers the slots and does not change the
+// cluster map, so that it can still join another cluster.
 func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 	if cl.isAlone() {
 		earlier := cl.tools.claimed()
@@ -95,7 +96,8 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 		return ""
 	}
 	if home := cl.Node.ClusterMap().HomeGroup(cl.Node.ID); home != nil {
-		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps allows these, so that it can be retried
+		// Reject the slots that this node already has. claimSteps accepts them, so that it can be retried.
+		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil {
 			return err.Error()
 		}
 	}
@@ -113,7 +115,7 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 		}
 		return nil, nil
 	})
-	if claimed { // the slots move as soon as they can
+	if claimed { // the claim is in the map, so the slots will move even if the wait has failed
 		return ""
 	}
 	return problem
@@ -122,7 +124,8 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 // seesNewNode reports whether CLUSTER NODES should list only the slots from ADDSLOTS, as a new Redis node does.
 //
 // A node that is alone and empty serves all slots, and client libraries must see that. But redis-cli --cluster create adds its plan to the
-// slots that a node lists, so each node would claim all slots. redis-cli differs from the libraries: it has no name, and first sends INFO.
+// slots that a node lists, so each node would claim all slots. redis-cli can be told apart from the libraries because it sets neither a
+// client name nor a library name, and sends INFO first.
 func (cl *Cluster) seesNewNode(caller session.Caller) bool {
 	return caller.LooksLikeCLI() && cl.Node.Cluster() != nil && cl.isAlone() && !cl.holdsKeys()
 }
@@ -132,8 +135,8 @@ func (cl *Cluster) holdsKeys() bool {
 	return slices.ContainsFunc(cl.Node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
 }
 
-// claimSteps returns the steps with which this node claims slots, or no steps if it has already done so. It returns an error if a slot is
-// taken. In a cluster that is in use and not sharded, all slots are taken.
+// claimSteps returns the steps with which this node claims slots, or no steps if it has already claimed them. It returns an error if a slot
+// is taken. All slots count as taken during a rebalance, and in a cluster that is not sharded and holds keys.
 func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []clustermap.Step, err error) {
 	role := m.Role(cl.Node.ID)
 	set = set.Minus(role.Claim)
@@ -161,7 +164,7 @@ func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []cluster
 	return append(steps, clustermap.Step{SetRole: &role}), nil
 }
 
-// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only undo what addSlots has remembered.
+// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only remove slots that addSlots has remembered on a node that is alone.
 func (cl *Cluster) delSlots(_ session.Caller, set slots.Set) string {
 	claim := cl.tools.claimed()
 	if !cl.isAlone() || cl.holdsKeys() {
@@ -174,7 +177,7 @@ func (cl *Cluster) delSlots(_ session.Caller, set slots.Set) string {
 	return ""
 }
 
-// clusterFlushSlots succeeds on a node that has no slots, and on one that is alone and empty.
+// clusterFlushSlots succeeds on a node that has no slots, and on a node that is alone and empty.
 func (cl *Cluster) clusterFlushSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
 	problem := caller.Client().Untimed(caller.AwaitCluster)
 	switch {
@@ -189,7 +192,7 @@ func (cl *Cluster) clusterFlushSlots(caller session.Caller, _ [][]byte, out repl
 	okOrError(out, problem)
 }
 
-// slotsOf returns the slots of which a node is the master.
+// slotsOf returns the slots whose master is the node with the given ID.
 func (cl *Cluster) slotsOf(id string) (set slots.Set) {
 	m := cl.Node.ClusterMap()
 	for i := range m.Groups {
@@ -206,9 +209,9 @@ func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
 	return n, ok
 }
 
-// clusterSetSlot implements SETSLOT. The tools send IMPORTING to the target, MIGRATING to the source, and then NODE to all masters. Between
-// the last two they would migrate the keys that GETKEYSINSLOT returns. Here the cluster moves the slot itself, and GETKEYSINSLOT returns no
-// keys.
+// clusterSetSlot implements SETSLOT. Redis Cluster tools send IMPORTING to the target, MIGRATING to the source, and then NODE to all
+// masters. Between MIGRATING and NODE, they migrate the keys that GETKEYSINSLOT returns. In redraft the cluster moves the slot itself, so
+// GETKEYSINSLOT returns no keys for a moving slot.
 func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
 	set, problem := parseSlotArgs(args[2:3], false)
 	args, limit, limitProblem := cutTimeout(args)
@@ -323,7 +326,7 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 // assignSlot returns a goal that is reached when the target node is the master of the slot in set. It fails if the move is abandoned or
 // cancelled.
 func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
-	var plannedAt uint64 // the first epoch that had the plan, or was meant to get it
+	var plannedAt uint64 // epoch of the map in which the goal first found or proposed the plan
 	seen := false        // a map has contained the plan
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		n, ok := cl.nodeNamed(target)
@@ -353,7 +356,7 @@ func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
 	}
 }
 
-// isMoving reports whether a slot is moving, or is planned to move. Tools must not get its keys: they would migrate them.
+// isMoving reports whether a slot is moving, or is planned to move. Tools must not see such a slot's keys, or they would migrate them.
 func (cl *Cluster) isMoving(slot int) bool {
 	moving := cl.Node.ClusterMap().Moving()
 	return moving.Has(slot)

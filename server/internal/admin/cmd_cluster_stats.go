@@ -41,7 +41,7 @@ func shardSlots(node *core.Node, caller session.Caller) slots.Set {
 	return slots.All()
 }
 
-// A slotSize is the size of a slot's data. A list of them travels between nodes, in big-endian order.
+// A slotSize is the size of a slot's data. Nodes send each other lists of these sizes, in big-endian byte order.
 type slotSize struct{ Keys, Bytes int64 }
 
 // slotFigures holds everything that is known about a slot.
@@ -160,7 +160,7 @@ func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigu
 	return list[:min(len(list), int(cmp.Or(q.limit, slots.Count)))], ""
 }
 
-// sizes returns the size of each slot from first to last. In a sharded cluster it asks the groups of the caller's shard.
+// sizes returns the size of each slot from q.first to q.last. In a sharded cluster it asks the groups of the caller's shard.
 func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSize, problem string) {
 	caller.HandOff()
 	if !node.ClusterMap().IsSpread() {
@@ -200,7 +200,7 @@ func slotSizesInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *o
 	})
 }
 
-// sizesIn returns the sizes in one machine. They are 0 for slots that it does not own.
+// sizesIn returns the sizes of the queried slots in one machine. The size is 0 for a slot that the machine does not own.
 func (q *slotQuery) sizesIn(m *fsm.Machine) []slotSize {
 	sizes := make([]slotSize, q.last-q.first+1)
 	for slot := range m.Ownership().Owned.Intersect(slots.Range(q.first, q.last)).Slots() {

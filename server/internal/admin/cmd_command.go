@@ -57,7 +57,7 @@ func commandHelp() *command.Spec {
 	return spec
 }
 
-// enabled returns the commands that rename-command has not disabled. Renamed ones are described under their real names, as in Redis.
+// enabled returns the commands that rename-command has not disabled. Renamed commands are described under their real names, as in Redis.
 func (ct *Catalog) enabled() []*command.Spec {
 	return slices.DeleteFunc(slices.Clone(ct.Node.Commands.Specs.Public()), ct.Node.Renames().Disables)
 }

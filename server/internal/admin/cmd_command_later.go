@@ -15,7 +15,7 @@ func (ct *Catalog) style() commandinfo.Style {
 	return commandinfo.Style{DisplayText: true, Words: laterWords}
 }
 
-// laterWords returns the flags and the tips that a command has in Redis 8.6. Its declaration has the flags and tips of Redis 7.0.
+// laterWords returns the flags and the tips that a command has in Redis 8.6. The command's spec has those of Redis 7.0.
 func laterWords(spec *command.Spec) (flags, tips []string) {
 	const allNodes, varies, special = "request_policy:all_nodes", "nondeterministic_output", "response_policy:special"
 	flags, tips = spec.FlagWords(), spec.Tips

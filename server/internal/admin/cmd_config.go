@@ -75,7 +75,8 @@ func (cf *Config) configResetstat(_ session.Caller, _ [][]byte, out reply.Sink) 
 	out.Status("OK")
 }
 
-// configSet changes all of the parameters or none: first this node's own, then the replicated ones with one entry.
+// configSet changes either all of the parameters or none. It first sets those that are local to this node, and then sets the replicated
+// parameters with a single log entry.
 func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink) {
 	cf.Node.Settings.Changing.Lock()
 	defer cf.Node.Settings.Changing.Unlock()
@@ -116,7 +117,7 @@ func replicatedSettings(changes []config.Change) []fsm.Setting {
 	return settings
 }
 
-// setReplicated sets replicated parameters with one entry. It returns the error for the client, or "".
+// setReplicated sets replicated parameters with a single log entry. It returns the error for the client, or "".
 func setReplicated(caller session.Caller, settings ...fsm.Setting) string {
 	answer, problem := caller.ProposeItem(fsm.SetParameters(settings...))
 	if problem == "" && len(answer) > 3 && answer[0] == '-' {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// CursorCommands returns FT.CURSOR. The machine declares the other search commands.
+// CursorCommands declares FT.CURSOR. The state machine declares the other search commands.
 func CursorCommands() []*command.Spec {
 	const flags = command.ReadOnly | command.NoScript
 	return []*command.Spec{{Name: "ft.cursor", Group: "search", Categories: command.CatModule, Since: "8.0.0", Level: fsm.LevelModules,

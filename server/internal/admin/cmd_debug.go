@@ -124,7 +124,7 @@ func (dbg *Debug) debugLog(_ session.Caller, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// debugProtocol shows each kind of reply once, so that clients can be tested with it.
+// debugProtocol replies with a sample value of the requested RESP type, for testing clients.
 func debugProtocol(caller session.Caller, args [][]byte, out reply.Sink) {
 	kind := strings.ToLower(string(args[2]))
 	switch {
@@ -147,7 +147,7 @@ func debugProtocol(caller session.Caller, args [][]byte, out reply.Sink) {
 	}
 }
 
-// debugCopyAvoidance accepts only the setting that is in effect.
+// debugCopyAvoidance accepts only 0, because values are always copied into reply buffers.
 func debugCopyAvoidance(_ session.Caller, args [][]byte, out reply.Sink) {
 	if string(args[2]) != "0" {
 		out.Error("ERR replies always contain copies of values")

@@ -104,8 +104,8 @@ func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output
 }
 
 // debugReload takes a snapshot of this node's state and replaces the state by loading it. The data is the same afterwards, unless there is
-// a bug. With NOFLUSH, the existing data is kept, so the command fails if there are any keys or libraries; MERGE allows them. Other nodes
-// are not affected.
+// a bug. With NOFLUSH, the snapshot is loaded on top of the existing data, so the command fails if there are any keys or libraries, unless
+// MERGE is also given. Other nodes are not affected.
 func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Sink) {
 	noFlush, merge := false, false
 	for _, word := range args[2:] {
@@ -234,11 +234,12 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 	out.Status("OK")
 }
 
-// populate stores the strings whose numbers are in the range [from, to), in one entry. It returns the first error.
-func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to int64) string {
+// populate stores the strings whose numbers are in the range [start, end), as one batch of SETNX commands. It returns their combined error
+// text.
+func (dbg *Debug) populate(caller session.Caller, prefix string, size, start, end int64) string {
 	setnx := dbg.Node.Commands.Of(dbg.Node.Commands.Specs.Named("setnx"))
 	var pieces [][][]byte
-	for n := from; n < to; n++ {
+	for n := start; n < end; n++ {
 		digits := strconv.FormatInt(n, 10)
 		value := []byte("value:" + digits)
 		if size > 0 {

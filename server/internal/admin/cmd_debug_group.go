@@ -63,8 +63,8 @@ func (dbg *Debug) awaitCopy(caller session.Caller, number int) (g *groups.Copy, 
 	return g, errs.ReadError(dbg.Node.Cluster().WaitLinearizable(caller.Client().Begin(), number, false))
 }
 
-// writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied
-// between two slots.
+// writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied between
+// one slot and the next, so the digests need not describe the same log index.
 func writeSlotDigests(out reply.Sink, m *fsm.Machine) {
 	var fields []string
 	empty := m.DigestSlots(slots.Set{})

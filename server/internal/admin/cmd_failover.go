@@ -44,7 +44,7 @@ func (rf *Raft) failoverCommand(caller session.Caller, args [][]byte, out reply.
 		return
 	}
 	timeout := rf.Node.Settings.RequestTimeout()
-	if f.timeout > 0 { // it can only shorten the wait
+	if f.timeout > 0 { // TIMEOUT can only shorten the wait
 		timeout = min(timeout, f.timeout)
 	}
 	caller.HandOff()

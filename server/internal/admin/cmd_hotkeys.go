@@ -55,11 +55,11 @@ func (hk *HotKeys) start(caller session.Caller, args [][]byte, out reply.Sink) {
 	okOrError(out, problem)
 }
 
-// integerIn parses an integer in the range [lowest, highest]. For any other input, it returns invalid as the error text.
-func integerIn(arg []byte, lowest, highest int64, invalid string) (n int64, problem string) {
+// integerIn parses an integer in the range [lowest, highest]. For any other input, it returns errorText as the problem.
+func integerIn(arg []byte, lowest, highest int64, errorText string) (n int64, problem string) {
 	n, ok := fsm.ParseInt(arg)
 	if !ok || n < lowest || n > highest {
-		return 0, invalid
+		return 0, errorText
 	}
 	return n, ""
 }
@@ -116,9 +116,9 @@ func (hk *HotKeys) parseOption(caller session.Caller, o *hotspots.Options, args 
 	return args[2:], problem
 }
 
-// parseHotSlots reads a count followed by that many slots, which must be in allowed. It adds the slots to chosen, and returns the remaining
-// arguments.
-func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest [][]byte, problem string) {
+// parseHotSlots reads a count followed by that many slots, which must be in allowedSlots. It adds the slots to chosenSlots, and returns the
+// remaining arguments.
+func parseHotSlots(chosenSlots *slots.Set, allowedSlots slots.Set, args [][]byte) (rest [][]byte, problem string) {
 	n, problem := integerIn(args[0], 1, slots.Count, errs.HotSlotsCount)
 	if problem != "" {
 		return nil, problem
@@ -132,12 +132,12 @@ func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest []
 		switch {
 		case problem != "":
 			return nil, problem
-		case !allowed.Has(int(slot)):
+		case !allowedSlots.Has(int(slot)):
 			return nil, fmt.Sprintf(errs.HotSlotElsewhere, slot)
-		case chosen.Has(int(slot)):
+		case chosenSlots.Has(int(slot)):
 			return nil, errs.HotSlotRepeated
 		}
-		chosen.Add(int(slot))
+		chosenSlots.Add(int(slot))
 	}
 	return args[n:], ""
 }

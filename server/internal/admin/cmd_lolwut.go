@@ -33,8 +33,8 @@ const (
 	seaLimit            = 512 // limit on the width and the height that a client may choose
 )
 
-// lolwutCommand draws a picture. The width and the height of the drawing may follow the version argument. The raft in it has as many logs
-// as the cluster has nodes.
+// lolwutCommand draws a picture of a raft, which has as many logs as the cluster has nodes. The arguments after the VERSION option, if any,
+// are the picture's width and height.
 func (lw *Lolwut) lolwutCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 	version, rest := int64(7), args[1:]
 	if len(rest) >= 2 && command.IsWord(rest[0], "VERSION") {
@@ -62,16 +62,16 @@ func (lw *Lolwut) lolwutCommand(_ session.Caller, args [][]byte, out reply.Sink)
 	out.Verbatim("txt", sea+"\nredraft ver. "+lw.Version+", Redis ver. "+lw.Node.Machine.Dialect().Release+"\n")
 }
 
-// drawSea draws waves with a raft on them. at is the horizontal position of the raft, from 0 to 1. The height of the waves
-// depends on the version.
-func drawSea(width, height, logs int, version int64, at float64) string {
+// drawSea draws waves with a raft on them. position places the raft horizontally, from 0 to 1. The height of the waves depends on the
+// version.
+func drawSea(width, height, logs int, version int64, position float64) string {
 	rows := make([][]byte, height)
 	for y := range rows {
 		rows[y] = []byte(strings.Repeat(" ", width))
 	}
 	calm := 1 + float64(max(0, min(version, 20)))/4
 	level := func(x int) int {
-		swell := math.Sin(float64(x)/5+at*6) + math.Sin(float64(x)/11-at*9)/2
+		swell := math.Sin(float64(x)/5+position*6) + math.Sin(float64(x)/11-position*9)/2
 		return max(0, min(height-1, height/2+int(math.Round(swell*float64(height)/4/calm))))
 	}
 	for x := range width {
@@ -80,7 +80,7 @@ func drawSea(width, height, logs int, version int64, at float64) string {
 		}
 	}
 	raft := strings.Repeat("(=)", min(logs, max(1, width/3)))
-	left := int(at * float64(max(0, width-len(raft))))
+	left := int(position * float64(max(0, width-len(raft))))
 	top := level(min(width-1, left+len(raft)/2))
 	put := func(y, x int, text string) {
 		for i := range len(text) {

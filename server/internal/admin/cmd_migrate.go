@@ -168,8 +168,8 @@ options:
 	}
 	named := map[string]bool{}
 	for _, key := range keys {
-		// Skip a key that is listed twice: deleting it once would look like a concurrent change to the duplicate. Without REPLACE,
-		// keep the duplicate, which the target rejects.
+		// With REPLACE, skip a key that is already in the list. Otherwise the duplicate's watcher would take the deletion of the key for a
+		// concurrent change. Without REPLACE, keep the duplicate, which the target rejects.
 		if m.replace && named[string(key)] {
 			continue
 		}
@@ -183,7 +183,7 @@ options:
 // again. problem is errs.SlotMoving if this node's group no longer owns the keys' slot and nothing has been sent.
 func (m *migration) migrate() (status, problem string) {
 	problem = m.from.ReplicasError()
-	if problem != "" { // the keys could not be deleted afterwards
+	if problem != "" { // send nothing, because the keys could not be deleted here afterwards
 		return "", problem
 	}
 	defer func() {
@@ -223,8 +223,8 @@ func (m *migration) migrate() (status, problem string) {
 	return "", errMigrateChanges
 }
 
-// dumpKeys reads the current values of keys. If watch is set, it also watches them for changes from now on.
-func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
+// dumpKeys reads the current values of keys. If watchKeys is set, it also watches them for changes from now on.
+func (m *migration) dumpKeys(keys []*migratingKey, watchKeys bool) (problem string) {
 	problem = m.client.AwaitWatch(m.from)
 	if problem != "" {
 		return problem
@@ -234,7 +234,7 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 	var calls []fsm.Call
 	for _, k := range keys {
 		machine.Unwatch(&k.watcher)
-		if watch {
+		if watchKeys {
 			machine.Watch(&k.watcher, m.fromDB, [][]byte{k.key})
 		}
 		for _, name := range []string{"pttl", "dump"} {
@@ -257,11 +257,11 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 				return string(b[1 : len(b)-2])
 			}
 		}
-		left, _ := fsm.ParseInt(ttl[1 : len(ttl)-2])
-		k.ttl = max(0, left)
+		ttlMillis, _ := fsm.ParseInt(ttl[1 : len(ttl)-2])
+		k.ttl = max(0, ttlMillis)
 		hasTTL := ttl[1] != '-' // PTTL replies with -1 or -2 otherwise
 		if k.ttl == 0 && hasTTL {
-			k.ttl = 1 // it has less than a ms left
+			k.ttl = 1 // the key has less than 1 ms left, and 0 would mean no TTL
 		}
 		k.payload = nil
 		exists := dump[1] != '-' // DUMP replies with $-1 for a missing key
@@ -281,7 +281,7 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 	}
 	for keys := range slices.Chunk(arrived, migrateDeleteBatch) {
 		var items [][]byte
-		var asked []*migratingKey
+		var deleting []*migratingKey
 		for _, k := range keys {
 			watched, unchanged := m.from.Machine.Vouch(&k.watcher)
 			switch {
@@ -290,7 +290,7 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 			case k.payload != nil:
 				item := logitem.Append(nil, m.fromDB, [][]byte{[]byte("DEL"), k.key})
 				items = append(items, fsm.Transaction(m.client.Author(false), watched, [][]byte{item}))
-				asked = append(asked, k)
+				deleting = append(deleting, k)
 			}
 		}
 		if len(items) == 0 {
@@ -303,15 +303,15 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 			case result.Failure != "":
 				return nil, string(result.Failure)
 			case string(result.Reply) != deletedOneKey:
-				changed = append(changed, asked[i])
+				changed = append(changed, deleting[i])
 			}
 		}
 	}
 	return changed, ""
 }
 
-// request appends the command that gives the key its current state on the target. The target already has an older state if the key was sent
-// before.
+// request appends the command that gives the key its current state on the target. If the key was sent before, the target has an older
+// value, which must be replaced or deleted.
 func (k *migratingKey) request(dst []byte, replace bool) []byte {
 	if k.payload == nil {
 		return resp.AppendCommand(dst, [][]byte{[]byte("DEL"), k.key})

@@ -39,15 +39,15 @@ type Raft struct {
 	salvaging atomic.Bool // SALVAGE is running
 }
 
-// Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of the
-// subcommands that do the same as INFO raft and SAVE. others are the subcommands that other packages declare.
-func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Spec) []*command.Spec {
+// Commands returns the commands that administer the cluster. Redis does not have them. statusHandler and snapshotHandler implement RAFT
+// STATUS and RAFT SNAPSHOT, which do the same as INFO raft and SAVE. extraSubcommands are the subcommands that other packages declare.
+func (rf *Raft) Commands(statusHandler, snapshotHandler session.Handler, extraSubcommands ...*command.Spec) []*command.Spec {
 	const query = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
 	return []*command.Spec{{Name: RaftName, Summary: "A container for commands that administer the cluster",
 		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: slices.Concat([]*command.Spec{
 			{Name: "status", Summary: "Return the state of this node and its group", Complexity: "O(1)",
-				Flags: query, Tips: []string{"nondeterministic_output"}, Handler: status},
+				Flags: query, Tips: []string{"nondeterministic_output"}, Handler: statusHandler},
 			{Name: "members", Summary: "List the nodes of the group", Complexity: "O(N) where N is the number of nodes",
 				Flags: query, Tips: []string{"nondeterministic_output"}, Handler: session.Handler(rf.raftMembers)},
 			{Name: "ready", Summary: "Return OK if this node can serve clients: it has caught up and can reach a leader that has a " +
@@ -67,7 +67,7 @@ func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Sp
 			{Name: "transfer", Usage: "[node]", Summary: "Transfer leadership to a node, or to the most up-to-date one",
 				Complexity: "O(1)", Flags: change, Handler: rf.changeMembers(transferLeadership)},
 			{Name: "snapshot", Summary: "Take a snapshot on this node and wait for it to finish",
-				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: snapshot},
+				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: snapshotHandler},
 			{Name: "backup", Usage: "<BEGIN | NEXT>", Summary: "Start a backup and return its size, or return its next chunk",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change | command.NoMulti,
 				Level: fsm.LevelMigration, Handler: session.Handler(rf.raftBackup)},
@@ -77,7 +77,7 @@ func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Sp
 			session.OnceCommand(),
 			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for this connection's reads",
 				Complexity: "O(1)", Flags: query, Handler: session.Handler(rf.raftConsistency)},
-		}, rf.raftGroupCommands(), others, []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
+		}, rf.raftGroupCommands(), extraSubcommands, []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
 }
 
 // changeMembers returns the handler of a subcommand that changes the members or the leader.
@@ -94,7 +94,7 @@ func (rf *Raft) changeMembers(verb memberVerb) session.Handler {
 		if len(args) > 3 {
 			request.addr = string(args[3])
 		}
-		const waits = 3 // for a leader, for its answer, and for this node to see the change
+		const waits = 3 // one timeout each for finding a leader, for its answer, and for this node to see the change
 		okOrError(out, caller.Client().Untimed(func() string {
 			caller.HandOff()
 			defer caller.Client().Deadline.End()
@@ -104,11 +104,10 @@ func (rf *Raft) changeMembers(verb memberVerb) session.Handler {
 	}
 }
 
-// raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
-// whether the nodes agree.
+// raftDigest makes every node record a digest of its data at the same log index. INFO raft on each node then shows whether the nodes agree.
 //
-// In a sharded cluster each group records its own digest. The reply is group 0's, followed by an array for each data group: its number, the
-// index and the digest.
+// In a sharded cluster each group records its own digest. The reply consists of the elements of group 0's reply, followed by an array for
+// each data group: its number, the index and the digest.
 func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
 	answer, problem := caller.ProposeItem(fsm.TakeDigest())
 	if problem != "" {
@@ -185,7 +184,7 @@ func (rf *Raft) raftReady(caller session.Caller, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// raftSafeToStop needs no authentication, like RAFT READY. Only a client that has authenticated gets the names of nodes.
+// raftSafeToStop needs no authentication, like RAFT READY. Its error names nodes only if the client has authenticated.
 func (rf *Raft) raftSafeToStop(caller session.Caller, _ [][]byte, out reply.Sink) {
 	okOrError(out, caller.Client().Untimed(func() string {
 		caller.HandOff()
@@ -236,10 +235,11 @@ func (rf *Raft) raftMembers(caller session.Caller, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// lagOf returns how many entries a member is behind the most advanced member; -1 if that is unknown.
+// lagOf returns how many entries a member is behind the most advanced member, or -1 if that is unknown.
 //
-// Members report at different times, so lagOf compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag is
-// derived from the index that it reported last.
+// Members report at different times, so their Applied indexes are not comparable. lagOf compares Ahead instead, which is relative to this
+// node's index at the time of the report. For a member that is down, Ahead is out of date, so the lag is derived from the index that the
+// member last reported.
 func lagOf(m core.Member, all []core.Member) int64 {
 	if !m.Known {
 		return -1

@@ -55,8 +55,8 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 	return append(specs, rf.raftSalvageCommands()...)
 }
 
-// replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an
-// error text. It is called again if the map changes meanwhile.
+// replan changes the cluster map, and replies OK once this node has applied the change. The plan function receives the current map, and
+// returns the steps or an error text. If the map changes in the meantime, plan is called again.
 func (rf *Raft) replan(caller session.Caller, out reply.Sink, plan func(m *clustermap.Map) ([]clustermap.Step, string)) {
 	okOrError(out, rf.tryReplan(caller, plan))
 }
@@ -118,19 +118,20 @@ func (rf *Raft) raftGather(caller session.Caller, _ [][]byte, out reply.Sink) {
 	})
 }
 
-// parseSlots reads slots and ranges of slots, which are separated by commas, in any order. It returns an error text if there are none.
+// parseSlots parses a comma-separated list of slots and slot ranges, in any order. It returns an error text if an element is empty or
+// invalid.
 func parseSlots(arg []byte) (set slots.Set, problem string) {
 	for slotRange := range strings.SplitSeq(string(arg), ",") {
-		some, err := slots.Parse(slotRange)
-		if err != nil || some.IsEmpty() {
+		parsed, err := slots.Parse(slotRange)
+		if err != nil || parsed.IsEmpty() {
 			return slots.Set{}, fmt.Sprintf("ERR invalid slots %.20q: want slots from 0 to %d, such as 0-99,200", slotRange, slots.Count-1)
 		}
-		set = set.Union(some)
+		set = set.Union(parsed)
 	}
 	return set, ""
 }
 
-// refuseUnlessSpread returns an error text unless the slots of a cluster are meant to be in data groups.
+// refuseUnlessSpread returns an error text if the cluster is not sharded, or is gathering its slots back into group 0.
 func refuseUnlessSpread(m *clustermap.Map) string {
 	switch m.Mode {
 	case clustermap.Single:
@@ -287,7 +288,7 @@ func (rf *Raft) planWaits(caller session.Caller) []placement.Wait {
 	if ctl == nil || len(ctl.Waits()) == 0 && rf.Node.ClusterMap().Moving().IsEmpty() {
 		return nil
 	}
-	rf.Leaders.AskMembers() // only a request with a longer timeout can show that a node is hanging
+	rf.Leaders.AskMembers() // runs in the background with a longer timeout, which is needed to detect a node that hangs
 	ctx, cancel := context.WithCancel(caller.Client().Begin())
 	defer caller.Client().Deadline.End()
 	defer cancel()
@@ -296,7 +297,8 @@ func (rf *Raft) planWaits(caller session.Caller) []placement.Wait {
 	return ctl.Waits()
 }
 
-// writeGroup writes an element of the reply to RAFT GROUPS. applied and keys are -1 unless this node has a copy that has caught up.
+// writeGroup writes an element of the reply to RAFT GROUPS. The fields "applied" and "keys" are -1 unless this node has a copy of the group
+// that has caught up.
 func (rf *Raft) writeGroup(out reply.Sink, g *clustermap.Group, waiting string) {
 	applied, keys := int64(-1), int64(-1)
 	if hosted := rf.Groups.Hosted(g.Number); hosted != nil {
@@ -377,7 +379,7 @@ func (rf *Raft) raftMoves(caller session.Caller, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// writeMove writes a planned move. Only the leader of its source knows the step, the slots of the current attempt, and the problem.
+// writeMove writes a planned move. Only the source group's leader knows the step, the slots of the current attempt, and the problem.
 func (rf *Raft) writeMove(out reply.Sink, move plannedMove) {
 	var p mover.Progress
 	if driver := rf.Groups.Controller.Load().Mover(move.from); driver != nil {

@@ -90,7 +90,7 @@ func (rf *Raft) checkLost(steps []clustermap.Step) string {
 	return ""
 }
 
-// isAlive reports whether a data group applies an item before ctx ends. The item has no effect.
+// isAlive proposes an item that has no effect to a data group, and reports whether the group applies it before ctx ends.
 func (rf *Raft) isAlive(ctx context.Context, number int) bool {
 	item := fsm.Abort(fsm.Attempt{From: number, Number: ownership.Fenced, Slots: slots.All()})
 	for attempts := 0; groups.AwaitRoute(ctx, nil, attempts); attempts++ {
@@ -104,13 +104,13 @@ func (rf *Raft) isAlive(ctx context.Context, number int) bool {
 func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink) {
 	number, err := strconv.Atoi(string(args[2]))
 	withCopy := len(args) == 4 && command.IsWord(args[3], "COPY")
-	var empty slots.Set
+	var emptySlots slots.Set
 	problem := ""
 	switch {
 	case err != nil:
 		problem = errs.NotInteger
 	case len(args) == 5 && command.IsWord(args[3], "EMPTY"):
-		empty, problem = parseSlots(args[4])
+		emptySlots, problem = parseSlots(args[4])
 	case len(args) > 3 && !withCopy:
 		problem = errs.Syntax
 	}
@@ -119,8 +119,8 @@ func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink
 	}
 	if problem == "" {
 		problem = caller.Client().Untimed(func() string {
-			caller.HandOff() // it reads a whole group
-			if err := rf.salvage(out, number, withCopy, empty); err != nil {
+			caller.HandOff() // salvage may read a whole group from disk
+			if err := rf.salvage(out, number, withCopy, emptySlots); err != nil {
 				return "ERR " + errs.OneLine(err.Error())
 			}
 			return ""
@@ -138,23 +138,24 @@ var (
 	errSalvaging   = errors.New("this node is executing another RAFT SALVAGE")
 )
 
-// salvage executes RAFT SALVAGE. It writes a reply unless it returns an error.
-func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, empty slots.Set) error {
+// salvage executes RAFT SALVAGE. withCopy is set for the COPY option, and emptySlots holds the argument of EMPTY. With neither option, it
+// only describes this node's copy of the group. It writes a reply unless it returns an error.
+func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, emptySlots slots.Set) error {
 	m := rf.Node.ClusterMap()
 	g := m.Group(number)
 	switch {
 	case g == nil || !m.IsAbandoned(number):
 		return mover.ErrNotAbandoned
-	case !empty.Minus(g.Slots).IsEmpty():
+	case !emptySlots.Minus(g.Slots).IsEmpty():
 		return errNotItsSlots
 	case !rf.salvaging.CompareAndSwap(false, true):
 		return errSalvaging
 	}
 	defer rf.salvaging.Store(false)
-	machine, available := fsm.NewDataMachine(number), empty
+	machine, available := fsm.NewDataMachine(number), emptySlots
 	machine.SetCommandTable(rf.Node.Commands.Specs)
 	switch {
-	case !withCopy && empty.IsEmpty():
+	case !withCopy && emptySlots.IsEmpty():
 		return rf.describeKeptCopy(out, g)
 	case withCopy && !g.Slots.IsEmpty():
 		kept, err := rf.readKeptCopy(number, machine)
@@ -195,8 +196,9 @@ func (rf *Raft) describeKeptCopy(out reply.Sink, g *clustermap.Group) error {
 // setAsideTimeout is how long readKeptCopy waits for the controller.
 const setAsideTimeout = 30 * time.Second
 
-// readKeptCopy waits until the controller has closed this node's copy of the group and set it aside, and then reads that copy.
-func (rf *Raft) readKeptCopy(number int, into *fsm.Machine) (core.KeptCopy, error) {
+// readKeptCopy waits until the controller has closed this node's copy of the group and set it aside, and then describes that copy. Unless
+// machine is nil, it also loads the copy into machine.
+func (rf *Raft) readKeptCopy(number int, machine *fsm.Machine) (core.KeptCopy, error) {
 	ctx, cancel := context.WithTimeout(rf.Node.Ctx, setAsideTimeout)
 	defer cancel()
 	for attempts := 0; slices.Contains(rf.Node.Cluster().StoredGroups(), number); attempts++ {
@@ -204,5 +206,5 @@ func (rf *Raft) readKeptCopy(number int, into *fsm.Machine) (core.KeptCopy, erro
 			return core.KeptCopy{}, errStillOpen
 		}
 	}
-	return rf.Node.Cluster().ReadKeptCopy(rf.Node.Ctx, number, into)
+	return rf.Node.Cluster().ReadKeptCopy(rf.Node.Ctx, number, machine)
 }

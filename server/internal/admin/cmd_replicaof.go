@@ -117,7 +117,8 @@ func (rp *Replication) followServer(caller session.Caller, addr string, out repl
 	}
 }
 
-// changeSource proposes an item that answers with a status or an error, and passes the reply on. It reports whether the reply was a status.
+// changeSource proposes an item whose reply is a status or an error, and passes that reply on to the client. It reports whether the reply
+// was a status.
 func changeSource(caller session.Caller, item []byte, out reply.Sink) bool {
 	answer, problem := caller.ProposeItem(item)
 	if problem == "" && answer[0] == '-' {
@@ -147,8 +148,8 @@ func (rp *Replication) joinOther(addr string, out reply.Sink) {
 	out.Status("OK")
 }
 
-// clusterAt returns the id of the cluster that the server at addr belongs to. It is empty if that is not a redraft node, and
-// after an error. Members are recognised by their addresses, because they may be down or need a password.
+// clusterAt returns the ID of the cluster that the server at addr belongs to. The ID is empty if the server is not a redraft node, or if
+// there is an error. Members are recognised by their addresses, because they may be down or need a password.
 func (rp *Replication) clusterAt(addr string) (string, error) {
 	ctx, cancel := context.WithTimeout(rp.Node.Ctx, identifyTimeout)
 	defer cancel()
@@ -176,21 +177,21 @@ func (rp *Replication) resolve(ctx context.Context, addr string) []string {
 	return all
 }
 
-// cutOver implements PSYNC … FAILOVER. The source sends it after it has paused its writes, to become a replica of the cluster.
-// The cluster ends the migration if it has everything up to the position at. cutOver reports whether the migration has ended and this node
-// is ready to serve q.
+// cutOver implements PSYNC … FAILOVER. The source sends this command after it has paused its writes, to become a replica of the cluster.
+// The cluster ends the migration if it has all of the source's writes up to position. cutOver reports whether the migration has ended and
+// this node is ready to serve the request.
 //
 // The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has definitely
 // refused; otherwise the source and the cluster might both accept writes. After any other failure cutOver tries again, for as long as the
 // source waits.
-func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q replicas.Request, out reply.Sink) bool {
+func (rp *Replication) cutOver(caller session.Caller, position replicas.Position, request replicas.Request, out reply.Sink) bool {
 	if !rp.Node.Machine.HasLevel(fsm.LevelMigration) || caller.IsReplicaOrMonitor() {
 		out.Error(errs.FailoverToMaster)
 		return false
 	}
 	var answer []byte
 	answered := rp.keepTrying(caller, func() (problem string) {
-		answer, problem = rp.tryCutOver(caller, at)
+		answer, problem = rp.tryCutOver(caller, position)
 		return problem
 	})
 	if !answered {
@@ -201,28 +202,30 @@ func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q re
 		out.Error(output.FirstLine(answer))
 		return false
 	}
-	rp.Node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
-	return rp.keepTrying(caller, func() string { return caller.Client().Untimed(func() string { return rp.prepareSync(caller, q) }) })
+	rp.Node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", position.Offset)
+	return rp.keepTrying(caller, func() string {
+		return caller.Client().Untimed(func() string { return rp.prepareSync(caller, request) })
+	})
 }
 
 // tryCutOver makes one attempt to propose the cut-over, unless the source has disconnected. In that case the source has abandoned its
 // FAILOVER, and accepts writes again.
-func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (answer []byte, problem string) {
+func (rp *Replication) tryCutOver(caller session.Caller, position replicas.Position) (answer []byte, problem string) {
 	if problem := caller.AwaitCluster(); problem != "" {
 		return nil, problem
 	}
 	if caller.InputEnded() {
 		return nil, errs.NoLeader // nobody receives this, because keepTrying ends the session
 	}
-	result := caller.Client().TryPropose(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
+	result := caller.Client().TryPropose(rp.Groups.Root, fsm.CutOver(position.ID, position.Offset))
 	return result.Reply, string(result.Failure)
 }
 
-// keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and
+// keepTrying calls attempt until it returns no error text. If the client leaves or the server stops first, it ends the session and
 // returns false.
-func (rp *Replication) keepTrying(caller session.Caller, try func() string) bool {
+func (rp *Replication) keepTrying(caller session.Caller, attempt func() string) bool {
 	const pause = 100 * time.Millisecond
-	for try() != "" {
+	for attempt() != "" {
 		ctx := caller.Client().Deadline.Begin(pause)
 		<-ctx.Done()
 		ended := errors.Is(ctx.Err(), context.Canceled)

@@ -63,8 +63,8 @@ func (ps *Persistence) Commands() []*command.Spec {
 	}
 }
 
-// inBackground starts a snapshot. On success it replies with the status text in started.
-func (ps *Persistence) inBackground(out reply.Sink, started string) {
+// inBackground starts a snapshot. On success it replies with the given status.
+func (ps *Persistence) inBackground(out reply.Sink, status string) {
 	c := ps.Node.Cluster()
 	switch {
 	case c == nil:
@@ -72,7 +72,7 @@ func (ps *Persistence) inBackground(out reply.Sink, started string) {
 	case !c.Status(core.RootGroup).SnapshotBegan.IsZero() || !ps.startSave(c):
 		out.Error(errs.Snapshot)
 	default:
-		out.Status(started)
+		out.Status(status)
 	}
 }
 
@@ -129,7 +129,8 @@ func (ps *Persistence) Save(_ session.Caller, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// saveGroups takes a snapshot of each group of which this node has a copy. Group 0 comes last, so that LASTSAVE changes at the end.
+// saveGroups takes a snapshot of each group that this node has a copy of. Group 0 comes last, so that LASTSAVE, which reports group 0's
+// snapshot, changes only after the other groups have been saved.
 func (ps *Persistence) saveGroups(take func(ctx context.Context, group int) error) (err error) {
 	for _, g := range slices.Backward(ps.Groups.HostedGroups()) {
 		failure := take(ps.Node.Ctx, g.Number)
@@ -157,7 +158,7 @@ func (ps *Persistence) LastSave() time.Time {
 	return ps.Node.Stats.Started
 }
 
-// shutdownCommand stops the process. Without a snapshot nothing is lost, because the log has every write.
+// shutdownCommand stops the process. Nothing is lost even if no snapshot is taken, because the log has every write.
 func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out reply.Sink) {
 	var save, nosave, now, force, abort, safe, failover bool
 	for _, a := range args[1:] {
@@ -207,12 +208,12 @@ func (ps *Persistence) SaveIfDue(now time.Time) {
 	if len(points) == 0 || c == nil || !ps.Node.Ready.Load() {
 		return
 	}
-	last, changes := ps.LastSave(), ps.Node.Machine.Stats().Changes
+	lastSave, changes := ps.LastSave(), ps.Node.Machine.Stats().Changes
 	for _, g := range ps.Groups.HostedGroups()[1:] {
 		changes += g.Machine.Stats().Changes
 	}
 	for _, p := range points {
-		if changes >= p.Changes && changes > 0 && now.Sub(last) >= p.After {
+		if changes >= p.Changes && changes > 0 && now.Sub(lastSave) >= p.After {
 			ps.startSave(c)
 			return
 		}
