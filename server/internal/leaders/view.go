@@ -25,14 +25,14 @@ type View struct {
 	otherDatabases bool         // databases other than 0 had keys at the last tick; only WatchClusterMode uses it
 }
 
-// NewView returns the view of a node that has a set of copies.
+// NewView returns the View of node. set holds the node's copies of groups.
 func NewView(node *core.Node, set *groups.Set) *View {
 	return &View{node: node, groups: set}
 }
 
 // LeaderID returns the ID of the leader of a group, or of its last leader during an election. A member of the group knows that from Raft,
-// unless the map has a later term. Other nodes know what the leader has reported, and learn of an election only if the group is lost
-// (search.go).
+// unless the cluster map has a later term. Other nodes rely on what the leader has reported. On those nodes electing is set only once the
+// group is lost, which means that it has had no leader for longer than request-timeout (see IsLost).
 func (v *View) LeaderID(g *clustermap.Group) (id string, electing bool) {
 	if g.Number == core.RootGroup {
 		id = v.node.Cluster().Status(core.RootGroup).LeaderID
@@ -46,8 +46,8 @@ func (v *View) LeaderID(g *clustermap.Group) (id string, electing bool) {
 	return v.reportedLeader(g), v.IsLost(g)
 }
 
-// LeaderOf returns the ID and the client address of the leader of a group. A node that has no copy of the group knows it from the cluster
-// map. ok is false if either is not known.
+// LeaderOf returns the ID and the client address of the leader of a group. A node that has no copy of the group takes the leader from the
+// cluster map. ok is false if the ID or the address is not known.
 func (v *View) LeaderOf(number int) (n topology.Node, ok bool) {
 	if v.groups.Serving(number) != nil {
 		members := v.node.Cluster().Members(number)
@@ -96,8 +96,8 @@ func (v *View) LedSlots(m *clustermap.Map) (led slots.Set) {
 	return led
 }
 
-// LeaderlessSlots returns the slots of the groups that have no leader, and whose last leader was this node. Clients still see it as their
-// master and ask no other node, so a command on all keys must wait for these groups or fail.
+// LeaderlessSlots returns the slots of the groups that have no leader, and whose last leader was this node. Clients still see this node as
+// their master and ask no other node, so a command on all keys must wait for these groups or fail.
 func (v *View) LeaderlessSlots(m *clustermap.Map) (leaderless slots.Set) {
 	for _, g := range v.groups.HostedGroups() {
 		if mapped := m.Group(g.Number); mapped != nil && mapped.Status.Leader == v.node.ID && !g.Leads() {

@@ -1,7 +1,8 @@
 package output
 
-// A forecast estimates the size of a long aggregate from its first elements. Without it the buffer would double again and again, and the
-// reply would take twice as many new pages, perhaps under the machine's lock. A wrong estimate costs only address space, or a further copy.
+// A forecast estimates the size of a long aggregate (an array, map or set reply) from its first elements. Without the estimate, the buffer
+// would double again and again, and the reply would take twice as many new pages, perhaps under the machine's lock. A wrong estimate costs
+// only address space, or a further copy.
 type forecast struct {
 	elements int // number of elements announced
 	written  int // approximate number of elements written
@@ -14,14 +15,14 @@ const (
 	maxForecast         = 1 << 30 // bytes
 )
 
-// begin records the header of an aggregate, which ends at an offset.
+// begin starts the forecast for an aggregate whose header ends at offset. It ignores short aggregates.
 func (f *forecast) begin(elements, offset int) {
 	if elements >= minForecastElements {
 		*f = forecast{elements: elements, start: offset}
 	}
 }
 
-// rest returns how many bytes are expected after an offset, with an eighth to spare.
+// rest returns how many bytes are expected after offset, plus a margin of one eighth.
 func (f *forecast) rest(offset int) int {
 	if f.written == 0 || f.written >= f.elements || offset < f.start {
 		return 0

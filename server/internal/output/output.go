@@ -16,11 +16,11 @@ import (
 type Buffer struct {
 	resp.Writer
 	Mark     int       // offset in Buf of the replies to the current commands
-	Errors   int       // since SetMark
+	Errors   int       // number of error replies since SetMark
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
-	Flushes []Flush // the flushes of those items
+	Flushes []Flush // the flushes that those items performed
 
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
@@ -34,7 +34,7 @@ type Buffer struct {
 // AlwaysAllowed is the number of bytes up to which OverLimit is not called.
 const AlwaysAllowed = 16 << 10
 
-// New returns an output that appends to buf, in version 2 or 3 of the protocol.
+// New returns a Buffer that appends to buf, in version 2 or 3 of the protocol.
 func New(protocol int, buf []byte) *Buffer {
 	o := &Buffer{}
 	o.Buf = buf
@@ -53,10 +53,10 @@ func (o *Buffer) Protocol() int {
 // Took implements fsm.Timed.
 func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 
-// A Flush is a FLUSHALL, FLUSHDB or SWAPDB that a script called, or that was applied with a token.
+// A Flush is a FLUSHALL, FLUSHDB or SWAPDB that a script called, or that was applied with a RAFT ONCE token.
 type Flush struct {
 	Command string // as in fsm.Flush, followed by "in a script" or "with a token"
-	Index   uint64 // of its entry
+	Index   uint64 // index of the log entry that contains the command
 }
 
 // Flushed records a flush in Flushes. The list is limited, because a script may flush in a loop. The machine calls Flushed.
@@ -158,7 +158,7 @@ func (o *Buffer) Bulk(b []byte) {
 	}
 }
 
-// BulkPieces writes a string of size bytes, which it gets in pieces.
+// BulkPieces writes the concatenation of pieces as one bulk string. size is their total length.
 func (o *Buffer) BulkPieces(size int, pieces iter.Seq[[]byte]) {
 	if !o.fits(size) {
 		return

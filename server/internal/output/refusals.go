@@ -14,8 +14,8 @@ func (o *Buffer) RefuseSlot() {
 	o.Refusals = append(o.Refusals, len(o.Buf))
 }
 
-// RefusalsAreLast reports whether the machine answered no items after the first item that it refused. That is known even after an overflow,
-// because each item has an execution time.
+// RefusalsAreLast reports whether the machine answered no items after the first item that it refused. It works even after an overflow has
+// discarded replies, because it counts execution times, which are recorded for every item.
 func (o *Buffer) RefusalsAreLast() bool {
 	return len(o.Refusals) == 0 || len(o.Times)-o.timesBefore == len(o.Refusals)
 }
@@ -48,7 +48,7 @@ const encodedRefusal = "-\r\r\n"
 // IsEncodedRefusal reports whether a reply from another node is a refusal.
 func IsEncodedRefusal(reply []byte) bool { return string(reply) == encodedRefusal }
 
-// Encode puts the refusals between the replies, for another node.
+// Encode inserts an encodedRefusal into Buf for each refusal, so that Buf can be sent to another node.
 func (o *Buffer) Encode() {
 	if len(o.Refusals) == 0 {
 		return

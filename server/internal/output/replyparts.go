@@ -70,7 +70,7 @@ func FirstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1
 // IsArray reports whether a reply is an array, and not a null.
 func IsArray(reply []byte) bool { return len(reply) > 1 && reply[0] == '*' && reply[1] != '-' }
 
-// MissingBytes returns how many more bytes are needed to complete the bulk string that begins with b. A length above 1 GiB counts as 1 GiB.
+// MissingBytes returns how many more bytes are needed to complete the partial bulk string reply in b. A length above 1 GiB counts as 1 GiB.
 // For other replies it returns 0.
 func MissingBytes(b []byte) int {
 	if len(b) == 0 || b[0] != '$' {

@@ -17,10 +17,10 @@ func MarkScriptError(reply []byte) []byte {
 	return slices.Concat([]byte(scriptErrorMark), reply[1:])
 }
 
-// IsMarkedScriptError reports whether a reply from another node has the mark of MarkScriptError.
+// IsMarkedScriptError reports whether a reply from another node was marked by MarkScriptError.
 func IsMarkedScriptError(reply []byte) bool { return bytes.HasPrefix(reply, []byte(scriptErrorMark)) }
 
-// UnmarkScriptError returns the original of a reply that has the mark.
+// UnmarkScriptError undoes MarkScriptError. reply must have the mark.
 func UnmarkScriptError(reply []byte) []byte {
 	return slices.Concat([]byte("-"), reply[len(scriptErrorMark):])
 }

@@ -4,7 +4,7 @@
 // Unlike maxmemory, that limit concerns all memory, so it is measured. The needed memory is what the cgroup uses, without the page cache
 // and without what a garbage collection would free:
 //
-//  1. What is used outside Go's runtime, as by other processes, comes from the cgroup, once a second.
+//  1. The memory that is used outside Go's runtime, for example by other processes, is read from the cgroup once a second.
 //  2. The live objects are those that the last collection found, plus the change in the counted memory (Config.Counted) since then. So a
 //     write or a delete counts immediately.
 //  3. The room is how much the needed memory may grow before it reaches a percentage of the limit. While there is no room, garbage is
@@ -67,8 +67,8 @@ type measurement struct {
 	heap
 	at          time.Time
 	counted     int64
-	countedThen int64 // at the last collection
-	needed      int64 // the share of Go's memory that is needed
+	countedThen int64 // the value of counted at the last collection
+	needed      int64 // the part of the needed memory that Go's runtime holds
 }
 
 // New returns a Monitor. The room is Unlimited until SetPercent is called.
@@ -93,14 +93,15 @@ func (m *Monitor) SetPercent(percent int64) {
 	}
 }
 
-// ApplyPercent is like SetPercent, but for the value of a parameter.
+// ApplyPercent is like SetPercent, but parses the percentage from the value of a configuration parameter.
 func (m *Monitor) ApplyPercent(value string) error {
 	percent, err := strconv.ParseInt(value, 10, 64)
 	m.SetPercent(percent)
 	return err
 }
 
-// Check updates the figures and Go's soft limit. It reports whether Release should be called. It should be called several times a second.
+// Check takes a new measurement, and updates Go's soft limit. It reports whether Release should be called. It should be called several
+// times a second.
 func (m *Monitor) Check() (release bool) {
 	m.readCgroup()
 	if m.c.Shared {
@@ -194,13 +195,13 @@ func (m *Monitor) readCgroup() {
 	if !due {
 		return
 	}
-	before := m.gc.read().held
-	now := m.c.Cgroup()
-	held := max(before, m.gc.read().held)
+	heldBefore := m.gc.read().held
+	usage := m.c.Cgroup()
+	held := max(heldBefore, m.gc.read().held)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.limit = now.Limit
-	m.outside = max(0, now.Used-held)
+	m.limit = usage.Limit
+	m.outside = max(0, usage.Used-held)
 	m.nextRead = time.Now().Add(readEvery)
 	if m.limit == 0 {
 		m.nextRead = time.Now().Add(readUnlimitedEvery)
@@ -209,21 +210,22 @@ func (m *Monitor) readCgroup() {
 
 // measure updates last and ceiling, and returns the room. The caller holds m.mu.
 func (m *Monitor) measure() (room int64) {
-	now := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
-	if now.cycles != m.last.cycles {
-		// The collection happened between the two measurements. The smaller figure gives the larger estimate.
-		now.countedThen = min(m.last.counted, now.counted)
-		m.schedule.collected = now.at
+	current := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
+	if current.cycles != m.last.cycles {
+		// The collection happened between the two measurements. Assume the smaller of their counted sizes, because that gives the larger,
+		// safer estimate of the live objects.
+		current.countedThen = min(m.last.counted, current.counted)
+		m.schedule.collected = current.at
 	}
-	live := max(0, min(now.objects, now.live+now.counted-now.countedThen))
-	now.needed = now.held - now.free - now.objects + live
-	m.last = now
+	live := max(0, min(current.objects, current.live+current.counted-current.countedThen))
+	current.needed = current.held - current.free - current.objects + live
+	m.last = current
 	if m.limit == 0 || m.percent == 0 {
 		m.ceiling.Store(Unlimited)
 		return Unlimited
 	}
-	room = m.limit/100*m.percent - m.outside - now.needed
-	m.ceiling.Store(now.counted + room)
+	room = m.limit/100*m.percent - m.outside - current.needed
+	m.ceiling.Store(current.counted + room)
 	return room
 }
 

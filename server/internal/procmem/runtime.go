@@ -19,7 +19,7 @@ type collector interface {
 	read() heap
 	// release collects the garbage, and returns all free memory to the system.
 	release()
-	// setSoftLimit sets the soft memory limit, unless bytes is negative. It returns the previous one.
+	// setSoftLimit sets the soft memory limit, unless bytes is negative. It returns the previous limit.
 	setSoftLimit(bytes int64) int64
 }
 

@@ -6,10 +6,10 @@ const (
 	// minSurplus is the surplus, in bytes, above which a release is worthwhile. The surplus must also exceed a quarter of the counted
 	// memory.
 	minSurplus = 64 << 20
-	// firstPause and longestPause limit the time since the last collection after which a release is due. Go itself collects every 2 minutes.
+	// firstPause and longestPause are the initial and the maximum value of schedule.pause. Go itself collects every 2 minutes.
 	firstPause   = 2 * time.Second
 	longestPause = 64 * time.Second
-	// restFactor limits the share of time that releases take: the next one waits this many times as long as the last one took.
+	// restFactor limits the share of time that releases take: the next release waits this many times as long as the last release took.
 	restFactor = 10
 )
 
@@ -17,12 +17,12 @@ const (
 //
 // Go collects when the program has allocated enough. So an idle node would keep deleted data, or the buffers of a large command, for
 // minutes. A release is due when the process has a large surplus, which is memory beyond the counted memory, and Go has not collected for a
-// while. The surplus may still be in use, for example by a snapshot, or come back as the garbage of a light load. So the interval grows
-// with each release, until a new large surplus comes on top of what the last release left.
+// while. The surplus may still be in use, for example by a snapshot, or a light load may keep recreating it as garbage. So the pause
+// doubles with each release. It returns to firstPause when the surplus grows well beyond what the last release left.
 type schedule struct {
 	collected time.Time     // when the last collection was noticed
 	notBefore time.Time     // the earliest time of the next release
-	pause     time.Duration // how long a release waits for a collection by Go
+	pause     time.Duration // how long after the last collection a release becomes due
 	left      int64         // the smallest surplus since the last release
 }
 

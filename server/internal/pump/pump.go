@@ -1,8 +1,7 @@
 // Package pump lets the event loop serve any net.Conn, without epoll.
 //
-// The loop needs three things that net.Conn lacks: a read that does not block, an event when something arrives, and a notice when a write
-// has to wait. Here one goroutine per connection reads into a bounded buffer, and generates the events. A timer detects a write that
-// blocks.
+// The loop needs three things that net.Conn lacks: a read that does not block, an event when data arrives, and a notice when a write has to
+// wait. Here one goroutine per connection reads into a bounded buffer, and generates the events. A timer detects a write that blocks.
 package pump
 
 import (
@@ -21,22 +20,22 @@ const (
 	slowWrite   = time.Millisecond // a write that takes longer counts as waiting
 )
 
-// Conn is a connection that a goroutine reads ahead. The first error ends reading for good, even a deadline error. Writes are not buffered.
-// One goroutine at a time may write; the other methods may be called from any goroutine.
+// Conn is a connection whose input a background goroutine reads into a buffer. The first error ends reading for good, even a deadline
+// error. Writes are not buffered. One goroutine at a time may write; the other methods may be called from any goroutine.
 type Conn struct {
 	net.Conn
 	writing *time.Timer   // runs during a write
-	stopped chan struct{} // closed when the goroutine has ended
+	stopped chan struct{} // closed when the reading goroutine has exited
 
 	mu          sync.Mutex
-	changed     sync.Cond // buffered or err has changed
+	changed     sync.Cond // signaled when buffered or err changes
 	buffered    bytes.Buffer
 	err         error // returned after the buffered bytes
 	onArrival   func(ended bool)
 	onWriteWait func()
 }
 
-// New starts reading from conn. The caller must close the result. fatal receives the panics of its goroutines, as in panics.Catch.
+// New starts reading from conn. The caller must close the result. fatal receives the panics of the Conn's goroutines, as in panics.Catch.
 func New(conn net.Conn, fatal func(error)) *Conn {
 	c := &Conn{Conn: conn, stopped: make(chan struct{}), onArrival: func(bool) {}, onWriteWait: func() {}}
 	c.changed.L = &c.mu
@@ -78,8 +77,9 @@ func (c *Conn) arrived(p []byte, err error) {
 	c.onArrival(err != nil)
 }
 
-// OnArrival makes the connection call f immediately, and then each time something arrives. ended is set if nothing more will arrive. f
-// replaces the function of an earlier call. It must not block or use the connection. After Close the error is net.ErrClosed.
+// OnArrival makes the connection call f immediately, and then each time data or a read error arrives. ended is set if nothing more will
+// arrive. f replaces the function of an earlier call, and must not block or use the connection. After Close, OnArrival returns
+// net.ErrClosed.
 func (c *Conn) OnArrival(f func(ended bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,7 +95,7 @@ func (c *Conn) OnArrival(f func(ended bool)) error {
 type State struct {
 	Unread bool // the buffer holds bytes
 	Full   bool // the buffer is full, so more may be waiting in the connection
-	Ended  bool // the end of the input follows its bytes
+	Ended  bool // no more input will arrive after the buffered bytes
 }
 
 // State returns the current state of the buffer.
@@ -159,7 +159,7 @@ func (c *Conn) writeWaits() {
 	f()
 }
 
-// Close implements net.Conn. It discards what has not been read, and waits until the goroutine has ended.
+// Close implements net.Conn. It discards what has not been read, and waits until the reading goroutine has exited.
 func (c *Conn) Close() error {
 	c.mu.Lock()
 	c.buffered = bytes.Buffer{}

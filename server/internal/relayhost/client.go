@@ -31,8 +31,8 @@ func (s *stream) adoptUser(h *relay.Header) bool {
 	return c.Rights.Rules != nil
 }
 
-// adopt applies the rest of the header. The stream ends when this node drops the copy, because the origin relies on that for watched and
-// tracked keys.
+// adopt applies the rest of the header. It arranges for the stream to end when this node drops the copy g, because that is how the origin
+// learns that the client's keys are no longer watched or tracked.
 func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 	c := s.client
 	if !h.Watching {
@@ -83,5 +83,6 @@ func (t tracker) ID() uint64 { return t.client.ID }
 // Invalidate implements tracking.Session. The origin distinguishes the message from replies by its RESP3 type.
 func (t tracker) Invalidate(m *push.Message, _ bool) { t.client.Outbox.PushBytes(m.Bytes(true)) }
 
-// Wants implements tracking.Filter. The client hears about other groups from other members.
+// Wants implements tracking.Filter. It accepts only the keys of this group: the client gets the invalidations of other groups from their
+// members.
 func (t tracker) Wants(key []byte) bool { return t.copy.Owns(int(command.Slot(key))) }

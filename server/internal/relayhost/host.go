@@ -1,11 +1,11 @@
-// Package relayhost runs the commands that other nodes relay to this one, because they have no copy of a group.
+// Package relayhost runs the commands that other nodes relay to this node, because they have no copy of the commands' group.
 //
 // Each request names a group and describes its client. Its commands become a router.Request for this node's copy. Commands that the copy
 // rejects are returned to the origin (the node that the client is connected to), which finds the right group.
 //
 // An origin sends its requests over a relay stream. The origin counts the commands, shows them to its monitors, and enforces the limits for
-// its client. So a stream is not a client of this node: CLIENT commands, pauses, maxclients and the idle timeout do not apply to it. It has
-// its own goroutine instead of turns in the event loop.
+// its client. So a stream is not a client of this node: CLIENT commands, pauses, maxclients and the idle timeout do not apply to it. A
+// stream runs on its own goroutine, not in the event loop.
 package relayhost
 
 import (

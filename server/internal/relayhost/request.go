@@ -112,9 +112,9 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 	}
 }
 
-// addQueued adds the reply to a command of a transaction. If nothing precedes the reply, it is written without a call, because a long
-// transaction would otherwise need millions of calls. For a client that tracks keys, the request decides where invalidations go among the
-// replies.
+// addQueued adds the QUEUED reply for a command of a transaction. If the request is still empty, the reply is written directly to the
+// output, because a long transaction would otherwise need millions of router.Calls. That shortcut is not taken for a client that tracks
+// keys, because the request must decide where invalidations go among the replies.
 func (s *stream) addQueued(h *relay.Header) {
 	if s.request.Last() != nil || h.Tracks {
 		s.request.AddReply(output.Queued())
@@ -140,8 +140,8 @@ func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte,
 	*t = transaction{}
 }
 
-// check looks a command up, and returns an error text if it must not run. The origin has checked it, but may have outdated users, and does
-// not know whether a script keeps this node busy.
+// check looks a command up, and returns an error text if it must not run. The origin has already checked the command, but its ACL users may
+// be outdated, and it does not know whether a script is keeping this node busy.
 func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	spec, found := s.node.Commands.Specs.Lookup(args)
 	if found != command.Found || !s.node.Machine.Accepts(spec, len(args)) {
@@ -163,16 +163,16 @@ func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	return e, ""
 }
 
-// Answered implements router.Receiver. The result gets an execution time for each reply.
+// Answered implements router.Receiver. It adds an execution time for each reply to s.result.
 func (s *stream) Answered(calls []router.Call) {
 	for i := range calls {
 		call := &calls[i]
-		own, queued := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
+		ownTime, queuedTimes := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
 		for j := range call.Queue {
-			queued[j] = call.Queue[j].Took
-			own -= call.Queue[j].Took
+			queuedTimes[j] = call.Queue[j].Took
+			ownTime -= call.Queue[j].Took
 		}
-		s.result.Times = append(s.result.Times, max(0, own))
+		s.result.Times = append(s.result.Times, max(0, ownTime))
 		if call.Refused {
 			s.client.Out.RefuseSlot()
 		}

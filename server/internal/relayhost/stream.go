@@ -30,9 +30,9 @@ type stream struct {
 	killed  atomic.Bool
 
 	copy    *groups.Copy // the copy that the last request used
-	release func() bool  // stops watching for the end of copy
+	release func() bool  // undoes the arrangement that ends the stream when copy is dropped; see adopt
 
-	confirms bool         // the origin of the current request decides whether a write that has waited is proposed
+	confirms bool         // the origin must be asked before a delayed write of the current request is proposed
 	result   relay.Result // the result of the current request so far
 }
 
@@ -63,7 +63,7 @@ func (s *stream) serveNext() bool {
 	request, ok := s.conn.Next()
 	defer bigbuf.Free(request.Commands)
 	ok = ok && s.serve(&request)
-	if ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for a long time
+	if ok && len(request.Commands) > bigbuf.Small { // free large buffers: the stream may be idle for a long time
 		s.request.Shrink()
 		s.result = relay.Result{}
 	}
@@ -86,7 +86,7 @@ func (s *stream) killIfIdle() bool {
 	return s.killed.Load()
 }
 
-// endSoon ends the stream as soon as it waits for data or has answered its request.
+// endSoon ends the stream as soon as it is idle, or its command is blocked waiting for data.
 func (s *stream) endSoon() {
 	for !s.killIfIdle() {
 		if s.client.Blocked.Load() != nil {
@@ -162,19 +162,19 @@ func (s *stream) Denied(e *commands.Info, args [][]byte, v acl.Decision) {
 	s.node.LogDenial(core.Denial(e.Name, args, v, "toplevel", user), "addr="+s.client.Addr+" user="+user)
 }
 
-// HandOff implements router.Conn. The stream has its own goroutine.
+// HandOff implements router.Conn. It does nothing, because the stream has its own goroutine.
 func (s *stream) HandOff() {}
 
-// Wake implements router.Conn. The stream leaves no request in flight.
+// Wake implements router.Conn. It does nothing, because the stream never leaves a request in flight.
 func (s *stream) Wake() {}
 
-// Arrivals implements router.Conn. If the origin leaves, the stream is killed.
+// Arrivals implements router.Conn. No channel is needed, because the stream is killed if the origin disconnects.
 func (s *stream) Arrivals() <-chan struct{} { return nil }
 
 // HasLeft implements router.Conn.
 func (s *stream) HasLeft() bool { return s.killed.Load() }
 
-// Redirection implements router.Conn. The origin redirects its client.
+// Redirection implements router.Conn. It returns "", because redirecting the client is up to the origin.
 func (s *stream) Redirection(*commands.Info, [][]byte) string { return "" }
 
 // Closed implements router.Conn and push.Client.
@@ -197,5 +197,5 @@ func (s *stream) CutOff() {
 	s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.client.ID,
 		"addr", s.conn.RemoteAddr().String())
 	s.killed.Store(true)
-	s.node.Go(s.Kill) // a machine's lock may be held
+	s.node.Go(s.Kill) // on another goroutine, because the caller may hold a machine's lock
 }

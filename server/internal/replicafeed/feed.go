@@ -25,7 +25,7 @@ type Feed struct {
 	groups   *groups.Set
 	pinging  atomic.Bool  // pingReplicas is proposing an item
 	checking atomic.Bool  // checkContact is waiting for the cluster
-	pinged   atomic.Int64 // Unix time when the last PING from pingReplicas was applied, or when the node started
+	pinged   atomic.Int64 // Unix time when pingReplicas last proposed a PING that succeeded, or when the node started
 }
 
 // New returns a Feed that keeps the replication stream in its backlog, including the stream of the entries that the node replays at
@@ -106,7 +106,7 @@ func (f *Feed) Configure() {
 
 // KeepAlive keeps the stream alive while this node has replicas. The server's tick calls it once a second.
 func (f *Feed) KeepAlive(now time.Time) {
-	if f.node.ClusterMap().IsSpread() { // the stream has ended; this is for replicas that were still waiting for their snapshot
+	if f.node.ClusterMap().IsSpread() { // sharding has ended the stream; drop replicas that were still waiting for their snapshot
 		f.Hub.Disconnect(errSpreadNow)
 	}
 	if f.Hub.HasStreamReplicas() {
@@ -117,7 +117,7 @@ func (f *Feed) KeepAlive(now time.Time) {
 
 // pingReplicas proposes PING for the stream, at most once per repl-ping-replica-period. now is the Unix time.
 func (f *Feed) pingReplicas(now int64) {
-	if last := f.pinged.Load(); now >= last && now < last+f.node.Machine.ReplicaPingPeriod() { // the clock may have been set back
+	if last := f.pinged.Load(); now >= last && now < last+f.node.Machine.ReplicaPingPeriod() { // now < last: the clock was set back
 		return
 	}
 	f.node.StartTask(&f.pinging, func() {

@@ -12,11 +12,11 @@ import (
 
 var errShardChanges = errors.New("slots are moving, or have got another master; try again, or use `redraft backup`")
 
-// exportShard freezes the data groups of which this node is the master, and calls use with a function that writes their keys. root is the
-// export of group 0. redis-cli --cluster backup fetches such a file from each master.
+// exportShard freezes the data groups of which this node is the master, and calls consume with a function that writes their keys to an RDB
+// file. root is the export of group 0. redis-cli --cluster backup fetches such a file from each master.
 //
-// It fails while slots are moving: they could be in two of the files, or in none.
-func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write func(io.Writer) error) error) error {
+// It fails while slots are moving: their keys could end up in the files of two masters, or in no file.
+func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, consume func(write func(io.Writer) error) error) error {
 	m := f.node.ClusterMap()
 	var led []*clustermap.Group
 	for i := range m.Groups {
@@ -35,17 +35,17 @@ func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write
 		led = led[1:]
 	}
 	return f.freeze(ctx, led, frozen, func(all []*fsm.Export) error {
-		return use(func(w io.Writer) error { return root.WriteShard(w, all) })
+		return consume(func(w io.Writer) error { return root.WriteShard(w, all) })
 	})
 }
 
-// freeze adds an export of each data group in rest to frozen, calls use with the result, and releases them. Each export has all writes that
-// were acknowledged before the call.
-func (f *Feed) freeze(ctx context.Context, rest []*clustermap.Group, frozen []*fsm.Export, use func([]*fsm.Export) error) error {
-	if len(rest) == 0 {
-		return use(frozen)
+// freeze adds an export of each data group in pending to frozen, calls consume with the result, and then releases the exports that it
+// added. Each export has all writes that were acknowledged before the call.
+func (f *Feed) freeze(ctx context.Context, pending []*clustermap.Group, frozen []*fsm.Export, consume func([]*fsm.Export) error) error {
+	if len(pending) == 0 {
+		return consume(frozen)
 	}
-	c, g := f.node.Cluster(), f.groups.Hosted(rest[0].Number)
+	c, g := f.node.Cluster(), f.groups.Hosted(pending[0].Number)
 	if g == nil {
 		return errShardChanges
 	}
@@ -60,9 +60,9 @@ func (f *Feed) freeze(ctx context.Context, rest []*clustermap.Group, frozen []*f
 			return err
 		}
 		defer e.Release()
-		if g.Machine.Ownership().Owned != rest[0].Slots {
+		if g.Machine.Ownership().Owned != pending[0].Slots {
 			return errShardChanges
 		}
-		return f.freeze(ctx, rest[1:], append(frozen, e), use)
+		return f.freeze(ctx, pending[1:], append(frozen, e), consume)
 	})
 }

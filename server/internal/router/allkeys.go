@@ -38,7 +38,8 @@ type groupReply struct {
 	reply []byte
 }
 
-// readsAllKeys reports whether each group answers a command with WithOwnership.
+// readsAllKeys reports whether a command is a read of all keys that each group answers in the format of WithOwnership. SCAN is not such a
+// command.
 func readsAllKeys(spec *command.Spec) bool {
 	return spec.Spread.Scope == command.ScopeAllKeys && !spec.IsWrite() && spec.Spread.Join != command.JoinByCursor
 }
@@ -136,35 +137,36 @@ func (f fanOut) askGroups(wanted slots.Set) []Call {
 	return r.do()
 }
 
-// WithOwnership returns a Task that replies with a two-element array: the slots that the group owns, as text, and the reply of read. The
-// Task refuses the call if the slots may have changed while read ran.
-func WithOwnership(read Task) Task {
+// WithOwnership returns a Task that replies with a two-element array: the slots that the group owns, as text, and the reply of task. The
+// returned Task refuses the call if the slots may have changed while task ran.
+func WithOwnership(task Task) Task {
 	return func(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		answerWithOwnership(g, out, func() *ownership.State {
-			read(c, g, call, out)
+			task(c, g, call, out)
 			return g.Machine.Ownership()
 		})
 	}
 }
 
-// readWithOwnership is like WithOwnership, but for a read of the machine. Slots are allowed to move once the read has taken its view.
-// Otherwise a long read would never succeed while the cluster is being rebalanced.
+// readWithOwnership is like WithOwnership, but for a read of the machine. Slots are allowed to move once the read has taken its view, the
+// frozen state on which a long read runs. Otherwise a long read would never succeed while the cluster is being rebalanced.
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answerWithOwnership(g, out, func() (seen *ownership.State) {
-		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
+		inCopy := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
 		read := c.plainCall(call.Info, call.DB, call.Args, false)
 		read.traits |= partial
-		c.do(in, read).writeTo(out)
+		c.do(inCopy, read).writeTo(out)
 		return cmp.Or(seen, g.Machine.Ownership())
 	})
 }
 
-// answerWithOwnership implements WithOwnership. read returns the slot ownership of the state that it saw, or of a later state.
-func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *ownership.State) {
+// answerWithOwnership implements WithOwnership. runRead writes the reply, and returns the slot ownership of the state that it saw, or of a
+// later state.
+func answerWithOwnership(g *groups.Copy, out *output.Buffer, runRead func() *ownership.State) {
 	before := g.Machine.Ownership()
 	out.Array(2)
 	out.Text(before.Owned.String())
-	after := read()
+	after := runRead()
 	changed := before.Owned != after.Owned || before.LastAttempt != after.LastAttempt
 	moveBeganOrEnded := (before.Stage == ownership.None) != (after.Stage == ownership.None) // the slots may have left and come back
 	failedWithCopy := out.Errors > 0 && g.IsGone()
@@ -195,11 +197,11 @@ func joinSum(out *output.Buffer, found []groupReply) {
 	out.Int(sum)
 }
 
-// eachKey calls do for each encoded key in the reply that belongs to f.slots.
-func (f *groupReply) eachKey(do func(element []byte)) {
+// eachKey calls visit for each encoded key in the reply that belongs to f.slots.
+func (f *groupReply) eachKey(visit func(element []byte)) {
 	for element := range output.Elements(f.reply) {
 		if key, _ := output.BulkIn(element); f.slots.Has(int(command.Slot(key))) {
-			do(element)
+			visit(element)
 		}
 	}
 }
@@ -216,7 +218,7 @@ func joinKeys(out *output.Buffer, found []groupReply) {
 	}
 }
 
-// joinRandomKey picks one of the keys that the groups drew, weighting each group by its number of slots.
+// joinRandomKey picks one of the random keys that the groups returned, weighting each group by its number of slots.
 func joinRandomKey(out *output.Buffer, found []groupReply) {
 	var chosen []byte
 	total := 0
@@ -242,8 +244,8 @@ const cursorSlotShift = 32
 // scan sends SCAN to the owner of the cursor's slot. That group stops at the first slot that it does not own, and returns a cursor for it.
 // All groups order keys in the same way, so a cursor stays valid when its slot moves.
 //
-// A former master scans all slots, so that a client with an outdated list of masters does not miss any key. The client gets some keys
-// twice, which SCAN allows.
+// A former master (see isFormerMaster) scans all slots, so that a client with an outdated list of masters does not miss any key. The client
+// gets some keys twice, which SCAN allows.
 func (f fanOut) scan(out *output.Buffer) {
 	c, call := f.client, f.call
 	scope, settled := f.settledScope()

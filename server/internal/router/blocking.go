@@ -38,7 +38,7 @@ func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct
 	c.Deadline.End()
 	c.Waited += time.Since(started)
 	if why == groups.EndGone {
-		c.conn.HangUp() // the client no longer counts as blocked when it sees this
+		c.conn.HangUp() // last, so that the client no longer counts as blocked when it sees the connection close
 	}
 	return why
 }
@@ -73,7 +73,8 @@ func awaitEnding(ctx context.Context, conn Conn, b *groups.Blocked, done <-chan 
 	}
 }
 
-// mayNotBlock reports whether a command that pops an element must not start. A client that was kept waiting may have disconnected.
+// mayNotBlock reports whether a blocking command that pops an element must not start, because nobody might receive the element: the node is
+// stopping, or the client was kept waiting and has disconnected.
 func (c *Client) mayNotBlock() bool {
 	return c.node.Stopping.Load() || c.Delays.Ever && c.conn.HasLeft()
 }

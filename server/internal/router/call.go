@@ -27,10 +27,10 @@ type Call struct {
 	kind   kind
 	state  state
 	traits traits
-	slot   int // routes the call; may be unknownSlot. If it is otherwise negative, the group field routes the call
+	slot   int // decides the call's group; may be unknownSlot. With any other negative value, the group field is used as it is
 	group  int
 	size   int    // approximate size of the call's item
-	batch  *batch // in the current round; nil if the call has to wait for a later round
+	batch  *batch // the call's batch in the current round; nil if the call has to wait for a later round
 	item   []byte // set if the item is not simply built from Args
 	token  *token // nil without RAFT ONCE
 	task   Task   // set for taskKind
@@ -92,7 +92,8 @@ func (c *Call) Waits() bool { return c.kind == taskKind || c.size > core.SmallIt
 // Rejected reports whether the call has not run because the cluster is short of memory, disk space or replicas.
 func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 
-// NewCall returns the call for a data command that has passed its connection's checks.
+// NewCall returns the call for a data command that has passed its connection's checks. remember is set if the keys that the command reads
+// are tracked.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := c.plainCall(e, db, args, remember)
 	if call.usesDocuments() {
@@ -103,7 +104,7 @@ func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool)
 	return call
 }
 
-// plainCall is like NewCall, but the call gets the reply of a single machine, even if it uses a search index.
+// plainCall is like NewCall, but has no special case for search indexes: the call gets the reply of a single machine.
 func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := Call{Info: e, Args: args, DB: db, Remember: remember, slot: unknownSlot, size: logitem.Size(args)}
 	switch e.RouteOf(c.node.Machine, args) {
@@ -211,7 +212,7 @@ func (c *Call) writeTo(out *output.Buffer) {
 	out.MoveRaw(c.Reply)
 }
 
-// failWrites answers the writes among calls with an error, because they were not applied. The reads are retried on their own.
+// failWrites answers the writes among calls with failure. They must not have been applied. The reads are retried on their own.
 func failWrites(calls []*Call, failure errs.Failure) {
 	for _, c := range calls {
 		if c.has(writes) {
@@ -250,7 +251,7 @@ func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	return times[1:]
 }
 
-// reset makes a call wait for a place in a later round, unless it already has its result.
+// reset puts a call back into the waiting state for a later round, unless it already has its result.
 func (c *Call) reset() {
 	if c.state != answered {
 		c.state = waiting

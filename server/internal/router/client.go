@@ -59,8 +59,8 @@ type Options struct {
 	MarksScriptErrors bool // the client is another node; see relay.Header.MarksScriptErrors
 }
 
-// A Client is the state that the requests of one connection share. One goroutine at a time owns it. Others may only use Deadline.Cancel,
-// Outbox, Blocked, WatchedKeys and WatchedKeyChanged.
+// A Client is the state that the requests of one connection share. One goroutine at a time owns it. Other goroutines may only use
+// Deadline.Cancel, Outbox, Blocked, Wake, WatchedKeys and WatchedKeyChanged.
 type Client struct {
 	ID       uint64
 	Addr     string
@@ -80,7 +80,7 @@ type Client struct {
 	serial  uint64                  // number of the last proposal, blocking command or upload
 	written []ownWrite              // one for each group to which the client has written
 	since   groups.Moment           // the current reads must see everything that was acknowledged before this moment
-	refusal errs.Failure            // the error that later writes share; see repeats.go
+	refusal errs.Failure            // an earlier error that later writes of the pipeline get too; see repeats.go
 	gone    func(overdue bool) bool // the method value of isGone, allocated once
 	pushes  pushState
 	watch   watchState

@@ -19,7 +19,7 @@ type copyTarget struct {
 	copy   *groups.Copy
 	// readFailure is the error of reads that gave up waiting for the copy. Later reads in the same round do not wait again.
 	readFailure errs.Failure
-	query       *groups.Query // for the reads of the round, or nil
+	query       *groups.Query // asks the leader on behalf of the round's reads; may be nil
 	proposing
 }
 
@@ -68,7 +68,7 @@ func (t *copyTarget) readNeedsRoundTrip() bool {
 	return startsQuery || t.proposes()
 }
 
-// needsLeader reports whether the copy is a follower's, and must hear from the leader before it serves the client's reads.
+// needsLeader reports whether this node is a follower in the group, and must hear from the leader before it serves the client's reads.
 func (t *copyTarget) needsLeader() bool {
 	c, g := t.client, t.copy
 	if g.Leads() || t.readFailure != "" {
@@ -110,8 +110,8 @@ func (t *copyTarget) runTask(call *Call, task Task) {
 	}
 }
 
-// measure calls run with a buffer, and records the buffer's contents as the call's result, along with the execution time.
-func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
+// measure calls execute with an empty buffer, and records the buffer's contents as the call's result, along with the execution time.
+func (r *Request) measure(call *Call, execute func(out *output.Buffer)) {
 	c := r.client
 	r.appendPushes()
 	if r.receiver != nil {
@@ -120,11 +120,11 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	out := c.newOutput()
 	started := time.Now()
 	waited := c.Waited
-	run(out)
+	execute(out)
 	took := time.Since(started)
 	call.Took = int64(max(0, took-(c.Waited-waited)))
 	switch {
-	case call.state == answered: // run has called fail
+	case call.state == answered: // execute has called Call.fail
 	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // the script tried to write, and will be proposed next
 	case out.Overflowed:
 		c.Out.Overflowed = true

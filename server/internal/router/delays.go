@@ -23,9 +23,9 @@ import (
 // ordinary election.
 //
 // A member that runs relayed commands knows neither the client nor how long it has already waited. So if the commands had to wait there at
-// all, the member leaves step 3 to the origin.
+// all, the member leaves step 3 to the origin, the node to which the client is connected.
 type Delays struct {
-	Total   time.Duration // how long the current commands have waited; the owner resets it
+	Total   time.Duration // how long the current commands have waited; the owner of the Client resets it
 	Overdue bool          // the current commands arrived while earlier commands were in a long wait
 	Ever    bool          // the client has waited at least once
 
@@ -35,14 +35,14 @@ type Delays struct {
 	proposal *proposalContext // the last result of beginProposal
 }
 
-// Add records that the client has waited from since until now. Waits for several groups may overlap; overlapping time is counted once.
-func (d *Delays) Add(since time.Time) {
-	if since.Before(d.until) {
-		since = d.until
+// Add records that the client has waited from start until now. Waits for several groups may overlap; overlapping time is counted once.
+func (d *Delays) Add(start time.Time) {
+	if start.Before(d.until) {
+		start = d.until
 	}
 	d.Ever = true
 	d.until = time.Now()
-	d.Total += d.until.Sub(since)
+	d.Total += d.until.Sub(start)
 }
 
 // addRequest counts the last request to the cluster as a wait if no leader answered it, or if the leader changed in the meantime. changed

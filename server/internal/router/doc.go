@@ -1,4 +1,4 @@
-// Package router runs the commands of a client in the groups that have their keys.
+// Package router runs the commands of a client in the groups that own their keys.
 //
 // A Request is an ordered sequence of Calls of any kind. One loop (Request.run) processes it in rounds:
 //
@@ -19,9 +19,9 @@
 // Calls for the same slot take effect in order. If the cluster has only one group, all calls do. Three rules ensure this:
 //
 //   - A client has at most one proposal in flight per group. An entry may end early, and the rest of a proposal is then applied after later
-//     entries (cluster/proposal). A second proposal could overtake it.
+//     entries (cluster/proposal). A second proposal could overtake that remainder.
 //   - A call runs outside the log only when all earlier calls have been answered, and no later write of its batch has been sent.
-//   - A refused call has had no effect, and nothing that must follow it overtakes it (ordering.go).
+//   - A refused call has had no effect, and is not overtaken by any call that must run after it (ordering.go).
 //
 // # Pushed messages
 //

@@ -18,7 +18,7 @@ import (
 // relayCheck is how often a client that is waiting for a member checks whether it should keep waiting.
 const relayCheck = 100 * time.Millisecond
 
-// readPatience is how long a member may work on a read whose client has closed its side of the connection.
+// readPatience is how long, beyond request-timeout, a member may work on a read whose client has closed its side of the connection.
 const readPatience = 10 * time.Second
 
 // errWriteDropped is the failure of a request that was not sent because of Delays.DropsWrite.
@@ -71,7 +71,7 @@ func (c *Client) openExchange(group int) *exchange {
 	return x
 }
 
-// relayHeader describes the client to a member of a group. Data groups have only database 0.
+// relayHeader describes the client to a member of a group. It leaves DB at 0, because data groups have only database 0.
 func (c *Client) relayHeader(group int) relay.Header {
 	h := relay.Header{Group: group, User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Addr: c.Addr,
 		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch, Imports: c.Options.Imports}
@@ -111,7 +111,8 @@ func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	}
 }
 
-// take returns the next reply, or nil if there is none. It reads ahead to the result of the request, unless the replies are large.
+// take returns the next reply, or nil if there is none or the call was refused. It reads ahead to the result of the request, but stops
+// early once the buffered replies are large, unless isLast is set.
 func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 	for !x.ended {
 		hasEnough := len(x.replies) > 0 && x.buffered >= output.FlushBytes
@@ -231,8 +232,8 @@ func (x *exchange) shouldGiveUp() bool {
 	return x.readsOnly && g != nil && g.Status.Leader != x.leader && g.Status.Leader != x.stream.Member()
 }
 
-// awaitData waits like a blocked client until something arrives from the member. If something ends the wait on this node, awaitData tells
-// the member.
+// awaitData waits like a blocked client until the member sends more of its answer. If the wait is ended on this node instead, for example
+// by CLIENT UNBLOCK, awaitData tells the member.
 func (x *exchange) awaitData() {
 	why := x.client.Wait(x.blocked, math.MaxInt64, x.stream.Arrivals(), nil)
 	switch {

@@ -55,7 +55,7 @@ type fanOut struct {
 func (r *Request) split(call *Call) {
 	c := r.client
 	f := fanOut{client: c, call: call}
-	if call.token != nil { // a token stands for one step in one group
+	if call.token != nil { // a token covers one write in one group, so a call with a token is never split
 		call.token.barred = true
 	}
 	r.measure(call, func(out *output.Buffer) {
@@ -152,8 +152,9 @@ func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember boo
 	return pieces, combinedError(pieces, false)
 }
 
-// combinedError returns the overall error of a command whose pieces have their results, or "". applied is set if earlier pieces succeeded.
-// Every error except UNCERTAIN promises that nothing has changed, so a write that partly succeeded must not return such an error.
+// combinedError returns the overall error of a split command, or "". All pieces must have their results. applied is set if earlier pieces
+// succeeded. Every error except UNCERTAIN promises that nothing has changed, so the error of a write that partly succeeded is turned into
+// an UNCERTAIN error (errs.Partial).
 func combinedError(pieces []Call, applied bool) (problem string) {
 	uncertain := false
 	for i := range pieces {

@@ -23,8 +23,9 @@ func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 // flush runs one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope.
 //
 // Slots may move between groups that have been flushed and groups that have not. Each slot must be flushed exactly once: a second flush
-// would delete what a client wrote after it saw the first. So each group is told which slots to flush, no slot is assigned to two groups at
-// the same time, and each group replies with the slots that it flushed. The remaining slots are assigned again, according to a later map.
+// would delete what a client wrote after it saw the effect of the first flush. So each group is told which slots to flush, no slot is
+// assigned to two groups at the same time, and each group replies with the slots that it flushed. The remaining slots are assigned again,
+// according to a later map.
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
 	f := fanOut{client: c, call: call}
@@ -34,7 +35,7 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	}
 	g := call.gathering
 	problem := ""
-	before := call.gathering.left
+	leftBefore := call.gathering.left
 	scope, settled := f.settledScope()
 	switch {
 	case !settled:
@@ -60,7 +61,7 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 		if g.applied {
 			call.Failure = errs.Partial + cmp.Or(call.Failure, errs.SlotMoving)
 		}
-		if g.left != before {
+		if g.left != leftBefore {
 			r.retries.restart()
 		}
 	}

@@ -52,10 +52,11 @@ func (r *Request) awaitProposals() {
 		return
 	}
 	c := r.client
-	if r.ctx.Err() != nil { // a wait this long counts, whatever its cause
+	if r.ctx.Err() != nil { // the request has timed out, which counts as a delay whatever the cause
 		c.Delays.Add(c.Deadline.Began())
 	}
-	// A forwarded proposal is resent only while a goroutine waits for it, so it must not be held up by a group without a leader.
+	// A forwarded proposal is resent only while a goroutine waits for it, so it must not be held up by a group without a leader. It
+	// therefore gets its own goroutine, unless it is in the first batch.
 	ownGoroutine := func(i int) bool { return i > 0 && r.batches[i].local.proposal.WasForwarded() }
 	for i, b := range r.batches {
 		if b.local.sent != nil && ownGoroutine(i) {
@@ -79,7 +80,7 @@ func (r *Request) awaitProposals() {
 	}
 }
 
-// awaitQuery waits for the end of the query, and sets readFailure.
+// awaitQuery waits until t.query has finished, and sets readFailure.
 func (t *copyTarget) awaitQuery() {
 	c, q := t.client, t.query
 	if !core.IsClosed(q.Done) {

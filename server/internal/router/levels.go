@@ -20,10 +20,10 @@ type ownWrite struct {
 	group    int
 	index    uint64        // index of the entry; 0 if the client has not written
 	behind   bool          // this node may not have applied the entry yet
-	proposed groups.Moment // a moment before it was proposed; 0 if another node proposed it
+	proposed groups.Moment // taken just before the write was proposed; 0 if another node proposed it
 }
 
-// lastWrite returns the client's last write in a group. The result is valid until the next call.
+// lastWrite returns the client's last write in a group. The result is valid until lastWrite is called again.
 func (c *Client) lastWrite(group int) *ownWrite {
 	for i := range c.written {
 		if c.written[i].group == group {
@@ -109,28 +109,28 @@ func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 }
 
 // isCovered reports whether the linearizable reads of the current request need to wait only for the client's last write. That is the case
-// after a confirmation, or if the write was proposed after the reads arrived: its entry then follows everything that had been acknowledged
-// by that time.
+// if the copy was confirmed to be up to date after the reads arrived. It is also the case if the write was proposed after they arrived,
+// because its entry then follows everything that had been acknowledged by that time.
 func (c *Client) isCovered(g *groups.Copy, l consistency.Level) bool {
 	return g.Reads.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict) || c.lastWrite(g.Number).proposed > c.since
 }
 
 func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) (err error) {
-	cluster, own := c.node.Cluster(), c.lastWrite(g.Number)
+	cluster, written := c.node.Cluster(), c.lastWrite(g.Number)
 	switch {
 	case l.Kind == consistency.Bounded:
 		return cluster.WaitFresh(ctx, g.Number, l.MaxAge)
 	case l.Kind == consistency.Session:
 		err = cmp.Or(g.Acknowledged.Wait(ctx, cluster, g.Number), g.AwaitMessages(ctx))
 	case c.isCovered(g, l):
-		err = cluster.WaitApplied(ctx, g.Number, own.index)
+		err = cluster.WaitApplied(ctx, g.Number, written.index)
 	default:
 		err = g.Reads.Confirm(ctx, l.Kind == consistency.LinearizableStrict)
 	}
 	if err != nil {
 		return err
 	}
-	own.behind = false
+	written.behind = false
 	if l.Kind == consistency.Session {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Leve
 }
 
 // awaitRead is like awaitLevel, for use in a Task. In a data group it also checks the user's rights, because the group may know of a newer
-// change.
+// ACL change than this node's copy of group 0.
 func (c *Client) awaitRead(g *groups.Copy, l consistency.Level) string {
 	return c.Untimed(func() string {
 		problem := c.awaitLevel(g, l, c.node.Settings.RequestTimeout())
@@ -151,11 +151,11 @@ func (c *Client) awaitRead(g *groups.Copy, l consistency.Level) string {
 
 // AwaitOwnWrites waits until a copy has applied the client's own writes. It returns an error text if that takes too long.
 func (c *Client) AwaitOwnWrites(g *groups.Copy) string {
-	own := c.lastWrite(g.Number)
-	if own.behind && c.awaitApplied(g, own.index) != nil {
+	written := c.lastWrite(g.Number)
+	if written.behind && c.awaitApplied(g, written.index) != nil {
 		return errs.ReadWait
 	}
-	own.behind = false
+	written.behind = false
 	return ""
 }
 
@@ -177,9 +177,9 @@ func (c *Client) Copies() (local, replicas int64) {
 	local, replicas = math.MaxInt64, math.MaxInt64
 	for _, w := range c.written {
 		if w.index != 0 {
-			here, there := c.copiesOf(w)
-			local = min(local, here)
-			replicas = min(replicas, there)
+			writeLocal, writeReplicas := c.copiesOf(w)
+			local = min(local, writeLocal)
+			replicas = min(replicas, writeReplicas)
 		}
 	}
 	if local == math.MaxInt64 {

@@ -13,10 +13,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A call with a token is proposed like any other write, and the machine decides whether it is a retry. But a retry may be refused before it
-// reaches the machine: memory is now full, the first attempt changed a watched key, or the cluster has been sharded since. So before the
-// client gets such a refusal, its node looks up whether the token has been used, and if so returns the first reply instead. This lookup is
-// called a recall.
+// A call with a RAFT ONCE token is proposed like any other write, and the machine decides whether it is a retry. But a retry may be refused
+// before it reaches the machine: memory is now full, the first attempt changed a watched key, or the cluster has been sharded since. So
+// before the client gets such a refusal, its node looks up whether the token has been used, and if so returns the first reply instead. This
+// lookup is called a recall.
 
 // A token is the fsm.Token of a call.
 type token struct {
@@ -65,7 +65,8 @@ func groupWantsToWait(args [][]byte) bool {
 // HasToken reports whether the call has a RAFT ONCE token.
 func (c *Call) HasToken() bool { return c.token != nil }
 
-// spreadTokenRefusal applies SpreadRefusal to a command with a token, which the session does not check. It returns "" for other commands.
+// spreadTokenRefusal applies SpreadRefusal to a command with a token, because the session skips that check for such commands. It returns ""
+// for other commands.
 func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
 	if c.token == nil {
 		return ""
@@ -73,16 +74,17 @@ func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
 	return SpreadRefusal(m, c.Spec, c.DB, c.Args, false)
 }
 
-// UseToken ensures that a user's write or transaction is applied at most once per token. by is the command whose Task is Recall.
-func (c *Call) UseToken(by *commands.Info, name []byte, of *Rights) {
-	t := fsm.NewTokenFor(name, of.User, of.identity())
+// UseToken ensures that a user's write or transaction is applied at most once per token. recallBy is the command whose Task is Recall, name
+// is the token as the client sent it, and rights identifies the user.
+func (c *Call) UseToken(recallBy *commands.Info, name []byte, rights *Rights) {
+	t := fsm.NewTokenFor(name, rights.User, rights.identity())
 	for i := range c.Queue {
 		t.Add(c.Queue[i].Spec, c.Queue[i].DB, c.Queue[i].Args)
 	}
 	t.Add(c.Spec, c.DB, c.Args)
 	c.SetToken(t)
 	if c.token != nil {
-		c.token.recallBy = by
+		c.token.recallBy = recallBy
 	}
 }
 
@@ -129,15 +131,16 @@ func (c *Call) endedBeforeLog() bool {
 	return errs.Failure(output.ErrorText(c.Reply)).IsShortage() || c.token.barred
 }
 
-// recall replaces a call's refusal if its token has been used, or if the lookup fails. The client must not have a round in progress.
+// recall looks up the token of a refused call. If the token has been used, the first reply replaces the refusal. If the lookup fails, the
+// lookup's error replaces the refusal. The client must not have a round in progress.
 func (c *Call) recall(client *Client) {
-	by, slot := c.token.recallBy, c.token.Slot()
+	recallBy, slot := c.token.recallBy, c.token.Slot()
 	c.token.recallBy = nil
 	if slot == otherDatabases {
 		slot = command.NoSlot
 	}
-	container, sub, _ := strings.Cut(by.Name, "|")
-	reply := client.RunTask(by, 0, slot, [][]byte{[]byte(container), []byte(sub), c.token.Token[:]})
+	container, sub, _ := strings.Cut(recallBy.Name, "|")
+	reply := client.RunTask(recallBy, 0, slot, [][]byte{[]byte(container), []byte(sub), c.token.Token[:]})
 	switch {
 	case !output.IsArray(reply):
 		c.fail(errs.Failure(output.ErrorText(reply)))

@@ -12,11 +12,12 @@ import (
 //
 // The following calls wait for a later round. The first call of a round never waits.
 //
-//  1. A message waits for the earlier writes to other slots, because it may announce them. So does any command without keys in database 0.
-//     Below fsm.LevelProduction this also applies to a cluster with one group, since this node may have missed RAFT SPREAD.
+//  1. A pub/sub message waits for the earlier writes to other slots, because it may announce them. So does any command in database 0 that
+//     has no keys. Below fsm.LevelProduction this also applies to a cluster with one group, since this node may have missed RAFT SPREAD.
 //  2. A call for a data group waits for an earlier script in group 0, which may change a search index; see shareChanges.
 //  3. A call waits for an earlier call of its slot that has a token, unless the group is known to accept tokens. A data group reaches
-//     fsm.LevelOnce after group 0. Until then it refuses the token, but runs the calls that follow.
+//     fsm.LevelOnce after group 0. Until then the data group refuses the call with the token, but runs the calls
+//     that follow.
 //  4. A write waits if an earlier call is for another group that has no leader; see repeats.go.
 //  5. A call waits if an earlier call for the same slot is waiting. All calls without a slot are treated as sharing one extra slot.
 //
@@ -31,7 +32,7 @@ type ordering struct {
 	rootScript bool  // an earlier call is a writing script in group 0 (rule 2)
 	checked    int   // number of batches that rule 4 has looked at
 	leaderless *batch
-	waiting    map[int]bool // by slot
+	waiting    map[int]bool // the slots whose later calls must wait (rule 5)
 }
 
 // add assigns a call to its batch, unless it must wait.

@@ -35,7 +35,7 @@ func (t *copyTarget) receive() {
 		if t.batch.request.rules.idempotent || seeded.Bug == seeded.RepeatUncertain {
 			refuseAll(t.sent, errs.NoLeader)
 		} else {
-			failAll(t.sent, failure) // the reads too: if they ran now, they could see later writes
+			failAll(t.sent, failure) // fail the reads too: if they ran now, they could see later writes
 		}
 	case errs.Repeatable(t.outcome):
 		refuseAll(t.sent, failure)
@@ -82,8 +82,9 @@ func (t *copyTarget) takeReplies() {
 			t.lent = call
 		}
 	}
-	// The machine refuses calls for a moving slot in the same way as the calls of an expensive pipeline. The next attempt tells the two
-	// cases apart: it runs a read on its own, and puts a write first.
+	// The machine refuses calls for a moving slot in the same way as the rest of a pipeline that has used up its work budget. So retry the
+	// first refused call without a pause, which tells the two cases apart: a read then runs outside the log, and a write is the first item
+	// of its proposal, where the budget cannot be the cause.
 	if firstRefused > 0 || firstRefused == 0 && t.sent[0].kind == readKind {
 		t.sent[firstRefused].traits |= stays
 		t.sent[firstRefused].refuse("")
@@ -127,7 +128,7 @@ func (t *copyTarget) afterEntry() {
 	monitored := c.node.Monitors.Count.Load() > 0
 	hintsOutdated := forwarded && t.outdatesHints()
 	if hasRead || monitored || hintsOutdated {
-		t.awaitEntry() // the proposal was applied in any case
+		t.awaitEntry() // a timeout is not an error: the leader has applied the proposal in any case
 	}
 	if hasRead {
 		t.batch.request.appendPushes()

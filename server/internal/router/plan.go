@@ -103,7 +103,8 @@ func (r *Request) failIfBarred(call *Call) {
 }
 
 // endRound makes the calls that have no result wait for the next round. If some calls are left although others made progress, the next
-// round takes fewer calls. Without that limit, a pipeline with many expensive reads would resend all its remaining calls for each of them.
+// round takes fewer calls. Without that limit, a pipeline with many expensive reads would resend all its remaining calls after each of
+// those reads.
 func (r *Request) endRound() {
 	planned, done := 0, 0
 	for _, b := range r.batches {
@@ -218,8 +219,8 @@ func (c *Client) slotOf(call *Call) int {
 }
 
 // SlotOf is like command.Spec.SlotOf, but also includes the keys of a command with invalid arguments, such as the destination of a
-// ZUNIONSTORE with too few sources. A machine checks those keys too, so only their group replies with the error. Any other group refuses
-// the command.
+// ZUNIONSTORE with too few sources. A machine checks those keys too, so only the group that owns them replies with the argument error. Any
+// other group refuses the command.
 func SlotOf(spec *command.Spec, args [][]byte) int {
 	slot := spec.SlotOf(args)
 	if slot == command.NoSlot {
@@ -238,8 +239,8 @@ func (r *Router) ledGroup(m *clustermap.Map) int {
 	return core.RootGroup
 }
 
-// concernsOtherGroups reports whether a call of a sharded cluster must run alone, because it runs in several groups or changes what they
-// share. A new script counts as such a change, because EVALSHA may follow in another group.
+// concernsOtherGroups reports whether a call of a sharded cluster must run alone, because it runs in several groups or changes the state
+// that all groups share. A new script counts as such a change, because EVALSHA may follow in another group.
 func (r *Request) concernsOtherGroups(call *Call) bool {
 	if call.kind == readKind && call.slot >= 0 {
 		return false

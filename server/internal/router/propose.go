@@ -26,10 +26,10 @@ type proposing struct {
 	upload   *upload          // set if the only call is too large for an entry
 	lent     *Call            // the last call whose Reply points into the proposal's output buffer
 
-	moment  groups.Moment   // taken before the proposal
-	shared  uint64          // the version of the shared state at that moment
+	moment  groups.Moment   // taken just before the proposal was started
+	shared  uint64          // the version of the shared state (see shareChanges) at that moment
 	started time.Time       // for LATENCY
-	changed <-chan struct{} // closed if the leader has changed since
+	changed <-chan struct{} // closed if the leader has changed since the proposal or query began
 	outcome forward.Outcome
 	index   uint64
 
@@ -47,8 +47,8 @@ func (p *proposing) clear() {
 	}
 }
 
-// place returns the trait logged if a call must be proposed, and 0 otherwise. For a script, it makes that decision on first use. afterWrite
-// is set if the call follows a write, so that there will be a proposal anyway.
+// place returns the trait logged if a call must be proposed, and 0 otherwise. For a script, the first call of place decides, and records
+// the decision in the call's traits. afterWrite is set if the call follows a write, so that there will be a proposal anyway.
 func (t *copyTarget) place(call *Call, afterWrite bool) traits {
 	if call.kind == scriptKind && !call.has(logged|stays) {
 		call.traits |= t.placeScript(call, afterWrite)
@@ -90,8 +90,8 @@ func (t *copyTarget) readsTravel() bool {
 // mayTravel reports whether the call is a read that may be sent as part of a proposal.
 func (c *Call) mayTravel() bool { return c.kind == readKind && !c.has(stays) && fsm.MayTravel(c.Spec) }
 
-// admittedAlike reports whether a shortage affects two calls in the same way. During a shortage only such calls share a proposal, so that
-// DEL makes room for the SET after it, and PUBLISH is not refused along with a write.
+// admittedAlike reports whether a shortage of memory, disk space or replicas affects two calls in the same way. During a shortage only such
+// calls share a proposal, so that DEL makes room for the SET after it, and PUBLISH is not refused along with a write.
 func admittedAlike(a, b *Call) bool {
 	return a.is(command.DenyOOM) == b.is(command.DenyOOM) && a.is(command.Write) == b.is(command.Write) && (a.token == nil) == (b.token == nil)
 }
@@ -232,11 +232,11 @@ func (t *copyTarget) fillProposal() {
 	}
 }
 
-// countEvery is the interval at which writes record how many items follow. Recording it in the first write is not enough: if that write's
-// entry ends early, the rest continues in another entry.
+// countEvery is the interval, in items, at which the writes of a proposal record how many items follow. Recording that number in the first
+// write is not enough: if that write's entry ends early, the rest of the proposal continues in another entry.
 const countEvery = 16
 
-// encode returns the item of a call.
+// encode returns the item of a call. following is the value for logitem.Header.Following.
 func (t *copyTarget) encode(call *Call, following int) []byte {
 	start := len(t.items)
 	switch {

@@ -33,8 +33,9 @@ func (c *Client) AppendPushes() {
 	}
 }
 
-// afterRead returns the function that the machine calls under its lock after a read (fsm.Call.Then), or nil if the client gets no
-// messages. The messages up to the first read go in front of the replies at Out.Mark. Later ones follow the replies.
+// afterRead returns the function that the machine calls under its lock after a read (fsm.Call.Then), or nil if the client gets no messages.
+// The messages that are pending at the time of the first read are inserted at Out.Mark, in front of the replies. Later messages follow the
+// replies.
 func (c *Client) afterRead(remember bool) func(*fsm.Call) {
 	if !c.Outbox.Active() {
 		return nil

@@ -26,22 +26,22 @@ type readBuffers struct {
 	enough func() bool
 }
 
-// read runs a read, and the reads of the batch that directly follow it.
-func (t *copyTarget) read(first *Call) {
+// read runs firstRead, and the reads of the batch that directly follow it.
+func (t *copyTarget) read(firstRead *Call) {
 	r, c := t.batch.request, t.client
 	failure := t.awaitReads()
 	switch {
 	case t.failsWithCopy(failure), !r.clusterMap.IsSpread() && c.node.ClusterMap().IsSpread():
 		// A node that was lagging may only now have learned that the cluster is sharded.
-		first.refuse(errs.SlotMoving)
+		firstRead.refuse(errs.SlotMoving)
 		return
 	case failure != "":
-		first.fail(failure)
+		firstRead.fail(failure)
 		return
 	}
 	calls := r.calls[r.next:min(len(r.calls), r.next+readsPerLock)]
 	for i := 1; i < len(calls); i++ {
-		// After a command such as PFCOUNT, the next one must see what proposeUnfinished proposes.
+		// Also stop after a command such as PFCOUNT: the next command must see the change that proposeUnfinished proposes for it.
 		if next := &calls[i]; next.kind != readKind || next.state != waiting || next.batch != t.batch || calls[i-1].is(command.MayReplicate) {
 			calls = calls[:i]
 		}
@@ -176,8 +176,8 @@ func (c *Client) proposeUnfinished(g *groups.Copy, item []byte) {
 	}
 }
 
-// proposesUnfinished reports whether the client's reads may propose the changes that they leave undone. That waits for the leader, which
-// stale reads must not do.
+// proposesUnfinished reports whether the client's reads may propose the changes that they leave undone. Proposing means waiting for the
+// leader, which stale reads must not do.
 func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 	if !c.node.Ready.Load() {
 		return false
@@ -188,9 +188,9 @@ func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 	return c.node.ReplicaWrites() == core.WritesForward && c.ReadLevel(false).Kind != consistency.Stale
 }
 
-// ReadSlot serves a Task that reads a machine directly. It waits for the consistency level l, and calls answer. It refuses the call unless
-// the copy owns the slot both before and after answer, and has its keys loaded in between. slot may be command.NoSlot.
-func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
+// ReadSlot serves a Task that reads a machine directly. It waits for the consistency level l, and calls writeReply. It refuses the call
+// unless the copy owns the slot both before and after writeReply, and has its keys loaded in between. slot may be command.NoSlot.
+func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, writeReply func()) {
 	if problem := c.awaitRead(g, l); problem != "" {
 		out.Error(problem)
 		return
@@ -200,7 +200,7 @@ func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *ou
 		out.RefuseSlot()
 		return
 	}
-	ran := g.Machine.WithData(answer)
+	ran := g.Machine.WithData(writeReply)
 	if !ran || !ownsSlot() {
 		out.RefuseSlot()
 	}

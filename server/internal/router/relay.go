@@ -94,7 +94,8 @@ const BeginTransaction = "*1\r\n$5\r\nMULTI\r\n"
 
 var beginTransaction = resp.DecodeCommand([]byte(BeginTransaction))
 
-// receive takes the replies up to the last write, unless they are large. The others are taken one at a time, when it is their turn.
+// receive takes the replies up to the last write, unless they are large. advance takes the remaining replies one at a time, in the order of
+// the request.
 func (t *relayTarget) receive() {
 	for size := 0; t.taken < t.writes && size < output.FlushBytes; {
 		size += len(t.takeNext().Reply)
@@ -110,8 +111,9 @@ func (t *relayTarget) advance(call *Call) (mustSend bool) {
 	return false
 }
 
-// release discards the replies to the reads after the last write. Invalidations that follow the replies reach the outbox now, so a reply
-// that the client caches must not be held until a later round.
+// release takes the remaining replies up to the last write. It discards the replies to the reads after that write, so those reads run
+// again. Their replies cannot be kept for a later round: the invalidations that follow them reach the outbox now, and would overtake a
+// reply that the client caches.
 func (t *relayTarget) release() {
 	for size := 0; t.taken < t.writes; {
 		size += len(t.takeNext().Reply)
@@ -191,8 +193,8 @@ func (t *relayTarget) endBlocking(call *Call, lost bool) {
 		t.batch.request.retries.restart()
 	}
 	if call.state == retrying {
-		if again := resp.DecodeCommand(x.result.RepeatWith); again != nil {
-			call.Args = again
+		if retryArgs := resp.DecodeCommand(x.result.RepeatWith); retryArgs != nil {
+			call.Args = retryArgs
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (c *Client) NoteFailure(failure errs.Failure) {
 // guardsRepetition reports whether the rules above apply to the request.
 func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.client.Options.Clustered }
 
-// guardRepetition makes it safe for a client library to retry the pipeline after the failed call at index (rules 2 and 3).
+// guardRepetition makes it safe for a client library to retry the pipeline after r.calls[index] has failed (rules 2 and 3).
 func (r *Request) guardRepetition(index int) {
 	call := &r.calls[index]
 	if !r.guardsRepetition() || r.client.refusal != "" || !call.Failure.InvitesRetry() {

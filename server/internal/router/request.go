@@ -13,7 +13,7 @@ import (
 // A Receiver gets the results of a request.
 type Receiver interface {
 	// Answered is called with consecutive calls, in order. Their replies are in the client's output, starting at its Mark. The output's
-	// Errors is 0 if none of them is an error. A call that is Refused or has a Failure is passed on its own.
+	// Errors field is 0 if none of the replies is an error. A call that is Refused or has a Failure is passed on its own.
 	Answered(calls []Call)
 }
 
@@ -85,10 +85,10 @@ func (r *Request) IsFull() bool {
 	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsPerLock
 }
 
-// Run runs the request. All its commands must have arrived by the moment since. Its reads see everything that was acknowledged before that
-// moment.
-func (r *Request) Run(since groups.Moment) {
-	r.client.since = since
+// Run runs the request. All its commands must have arrived by the moment arrivedBy. Its reads see everything that was acknowledged before
+// that moment.
+func (r *Request) Run(arrivedBy groups.Moment) {
+	r.client.since = arrivedBy
 	r.run(false)
 }
 
@@ -100,10 +100,10 @@ func (r *Request) RunIn(g *groups.Copy) {
 	r.rules.in = nil
 }
 
-// Start is like Run, but returns false instead of waiting for leaders. In that case Conn.Wake is called later. Until Resume has returned
-// true, the owner must not use the client or the request in any other way.
-func (r *Request) Start(since groups.Moment) (done bool) {
-	r.client.since = since
+// Start is like Run, but returns false instead of waiting for the leaders to answer its proposals and queries. In that case Conn.Wake is
+// called later. Until Resume has returned true, the owner must not use the client or the request in any other way.
+func (r *Request) Start(arrivedBy groups.Moment) (done bool) {
+	r.client.since = arrivedBy
 	return r.run(true)
 }
 
@@ -127,7 +127,7 @@ func (r *Request) do() []Call {
 	return r.calls
 }
 
-// run is the loop that the package comment describes.
+// run is the loop that the package comment describes. If mayReturn is set, it may return false with the request in flight; see Start.
 func (r *Request) run(mayReturn bool) (done bool) {
 	for r.next < len(r.calls) {
 		if !r.inFlight {
@@ -237,7 +237,7 @@ func (r *Request) written(n int) {
 	r.receiver.Answered(r.calls[r.next-n : r.next])
 }
 
-// appendPushes writes the client's messages, unless the request is nested in a command.
+// appendPushes writes the client's pending pushed messages, unless the request is nested in a command.
 func (r *Request) appendPushes() {
 	if r.receiver != nil {
 		r.client.AppendPushes()

@@ -10,12 +10,13 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// All attempts of a large write with a token share one upload, whichever nodes they arrive at. If each attempt started over, the client
-// would never get a reply when an upload takes longer than the client's timeout, or longer than the time between two outages.
+// All attempts of a large write with a RAFT ONCE token share one upload (upload.go), even if they arrive at different nodes. If each
+// attempt started over, the client would never get a reply when an upload takes longer than the client's timeout, or longer than the time
+// between two outages.
 //
 //  1. The ID of the upload is derived from the token and the bytes of the item.
 //  2. An attempt skips the parts that its node has already applied.
-//  3. An attempt that is interrupted leaves the upload for the next one. If no attempt follows, the machine drops the upload after a
+//  3. An attempt that is interrupted leaves the upload for the next attempt. If no attempt follows, the machine drops the upload after a
 //     minute.
 //  4. Once one attempt has used the token, the others end with fsm.UploadIncomplete, and a recall replaces that error with the first reply.
 //

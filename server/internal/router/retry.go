@@ -26,8 +26,8 @@ func (r *Request) pauseIfRefused(call *Call) {
 	if call.state != retrying || call.Failure == "" {
 		return
 	}
-	c, in := r.client, r.rules.in
-	cannotFollowSlot := in != nil && (call.Failure == errs.SlotMoving || in.IsGone())
+	c, onlyCopy := r.client, r.rules.in
+	cannotFollowSlot := onlyCopy != nil && (call.Failure == errs.SlotMoving || onlyCopy.IsGone())
 	if r.rules.noRetry || cannotFollowSlot {
 		r.refuseRest()
 		return
@@ -42,7 +42,7 @@ func (r *Request) pauseIfRefused(call *Call) {
 	}
 	if call.has(writes) && c.conn.HasLeft() { // the command would pop an element that nobody receives
 		c.conn.HangUp()
-	} else if in == nil {
+	} else if onlyCopy == nil {
 		if problem := c.conn.Redirection(call.Info, call.Args); problem != "" {
 			call.fail(errs.Failure(problem))
 		}
@@ -78,8 +78,8 @@ func (r *Request) awaitChange(call *Call) bool {
 // restart gives the next call a new time limit, because it has made progress or has waited for data.
 func (t *retries) restart() { t.call = nil }
 
-// giveUp fails the calls that a group keeps refusing, or all refused pieces of a command. Reads that were merely part of the same proposal
-// are retried separately, if they need no leader.
+// giveUp fails the calls that a group keeps refusing, or, in a request nested in a command, all refused calls. Reads that were merely part
+// of the same proposal are retried separately, if they need no leader.
 func (r *Request) giveUp(group int) {
 	if !slices.Contains(r.retries.expired, group) {
 		r.retries.expired = append(r.retries.expired, group)

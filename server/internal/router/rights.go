@@ -18,7 +18,7 @@ type Rights struct {
 }
 
 // Update sets the ACL state that authorizes the next commands.
-func (r *Rights) Update(now *fsm.Access) { r.Access, r.Rules = now, r.userIn(now) }
+func (r *Rights) Update(latest *fsm.Access) { r.Access, r.Rules = latest, r.userIn(latest) }
 
 // userIn returns the client's user in an ACL state, or nil if it was deleted.
 func (r *Rights) userIn(a *fsm.Access) *acl.User {
@@ -36,7 +36,8 @@ func (r *Rights) identity() uint64 {
 	return r.Rules.Identity()
 }
 
-// index returns the index of the entry up to which this node knew of all changes to users when it authorized the last command.
+// index returns the log index on which the last command's authorization is based: at that time, this node knew of all changes to users up
+// to that index.
 func (r *Rights) index() uint64 {
 	if r.Access == nil {
 		return 0
@@ -44,17 +45,17 @@ func (r *Rights) index() uint64 {
 	return max(r.Access.Index, r.upTo)
 }
 
-// renew carries an authorization over to the newer ACL state now, which includes the change at index. It returns false if the user's
-// permissions have changed.
-func (r *Rights) renew(now *fsm.Access, index uint64) bool {
-	u := r.userIn(now)
+// renew carries an authorization over to the newer ACL state latest, which includes the change at index. It returns false if the user has
+// been deleted, or its permissions have changed.
+func (r *Rights) renew(latest *fsm.Access, index uint64) bool {
+	u := r.userIn(latest)
 	if r.Rules == nil || u == nil {
 		return false
 	}
 	if u != r.Rules && !u.SameRights(r.Rules) {
 		return false
 	}
-	r.Access = now
+	r.Access = latest
 	r.Rules = u
 	r.upTo = index
 	return true
@@ -63,12 +64,12 @@ func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 // recheckRights returns a failure if, as far as this node or its copy g knows, the user's permissions have changed since the last command
 // was authorized. That can happen while the command waits.
 func (c *Client) recheckRights(g *groups.Copy) errs.Failure {
-	now := c.node.Access()
+	latest := c.node.Access()
 	switch {
 	case c.Rights.Access == nil:
 	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
 		return c.reauthorizeAfter(g.UsersChangedAt())
-	case now != c.Rights.Access && !c.Rights.renew(now, now.Index): // this node has applied the change, and may not have a cluster yet
+	case latest != c.Rights.Access && !c.Rights.renew(latest, latest.Index): // already applied, so no wait; the cluster may still be nil
 		return errs.Rights
 	}
 	return ""
@@ -87,11 +88,11 @@ func (c *Client) reauthorizeAfter(index uint64) errs.Failure {
 // read. If the very first read is denied, allowedReads answers it with the error.
 func (t *copyTarget) allowedReads(calls []Call) []Call {
 	c := t.client
-	now := c.node.Access()
-	if c.Rights.Access == nil || now == c.Rights.Access {
+	latest := c.node.Access()
+	if c.Rights.Access == nil || latest == c.Rights.Access {
 		return calls
 	}
-	u := c.Rights.userIn(now)
+	u := c.Rights.userIn(latest)
 	if u == nil {
 		calls[0].fail(errs.Rights)
 		return nil

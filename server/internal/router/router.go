@@ -25,8 +25,8 @@ type Router struct {
 	cursors cursors.Store
 }
 
-// New returns the router of a node. tasks holds the Task of each command that the server declares and that runs in the group of its keys.
-// patience is how long to wait for a silent member.
+// New returns the router of a node. tasks maps commands to their Tasks. It covers the commands that the server, not the machine, declares,
+// but that must run in the group that owns their keys. patience is how long to wait for a silent member.
 func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*commands.Info]Task, patience time.Duration) *Router {
 	r := &Router{node: node, groups: set, leaders: view, tasks: tasks}
 	r.pool = relay.NewPool(patience, r.dialMember)
@@ -34,7 +34,7 @@ func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*comman
 	return r
 }
 
-// Close closes the connections to members, and the cursors. All clients must have ended.
+// Close closes the connections to members, and the cursors. All clients must have been closed.
 func (r *Router) Close() {
 	r.pool.Close()
 	r.cursors.Close()

@@ -15,7 +15,7 @@ import (
 // server/controller/leadership.go ensure that such a client gets either all keys or an error.
 
 // Scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, plus
-// LeaderlessSlots. If the node leads no group, they are the slots of the master that it appears to replicate.
+// leaders.View.LeaderlessSlots. If the node leads no group, they are the slots of the master that it appears to replicate.
 func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 	if !c.Options.Clustered {
 		return slots.All()
@@ -36,9 +36,9 @@ func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 
 // settledScope returns the client's Scope, and reports whether the groups have stable leaders. A search index always covers all slots.
 //
-// A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
-// client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
-// copy.
+// A group may be in an election, or a replica may have won the election and be about to pass the leadership on to a master. Until then no
+// master in a client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of
+// which it has a copy.
 func (f fanOut) settledScope() (_ slots.Set, settled bool) {
 	c, call := f.client, f.call
 	if call.usesDocuments() {
@@ -49,7 +49,7 @@ func (f fanOut) settledScope() (_ slots.Set, settled bool) {
 	if !c.Options.Clustered {
 		return scope, true
 	}
-	// A node is listed as a master from a moment before it leads a group until a moment after.
+	// A node is listed as a master from shortly before it leads a group until shortly after it stops leading, so check both.
 	if c.router.leaders.LedSlots(m).IsEmpty() && !c.router.leaders.IsMaster(true) {
 		return scope, true
 	}
@@ -58,7 +58,8 @@ func (f fanOut) settledScope() (_ slots.Set, settled bool) {
 }
 
 // leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
-// for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters carry on without such a group.
+// for a group without slots or without a copy here, and for a group that is lost or abandoned: the other masters carry on without such a
+// group.
 //
 // It asks the leader. If the answer is no, groups.Copy.KeptInTerm records the term, and the leader is not asked again in that term. A leader
 // that does not answer, or does not understand the request, is assumed to keep the group.
@@ -71,20 +72,20 @@ func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bo
 		return false
 	}
 	cluster := c.node.Cluster()
-	own := cluster.Status(number)
+	status := cluster.Status(number)
 	switch {
-	case own.LeaderID == id || cluster.Leads(number):
+	case status.LeaderID == id || cluster.Leads(number):
 		return g == nil || c.router.leaders.MayPass(number)
-	case own.LeaderID == "":
+	case status.LeaderID == "":
 		return !c.router.leaders.IsLost(mapped)
-	case g != nil && own.Term == g.KeptInTerm.Load():
+	case g != nil && status.Term == g.KeptInTerm.Load():
 		return false
 	}
 	defer c.Deadline.End()
 	request := strconv.AppendInt([]byte{leaders.AskMayPass}, int64(number), 10)
-	answer, err := cluster.Ask(c.Deadline.Begin(core.StateTimeout), core.RootGroup, own.LeaderID, request)
+	answer, err := cluster.Ask(c.Deadline.Begin(core.StateTimeout), core.RootGroup, status.LeaderID, request)
 	if err == nil && len(answer) == 0 && g != nil {
-		g.KeptInTerm.Store(own.Term)
+		g.KeptInTerm.Store(status.Term)
 	}
 	return len(answer) > 0
 }

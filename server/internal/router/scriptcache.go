@@ -42,17 +42,17 @@ func (s scriptCache) prepare(call *Call, withSource bool) *Call {
 // leader of group 0 before it gives up.
 func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
 	c, g := s.client, s.copy
-	own, root := g.Machine.FindScript(digest), c.node.Machine.FindScript(digest)
-	if own.Found && own.Flushes >= root.Flushes {
-		return own.Source, true
+	inGroup, inRoot := g.Machine.FindScript(digest), c.node.Machine.FindScript(digest)
+	if inGroup.Found && inGroup.Flushes >= inRoot.Flushes {
+		return inGroup.Source, true
 	}
-	if (!root.Found || root.Flushes < own.Flushes) && c.router.groups.Root.KnowsLeader() {
+	if (!inRoot.Found || inRoot.Flushes < inGroup.Flushes) && c.router.groups.Root.KnowsLeader() {
 		// A member may have added the script for an earlier call of this request.
 		c.since = c.router.groups.Now()
 		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // on error, use the local cache
-		root = c.node.Machine.FindScript(digest)
+		inRoot = c.node.Machine.FindScript(digest)
 	}
-	return root.Source, root.Found && root.Flushes >= own.Flushes
+	return inRoot.Source, inRoot.Found && inRoot.Flushes >= inGroup.Flushes
 }
 
 // keepInRoot adds a script to the cache of group 0, unless it is already there. It tries once, and ignores errors, so that data groups work

@@ -26,7 +26,7 @@ func (t *copyTarget) placeScript(call *Call, afterWrite bool) traits {
 	hint := c.node.Machine.HintScript(call.Spec, call.Args)
 	switch {
 	case hint.ReadsOnly:
-	case g.OverMemory(): // the item records that memory is short
+	case g.OverMemory(): // propose, because the item records that memory is short
 		propose = true
 	case !g.Leads(): // a wrong guess costs a round trip here
 		propose = !t.followerTriesScripts() || c.node.ScriptWrites.HasWritten(hint.Name)
@@ -43,8 +43,9 @@ func (t *copyTarget) placeScript(call *Call, afterWrite bool) traits {
 	return stays
 }
 
-// followerTriesScripts reports whether a follower may run a script as a read instead of the leader. The follower must have the data, and be
-// able to add the script to the cache. Only the leader knows whether there are enough replicas.
+// followerTriesScripts reports whether a follower may try a script as a read itself, instead of sending it to the leader. The follower must
+// have the data, and be able to add the script to the cache. Also, min-replicas-to-write must be 0, because only the leader knows whether
+// there are enough replicas.
 func (t *copyTarget) followerTriesScripts() bool {
 	c, g := t.client, t.copy
 	replicas, _ := c.node.Machine.MinReplicas()
@@ -92,8 +93,8 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
-// scriptSeesShard reports whether a call runs a script whose commands on all keys may cover only its group. A member does not know the
-// mode of a relayed client.
+// scriptSeesShard reports whether a call runs a script whose commands on all keys may cover only its group. It returns false for a relayed
+// call, because a member does not know whether the client is in cluster mode.
 func (c *Client) scriptSeesShard(call *Call) bool {
 	return c.Options.Clustered && call.Spec.Script != 0 && c.node.ClusterMap().IsSpread()
 }

@@ -7,9 +7,9 @@ const maxInvalidatedBytes = 16 << 10
 
 // A scriptTracker tracks the keys that a script reads outside the log, for a client that caches its reply.
 //
-// While the script holds the machine's lock, each key is remembered as it is read. When the script moves to a view, Client.afterRead
-// remembers its declared keys. Any other key that it reads there may have changed already, so that key is invalidated right after the
-// reply.
+// While the script holds the machine's lock, each key is remembered as it is read. A long script moves to a view, a frozen state that it
+// reads without the lock. At that point Client.afterRead remembers the script's declared keys. Any other key that the script reads on the
+// view may have changed already, so that key is invalidated right after the reply.
 type scriptTracker struct {
 	client *Client
 	spec   *command.Spec // the command that runs the script
@@ -45,7 +45,7 @@ func (t *scriptTracker) invalidate(key []byte) {
 	if t.invalidated > maxInvalidatedBytes || t.covered[string(key)] {
 		return
 	}
-	var keys [][]byte // nil stands for all
+	var keys [][]byte // nil stands for all keys
 	t.invalidated += len(key)
 	if t.invalidated <= maxInvalidatedBytes {
 		t.covered[string(key)] = true

@@ -11,9 +11,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A search index covers all keys of database 0, even for a client in cluster mode. With one group, onIndex runs a command on its documents.
-// In a sharded cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush. While the index is being built, these
-// commands wait as they would for a moving slot.
+// A search index covers all keys of database 0, even for a client in cluster mode. In a cluster with one group, onIndex runs the commands
+// that use the documents of an index. In a sharded cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush.
+// While the index is being built, these commands wait as they would for a moving slot.
 
 // usesDocuments reports whether the call reads or deletes the documents of a search index.
 func (c *Call) usesDocuments() bool {
@@ -73,8 +73,8 @@ func (c *Client) stillPermitted(call *Call) func() bool {
 	args := [][]byte{[]byte(spec.Name), bytes.Clone(call.Args[1])} // a rule may name the first argument
 	rights.Access = nil                                            // a cursor must not keep all other users in memory
 	return func() bool {
-		now := rights.userIn(node.Access())
-		return now != nil && (now == rights.Rules || now.KeepsReads(rights.Rules, spec, args))
+		currentUser := rights.userIn(node.Access())
+		return currentUser != nil && (currentUser == rights.Rules || currentUser.KeepsReads(rights.Rules, spec, args))
 	}
 }
 
@@ -93,22 +93,22 @@ func (c *Client) Cursors() (*cursors.Store, cursors.Owner) {
 	return &c.router.cursors, cursors.Owner{User: c.Rights.User, Generation: c.Rights.Generation}
 }
 
-// dropIndexes completes a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them.
+// dropIndexes completes a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all indexes.
 // It returns an error text, or "".
 func (f fanOut) dropIndexes() string {
 	c, call := f.client, f.call
 	root := rules{in: c.router.groups.Root}
-	last := itemCall(nil, nil, fsm.DropIndexes())
+	drop := itemCall(nil, nil, fsm.DropIndexes())
 	switch m := c.node.Machine; {
 	case !call.is(command.WholeDatabase):
-		last = c.plainCall(call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
+		drop = c.plainCall(call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
 	case !m.HasIndexes(): // this node may be lagging, but flushing a cluster without indexes must not fail because of group 0
-		c.TryPropose(root.in, last.item)
+		c.TryPropose(root.in, drop.item)
 		return ""
 	}
-	result := c.do(root, last)
+	result := c.do(root, drop)
 	if problem := output.ErrorText(result.Reply); problem != "" {
 		return errs.Partial + problem
 	} else if result.Refused {

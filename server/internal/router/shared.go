@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// shareChanges completes a proposal that group 0 of a sharded cluster has applied, if the proposal changed the shared state. Examples are
-// ACL SETUSER, FUNCTION LOAD, and a script that calls FT.CREATE.
+// shareChanges completes a proposal that group 0 of a sharded cluster has applied, if the proposal changed the shared state, which every
+// data group copies from group 0. Examples of such changes are ACL SETUSER, FUNCTION LOAD, and a script that calls FT.CREATE.
 //
 //  1. It waits until this node has applied the entry.
 //  2. It proposes the shared state to all data groups in parallel, and waits for at most request-timeout.

@@ -16,7 +16,7 @@ const broadcastCheck = 250 * time.Millisecond
 // relayState is the state that a client keeps on other nodes.
 type relayState struct {
 	streams       *relay.Client // nil until it is needed
-	tracks        bool          // streams passes on invalidations
+	tracks        bool          // streams.Track has been called, so invalidations reach the client
 	stopBroadcast func()        // stops the followBroadcast goroutine, and waits for it; nil if there is none
 }
 
@@ -31,11 +31,11 @@ func (s *relayState) streamsOf(c *Client) *relay.Client {
 	return s.streams
 }
 
-// track passes the invalidations that members send on to the client. broadcast and first are as in relay.Client.Track.
-func (s *relayState) track(c *Client, broadcast bool, first func()) {
+// track passes the invalidations that members send on to the client. broadcast and sendPrefixes are as in relay.Client.Track.
+func (s *relayState) track(c *Client, broadcast bool, sendPrefixes func()) {
 	table, tracks := c.node.Tracking, c.Tracks
 	s.tracks = true
-	s.streams.Track(func(keys [][]byte) { table.InvalidateKeys(tracks, keys) }, broadcast, first)
+	s.streams.Track(func(keys [][]byte) { table.InvalidateKeys(tracks, keys) }, broadcast, sendPrefixes)
 }
 
 func (s *relayState) endBroadcast() {
@@ -55,7 +55,7 @@ func (s *relayState) untrack() {
 }
 
 // RelayBroadcast is called after CLIENT TRACKING ON. With BCAST, it registers the client's prefixes with a member of each group of which
-// this node has no copy, and ensures that there is always such a member.
+// this node has no copy. It also starts followBroadcast, which registers them again when a stream breaks or the cluster map changes.
 func (c *Client) RelayBroadcast() {
 	if !c.Tracks.Bcast {
 		return
@@ -90,14 +90,14 @@ func (r *Router) followBroadcast(ctx context.Context, streams *relay.Client, h r
 		changed := r.groups.MapChanged()
 		routes := r.foreignRoutes()
 		streams.Retain(routes)
-		var again <-chan time.Time
+		var recheck <-chan time.Time
 		for _, route := range routes {
 			streams.Subscribe(ctx, route, h)
-			again = time.After(broadcastCheck)
+			recheck = time.After(broadcastCheck)
 		}
 		select {
 		case <-changed:
-		case <-again:
+		case <-recheck:
 		case <-ctx.Done():
 		}
 	}

@@ -85,7 +85,7 @@ func (c *Client) nullArray() []byte {
 	return out.Buf
 }
 
-// anyCommand reports whether f is true of the call, or of a command in it.
+// anyCommand reports whether f returns true for the call or, in a transaction, for one of the queued commands.
 func (c *Call) anyCommand(f func(*Call) bool) bool {
 	for i := range c.Queue {
 		if f(&c.Queue[i]) {
@@ -169,8 +169,8 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 	}
 }
 
-// beginScripts lets SCRIPT KILL stop the reads of a transaction until end is called, if there is a script among them. Other reads do not
-// make the node busy, however long they take.
+// beginScripts lets SCRIPT KILL stop the reads of a transaction until the returned function is called, if there is a script among them.
+// Other reads do not make the node busy, however long they take.
 func (c *Client) beginScripts(reads []fsm.Call) (end func()) {
 	if !slices.ContainsFunc(reads, func(read fsm.Call) bool { return read.Spec.Script != 0 }) {
 		return func() {}
@@ -183,7 +183,7 @@ func (c *Client) beginScripts(reads []fsm.Call) (end func()) {
 }
 
 // RefusesWrite returns the error with which this node refuses a write because of replica-writes, or "". If the error would name the leader
-// and there is none, it waits for one.
+// and there is no leader, RefusesWrite waits until one is elected.
 func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 	root := c.router.groups.Root
 	if root.TakesWrites() {

@@ -15,7 +15,7 @@ import (
 // An upload puts an item that is too large for one entry into the log, in parts (fsm.Upload). The parts are replicated state, so the leader
 // may change between them. Finally, a last item is proposed in place of the call, like any other item.
 //
-// An upload belongs to one round. If the call is refused, the next round begins a new one, because the slot may have moved.
+// An upload belongs to one round. If the call is refused, the next round begins a new upload, because the slot may have moved.
 type upload struct {
 	client *Client
 	copy   *groups.Copy
@@ -24,11 +24,11 @@ type upload struct {
 	id     string
 	shared bool   // the upload is shared with other attempts; see resume.go
 	sent   int    // bytes of the parts that are known to be applied
-	last   []byte // nil until all parts are applied
+	last   []byte // the last item; nil until all parts are applied
 }
 
-// startUpload sends the parts of a call. If that fails, the call gets its result, or is refused.
-func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
+// startUpload sends the parts of a call's item, which is passed without its token. If that fails, the call gets its result, or is refused.
+func (t *copyTarget) startUpload(call *Call, item logitem.Draft) {
 	c := t.client
 	if problem := c.node.SizeError(call.Info, call.size); problem != "" {
 		call.fail(errs.Failure(problem))
@@ -37,25 +37,26 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	c.conn.HandOff()
 	u := &upload{client: c, copy: t.copy, call: call, id: fmt.Sprintf("%s-%x-%d-%d", c.node.ID, c.node.Incarnation, c.ID, c.nextSerial())}
 	t.upload = u
-	// The machine remembers changes only for a short time, and the upload may take longer, so the last item names the watched keys.
-	watchesLast := call.kind == transactionKind && len(whole.Args[1]) <= proposalBytes
+	// The machine remembers changes to keys only for a short time, and the upload may take longer. So the watched keys go into the last
+	// item instead of the parts, unless their list is too large.
+	watchesLast := call.kind == transactionKind && len(item.Args[1]) <= proposalBytes
 	if watchesLast {
-		whole = fsm.DraftTransaction(whole.Header.Author, nil, whole.Inner)
+		item = fsm.DraftTransaction(item.Header.Author, nil, item.Inner)
 	}
-	whole = call.withToken(c, whole)
-	u.share(whole)
-	u.items = c.node.Machine.NewUpload(u.id, whole)
+	item = call.withToken(c, item)
+	u.share(item)
+	u.items = c.node.Machine.NewUpload(u.id, item)
 	if !u.sendParts(rules{in: t.copy, idempotent: true, noRetry: t.batch.request.rules.noRetry}) {
 		return
 	}
 	if !watchesLast {
 		u.last = u.items.Last(nil)
-	} else if watched, same := t.vouch(call); same {
+	} else if watched, unchanged := t.vouch(call); unchanged {
 		u.last = u.items.Last(watched)
 	}
 }
 
-// sendParts reports whether all parts were applied.
+// sendParts proposes the parts one by one, and reports whether all of them were applied.
 func (u *upload) sendParts(how rules) bool {
 	c, began := u.client, time.Now()
 	if !u.copy.Uploads.Begin() {
