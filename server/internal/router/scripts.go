@@ -44,8 +44,8 @@ func (t *copyTarget) placeScript(call *Call, afterWrite bool) traits {
 }
 
 // followerTriesScripts reports whether a follower may try a script as a read itself, instead of sending it to the leader. The follower must
-// have the data, and be able to add the script to the cache. Also, min-replicas-to-write must be 0, because only the leader knows whether
-// there are enough replicas.
+// have the data, and be able to add the script to the cache. Also, min-replicas-to-write must not be in effect, because only the leader
+// knows whether there are enough replicas.
 func (t *copyTarget) followerTriesScripts() bool {
 	c, g := t.client, t.copy
 	replicas, _ := c.node.Machine.MinReplicas()
