@@ -61,7 +61,7 @@ const (
 	SlotStatsRepeated = "ERR Multiple filters of the same type are disallowed."
 )
 
-// UnknownArgs ends the error for an unknown command. Redis 7.0 appends it even if the command has no arguments.
+// UnknownArgs follows the command's name in the error for an unknown command. Redis 7.0 appends it even if the command has no arguments.
 const UnknownArgs = ", with args beginning with: "
 
 // The errors of FAILOVER.

@@ -16,8 +16,8 @@ type (
 	unknown   interface{ Unknown() bool }
 )
 
-// OutcomeOf returns the outcome that an error of Propose or Forward stands for. An error without any of the methods
-// leaves the outcome uncertain.
+// OutcomeOf returns the outcome that an error of Propose or Forward stands for. An error without any of the methods above leaves the
+// outcome uncertain.
 func OutcomeOf(err error) forward.Outcome {
 	if err == nil {
 		return forward.Applied
@@ -25,8 +25,8 @@ func OutcomeOf(err error) forward.Outcome {
 	return failure(err)
 }
 
-// failure returns the outcome for a non-nil error. It is separate from OutcomeOf because its variables are allocated on the heap, even if
-// there is no error.
+// failure returns the outcome for a non-nil error. It is separate from OutcomeOf because the targets of errors.As escape to the heap. In
+// OutcomeOf they would be allocated even if there is no error.
 func failure(err error) forward.Outcome {
 	var lead notLeader
 	var full queueFull

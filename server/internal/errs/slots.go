@@ -16,6 +16,7 @@ const (
 	ScanSlotMismatch = "ERR Cursor slot mismatch with SLOT argument"
 )
 
-// NoFixedReplica is the error of CLUSTER REPLICATE NO ONE on a follower that cannot leave its group. Valkey has no such replicas.
+// NoFixedReplica is the error of CLUSTER REPLICATE NO ONE on a follower that cannot leave its group. Valkey has no equivalent error,
+// because any of its replicas can leave.
 const NoFixedReplica = "ERR only a replica that CLUSTER REPLICATE has made in a spread cluster can become an empty master; " +
 	"use CLUSTER FAILOVER or RAFT SPREAD"

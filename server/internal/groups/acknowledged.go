@@ -11,7 +11,7 @@ import (
 // wait until this node has applied that write, whichever client made it.
 type Acknowledged struct {
 	index   atomic.Uint64 // index of the write's entry; 0 once this node has applied it
-	takenAt atomic.Uint64 // the last clustermap.Group.TakenAt that was added
+	takenAt atomic.Uint64 // the last clustermap.Group.TakenAt that Set.GroupOf passed to Add
 }
 
 // Add records a write. It must be called before the client gets the reply.
@@ -27,7 +27,7 @@ func (a *Acknowledged) Add(index uint64) {
 // Applied reports whether this node is known to have applied all recorded writes.
 func (a *Acknowledged) Applied() bool { return a.index.Load() == 0 }
 
-// Wait waits until this node has applied all recorded writes.
+// Wait waits until this node has applied all recorded writes. number is the group's number.
 func (a *Acknowledged) Wait(ctx context.Context, c core.Cluster, number int) error {
 	index := a.index.Load()
 	if index == 0 {
@@ -40,8 +40,8 @@ func (a *Acknowledged) Wait(ctx context.Context, c core.Cluster, number int) err
 	return nil
 }
 
-// NoteRelayed records that a client has written or seen the entry at index through a member. If this node gets a copy of the group, reads
-// at the session level wait until the copy has the entry.
+// NoteRelayed records that a client has written or seen the entry at index, with a command that this node relayed to a member of the group.
+// If this node has or later gets a copy of the group, reads at the session level wait until the copy has the entry.
 func (s *Set) NoteRelayed(number int, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,7 +15,7 @@ type Blocked struct {
 	Origin  *logitem.Origin // the command's ID in that state; nil if the command waits only on this node
 	End     chan Ending     // has a capacity of 1; nil if other goroutines cannot end the wait
 	Timed   bool            // there is a timeout
-	Relayed bool            // the command waits on a member of its group, to which the session forwards the ending
+	Relayed bool            // the command was relayed to a member of its group and waits there; the session forwards the Ending
 }
 
 // Ending is the reason why a session stops waiting.
@@ -44,8 +44,8 @@ type blockedList struct {
 	waiting map[*Blocked]struct{}
 }
 
-// AddBlocked records that a session waits for a command in the replicated state of the group. b must have an origin. Until RemoveBlocked,
-// the copy ends the wait if the node leaves the group, or is without a leader for too long.
+// AddBlocked records that a session waits for a command in the replicated state of the group. b.Origin must not be nil. Until
+// RemoveBlocked, the copy ends the wait if the node leaves the group, or is without a leader for too long.
 func (g *Copy) AddBlocked(b *Blocked) {
 	g.waiters.blocked.mu.Lock()
 	defer g.waiters.blocked.mu.Unlock()

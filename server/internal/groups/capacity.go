@@ -16,7 +16,8 @@ import (
 // or any other voter is near such a limit. The leader then refuses writes as it does under noeviction. Being at capacity never causes
 // evictions.
 
-// calmAfter is how long a group must stay below capacity before that is logged. Near a limit, every delete can change the state.
+// calmAfter is how long a group must stay below capacity before its recovery is logged. Near a limit, every delete can take the group below
+// capacity for a moment.
 const calmAfter = 30 * time.Second
 
 // Capacity says whether a group is at capacity. Any goroutine may call its methods, except Check.
@@ -89,9 +90,9 @@ func (c *Capacity) Limit(item []byte) []byte {
 	return fsm.Limited(item, c.growthLimit(), "")
 }
 
-// tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. Tokens
-// may use the room below maxmemory plus a margin; the margin is needed because a cache that evicts keys never has room. The room and the
-// margin are divided among the node's groups, which admit writes concurrently.
+// tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write is applied, for a write that is admitted now. 0 means no
+// limit. Tokens may use the room below maxmemory plus a margin; the margin is needed because a cache that evicts keys never has room. The
+// room and the margin are divided among the node's groups, which admit writes concurrently.
 func (c *Capacity) tokenLimit() int64 {
 	g := c.copy
 	limit := g.Machine.MaxMemory()

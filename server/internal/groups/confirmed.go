@@ -6,18 +6,18 @@ import (
 	"sync/atomic"
 )
 
-// A linearizable read must see every write that was acknowledged before the read arrived. Cluster.WaitLinearizable confirms that for all
+// A linearizable read must see every write that was acknowledged before the read arrived. Cluster.WaitLinearizable ensures this for all
 // reads that arrived before it began, whichever connections they came on. So one check of the lease, or one query to the leader, serves
 // many reads:
 //
-//  1. After a connection has been read, its commands get the current Moment (Set.Now).
+//  1. After commands have been read from a connection, they get the current Moment (Set.Now).
 //  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that Moment in the copy when it succeeds.
 //  3. A read needs no confirmation of its own if the recorded Moment is later than its own.
 //
 // A later Moment was taken after step 1, so its confirmation began after the read arrived. On success, the machine had every write that was
-// acknowledged before the confirmation began, and a machine never goes back. It does not matter how much later the read runs, or whether
-// this node still leads then. An equal Moment proves nothing: another leader may have acknowledged a write between the check and the
-// arrival.
+// acknowledged before the confirmation began, and a machine never returns to an earlier state. It does not matter how much later the read
+// runs, or whether this node still leads then. An equal Moment proves nothing: another leader may have acknowledged a write between the
+// confirmation and the read's arrival.
 
 // A Moment orders events on this node without a clock.
 type Moment uint64
@@ -31,7 +31,8 @@ func (s *Set) Next() Moment { return Moment(s.moment.Add(1)) }
 // A Confirmer confirms that a copy is up to date. Any goroutine may use it.
 type Confirmer struct {
 	copy *Copy
-	// The Moments of the last confirmations. If a slow confirmation overwrites a later Moment, reads merely have to ask again.
+	// The Moments of the last successful confirmation of either kind, and of the last strict confirmation. If a slow confirmation
+	// overwrites a later Moment, reads merely have to ask again.
 	plain, strict atomic.Uint64
 
 	mu    sync.Mutex // guards query and its wakers
@@ -51,7 +52,7 @@ func (c *Confirmer) Confirm(ctx context.Context, strict bool) error {
 	return nil
 }
 
-// ConfirmedAfter reports whether a call of Confirm that began after a Moment has succeeded.
+// ConfirmedAfter reports whether a call of Confirm that began after m has succeeded. If strict is set, only strict calls count.
 func (c *Confirmer) ConfirmedAfter(m Moment, strict bool) bool {
 	if strict {
 		return c.strict.Load() > uint64(m)

@@ -34,7 +34,7 @@ func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context)
 	})
 }
 
-// AskUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
+// AskUnready is a request for server.Server.HandleAsk. The answer is not empty if the node does not serve clients.
 const AskUnready = 'U'
 
 // peerUnready reports whether the node id says that it does not serve clients. It is used as controller.Config.PeerUnready. A node that
@@ -54,7 +54,8 @@ func (s *Set) WakeController() {
 	}
 }
 
-// ownershipChanged wakes the group's mover, and the controller if it has a seal to report. The machine calls it under its lock.
+// ownershipChanged wakes the group's mover. If the group is sealed (it will never take slots again), it also wakes the controller, which
+// has to report that. The machine calls ownershipChanged under its lock.
 func (g *Copy) ownershipChanged(o *fsm.Ownership) {
 	if o.Sealed {
 		g.set.WakeController()

@@ -31,10 +31,10 @@ type Copy struct {
 	leader        leaderCache
 	Reads         Confirmer
 	Uploads       Uploads
-	KeptInTerm    atomic.Uint64 // the last term whose leader said that it would keep the group
+	KeptInTerm    atomic.Uint64 // the last term whose leader said that it would not pass the leadership on to a master
 
 	waiters  waiterState // waiters.go
-	Dropping atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item
+	Dropping atomic.Bool // dropWaiting, markSilentNodes, vacate or the closing server is proposing items
 }
 
 // Leads reports whether this node leads the group, as far as it knows.
@@ -57,7 +57,7 @@ func (g *Copy) ClockLag() int64 {
 // leaderCache caches results of Cluster.LeaderChanged.
 type leaderCache struct {
 	change     atomic.Pointer[<-chan struct{}] // the latest result
-	knownUntil atomic.Pointer[<-chan struct{}] // the latest result after which a leader was known
+	knownUntil atomic.Pointer[<-chan struct{}] // the latest result for which a leader is known until the channel is closed
 }
 
 // ForgetLeader empties the leaderCache. Tests call it when they replace the cluster.

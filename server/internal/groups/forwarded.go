@@ -26,20 +26,21 @@ func (s *Set) proposalForFrame() *Proposal {
 }
 
 // HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the items to the group
-// with the given number, and returns the encoded answer. It never forwards the items again. from is the ID of the sending node, as
-// authenticated by the connection. The call takes ownership of b, which passes to the log entry if the outcome is unknown. HandleForward
-// returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the outcome and the
-// replies from its own log.
+// with the given number, and returns the encoded answer. It never forwards the items again. senderID is the ID of the sending node, as
+// authenticated by the connection. The call takes ownership of encoded, the bytes of the frame. If the outcome is unknown, the log entry
+// keeps them. HandleForward returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then
+// gets the outcome and the replies from its own log.
 //
 // It also returns nil if a client's items may have changed the shared state of a sharded cluster. The sender must pass such a change on to
-// the data groups before it replies. Only its own log can tell it that a script made a change, or that it missed RAFT SPREAD.
-func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
+// the data groups before it replies. Returning nil makes it wait for its own log, which is its only way to learn that a script made a
+// change, or that RAFT SPREAD has sharded the cluster in the meantime.
+func (s *Set) HandleForward(ctx context.Context, number int, senderID string, encoded []byte) []byte {
 	defer panics.Catch(s.node.Fatal, nil)
 	p := s.proposalForFrame()
-	g, err := s.readFrame(&p.Frame, b, number, from)
+	g, err := s.readFrame(&p.Frame, encoded, number, senderID)
 	if err != nil {
 		if !errors.Is(err, ErrNoCopy) && !errors.Is(err, core.ErrNotReady) { // both are temporary, and the sender tries again
-			s.node.Log.Warn("a forwarded frame was refused", "from", s.node.NodeName(from), "error", err)
+			s.node.Log.Warn("a forwarded frame was refused", "from", s.node.NodeName(senderID), "error", err)
 		}
 		return (&forward.Answer{Outcome: forward.NotApplied, Request: p.Frame.Request}).Append(nil)
 	}
@@ -47,15 +48,15 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	p.admitHere(ctx, g)
-	shared := g.Machine.SharedVersion()
+	sharedVersion := g.Machine.SharedVersion()
 	a := p.answer(ctx)
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use p
 	}
-	if len(p.Out.Flushes) > 0 { // before the answer, after which the client may disconnect
-		p.AnnounceFlushes(s.node, nameClient(ctx, s.node, from, p.Frame.Client))
+	if len(p.Out.Flushes) > 0 { // name the client first: it may disconnect once it has its reply
+		p.AnnounceFlushes(s.node, nameClient(ctx, s.node, senderID, p.Frame.Client))
 	}
-	changedShared := number == core.RootGroup && a.Outcome == forward.Applied && g.Machine.SharedVersion() > shared
+	changedShared := number == core.RootGroup && a.Outcome == forward.Applied && g.Machine.SharedVersion() > sharedVersion
 	if changedShared && p.Frame.Client != 0 && s.node.ClusterMap().IsSpread() {
 		return nil
 	}

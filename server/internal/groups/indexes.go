@@ -20,8 +20,8 @@ type IndexBuilder struct {
 
 	// Only run uses the following fields.
 	paused    map[string]time.Time // when each reason last held up a build
-	stalls    []string             // the errors of recent steps; their indexes are skipped
-	stalledAt time.Time            // when the last of them arrived
+	stalls    []string             // the errors of recent steps; the indexes that they name are skipped
+	stalledAt time.Time            // when the last of these errors arrived
 	retryAt   time.Time            // no step starts before this time
 }
 
@@ -81,7 +81,7 @@ func (b *IndexBuilder) hasRoom() bool {
 	return false
 }
 
-// notePause logs the start of a pause, once per reason.
+// notePause logs the start of a pause. It logs the same reason again only if that reason has not occurred for calmAfter.
 func (b *IndexBuilder) notePause(reason string) {
 	g := b.copy
 	if b.paused == nil {

@@ -25,7 +25,7 @@ func (g *Copy) Enter() *Copy {
 	if g == nil || g.Number == core.RootGroup {
 		return g
 	}
-	g.Use.running.Add(1) // first, so that vacate sees the command, or the command sees closed
+	g.Use.running.Add(1) // count first, so that either vacate sees the command, or the command sees Closed
 	if g.Use.Closed.Load() {
 		g.Exit()
 		return nil
@@ -112,14 +112,15 @@ func (m *messageSource) reset() {
 	m.passedFrom = 0
 }
 
-// takesPassed reports whether the subscribers of this node get a message that comes from a data group through group 0.
+// takesPassed reports whether the subscribers of this node get a message that comes from a data group through group 0. A node that stays in
+// the group accepts only the messages that its own copy skipped, which are those up to groupMessages.told.
 func (s *Set) takesPassed(p fsm.Publication) bool {
-	own := s.Hosted(p.From)
-	if own == nil {
+	hosted := s.Hosted(p.From)
+	if hosted == nil {
 		former, _ := s.formerSources.Load(p.From)
 		return former == nil || former.(*messageSource).takesPassed(p.Index)
 	}
 	mapped := s.node.ClusterMap().Group(p.From)
 	stays := mapped != nil && slices.Contains(mapped.Members, s.node.ID)
-	return p.Index <= own.told.Load() || !stays && own.source.takesPassed(p.Index)
+	return p.Index <= hosted.told.Load() || !stays && hosted.source.takesPassed(p.Index)
 }

@@ -11,7 +11,8 @@ import (
 // leftOutPause is the minimum interval between warnings about rdb-version. A tool may call DUMP for millions of keys.
 const leftOutPause = time.Minute
 
-// warnLeftOut returns the function for fsm.Machine.OnLeftOut. It may be called from several goroutines.
+// warnLeftOut returns the callback for fsm.Machine.OnLeftOut, which warns that data was omitted because rdb-version cannot represent it.
+// The callback may be called from several goroutines.
 func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
 	var deadlines, producers, functions atomic.Pointer[time.Time] // time of the last warning
 	due := func(last *atomic.Pointer[time.Time]) bool {

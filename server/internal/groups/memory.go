@@ -51,8 +51,8 @@ func (g *Copy) memoryLeft(limit int64) (growth, free int64) {
 	return free, free
 }
 
-// OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. For maxmemory this node represents all
-// members, unless the cluster is sharded.
+// OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. Unless the cluster is sharded, all
+// members have the same data, so only this node's memory is compared with maxmemory.
 func (g *Copy) OverMemory() bool {
 	if g.Capacity.Reached() {
 		return true
@@ -72,7 +72,7 @@ func (s *Set) LacksRoomFor(bytes int64) bool {
 	return limit > 0 && s.usedWithoutClients()+bytes > limit && s.node.Machine.EvictionPolicy() == eviction.NoEviction
 }
 
-// MakeRoom evicts keys while the group exceeds its share. It reports whether the group may accept writes that need memory.
+// MakeRoom evicts keys while the group exceeds its share of maxmemory. It reports whether the group may accept writes that need memory.
 func (g *Copy) MakeRoom(ctx context.Context) bool {
 	if !g.Eviction.MakeRoom(ctx) || g.Capacity.Reached() {
 		return false
@@ -100,12 +100,12 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 	})
 }
 
-// Tidy frees the memory of deleted values that later entries have not freed, and stops at the time until. It reports whether there is more
-// to free. It yields between steps, so that an entry that is waiting for the machine's lock gets it; otherwise entries would take eight
-// times as long while Tidy runs.
-func (g *Copy) Tidy(until time.Time) (more bool) {
+// Tidy frees the memory of deleted values that later entries have not freed, and stops at the deadline. It reports whether there is more to
+// free. It yields between steps, so that an entry that is waiting for the machine's lock gets it; otherwise entries would take eight times
+// as long while Tidy runs.
+func (g *Copy) Tidy(deadline time.Time) (more bool) {
 	for g.Machine.Tidy(TidyCells) {
-		if !time.Now().Before(until) {
+		if !time.Now().Before(deadline) {
 			return true
 		}
 		runtime.Gosched()
@@ -113,5 +113,5 @@ func (g *Copy) Tidy(until time.Time) (more bool) {
 	return false
 }
 
-// TidyCells is how many cells of deleted values are freed under one lock while there are no writes.
+// TidyCells is how many arena cells of deleted values Tidy frees each time it takes the machine's lock.
 const TidyCells = 2048

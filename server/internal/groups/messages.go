@@ -55,7 +55,8 @@ func (g *Copy) TellAfter(index uint64) {
 	g.told.Store(index)
 }
 
-// restored disconnects the subscribers after the machine has installed a snapshot. The machine calls it under its lock.
+// restored disconnects the subscribers after the machine has installed a snapshot, because they have missed the messages of the entries
+// that it replaces. The machine calls restored under its lock.
 func (g *Copy) restored() {
 	hub := g.node.Hub
 	if g.Number != core.RootGroup && g.told.Load() == math.MaxUint64 {
@@ -68,8 +69,8 @@ func (g *Copy) restored() {
 	hub.DisconnectAll()
 }
 
-// publish delivers a message of an entry. If the number of receivers is needed, it returns the total for all nodes. The machine calls it
-// under its lock.
+// publish delivers a message of an entry. It returns the number of receivers, which includes those on other nodes if p.Counted is set. The
+// machine calls publish under its lock.
 func (g *Copy) publish(p fsm.Publication) (receivers int) {
 	if to := g.audience(p); to != 0 {
 		receivers = g.node.Hub.PublishTo(to, p, g.Budget)
@@ -115,8 +116,8 @@ func (s *Set) leadsDataGroup() bool {
 }
 
 // ApplyEvents sets this node's value of notify-keyspace-events, which applies until the cluster has a value.
-func (s *Set) ApplyEvents(own string) error {
-	s.ownEvents.Store(&own)
+func (s *Set) ApplyEvents(value string) error {
+	s.ownEvents.Store(&value)
 	s.Root.observeEvents()
 	for _, g := range s.HostedGroups() {
 		g.observeEvents()
@@ -139,7 +140,7 @@ func (g *Copy) observeEvents() {
 // passBytes is how many bytes of messages of a group may wait to be passed on. Further messages are dropped.
 const passBytes = 32 << 20
 
-// A passQueue holds the items of messages that are waiting to be passed on.
+// A passQueue holds the messages that are waiting to be passed on through group 0, each encoded as a log item.
 type passQueue struct {
 	wake chan struct{} // has a capacity of 1
 
@@ -182,7 +183,8 @@ func (q *passQueue) add(item []byte) {
 	}
 }
 
-// stayingVoters returns the voters of a group that are members in the map. The caller must not change the slice.
+// stayingVoters returns the voters of a group that are not leaving it: the cluster map still lists them as members. The caller must not
+// change the slice.
 func stayingVoters(g *clustermap.Group) []string {
 	isLeaving := func(id string) bool { return !slices.Contains(g.Members, id) }
 	if !slices.ContainsFunc(g.Status.Voters, isLeaving) {
@@ -210,7 +212,7 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 	return items, dropped
 }
 
-// proposeMessages proposes a result of passQueue.take to group 0.
+// proposeMessages proposes the items that passQueue.take returned to group 0.
 func (g *Copy) proposeMessages(items [][]byte) (err error) {
 	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout()+core.TimeFor(len(items[0])))
 	defer cancel()
@@ -248,7 +250,7 @@ func (g *Copy) passMessagesOn() {
 // CoversMessages reports whether AwaitMessages has nothing to wait for.
 func (g *Copy) CoversMessages() bool { return g.covered.Load() >= g.set.Delivered.Load() }
 
-// AwaitMessages waits until this node's copy has every write that preceded the messages that this node's subscribers have received. A
+// AwaitMessages waits until this node's copy has every write that preceded any message delivered to this node's subscribers so far. A
 // subscriber that is notified of a write can then read it, even though the message and the write are in different logs.
 func (g *Copy) AwaitMessages(ctx context.Context) error {
 	delivered := g.set.Delivered.Load()
@@ -264,15 +266,15 @@ func (g *Copy) AwaitMessages(ctx context.Context) error {
 
 // endMovedShardChannels ends the subscriptions to the shard channels whose slots have moved to another group. It does so only for
 // clients in cluster mode, which then subscribe at the new master. The machine of group 0 calls it under its lock.
-func (s *Set) endMovedShardChannels(now *clustermap.Map) {
-	before := s.lastMap.Swap(now)
-	if s.node.ClusterMode == nil || before == nil || s.node.Hub.Count(pubsub.ShardChannel) == 0 {
+func (s *Set) endMovedShardChannels(newMap *clustermap.Map) {
+	oldMap := s.lastMap.Swap(newMap)
+	if s.node.ClusterMode == nil || oldMap == nil || s.node.Hub.Count(pubsub.ShardChannel) == 0 {
 		return
 	}
 	s.node.Go(func() {
 		s.node.Hub.EndShardChannels(func(name string) bool {
 			slot := int(command.Slot([]byte(name)))
-			return before.Owner(slot).Number != now.Owner(slot).Number
+			return oldMap.Owner(slot).Number != newMap.Owner(slot).Number
 		})
 	})
 }

@@ -32,19 +32,19 @@ type Proposal struct {
 	leftOut    Refusals        // below fsm.LevelFailover: the items that are not in the entry
 }
 
-// keptBytes is the largest encoded frame that a Proposal keeps for reuse.
+// keptBytes is the size of the largest buffer for an encoded frame that a Proposal keeps for reuse.
 const keptBytes = 1 << 20
 
-// NewProposal returns a proposal on behalf of the node itself, which needs no ACL check. ready, if not nil, is called on any goroutine when
-// IsReady becomes true. It must not block.
-func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
+// NewProposal returns a proposal on behalf of the node itself, which needs no ACL check. onReady, if not nil, is called on any goroutine
+// when IsReady becomes true. It must not block.
+func (s *Set) NewProposal(out *output.Buffer, onReady func()) *Proposal {
 	p := &Proposal{Frame: *s.ownFrame(0, nil), Out: out}
-	if ready == nil {
+	if onReady == nil {
 		p.submission = s.node.NewBlockingSubmission()
 	} else {
 		p.submission = s.node.NewSubmission(func() {
 			p.ready.Store(true)
-			ready()
+			onReady()
 		})
 	}
 	return p
@@ -75,21 +75,21 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	p.encoded = p.Frame.Append(p.encoded[:0])
 }
 
-// admitHere checks that the sender of the items knew the current users, that the group has the replicas, the memory and the disk space for
-// them, and that they are within max-item-bytes.
+// admitHere checks that the sender of the items knew the current users, that the group has enough replicas, memory and disk space for the
+// items, and that the items are within max-item-bytes.
 func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.Frame.Group = g.Number
 	p.forwarded = false
 	p.rejection = nil
 	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
 	noWriteLeft := p.leftOut != nil && !slices.ContainsFunc(p.admitted, func(item []byte) bool { return !logitem.Travels(item) })
-	changed := g.UsersChangedAt()
+	usersChangedAt := g.UsersChangedAt()
 	switch {
 	case p.Frame.Client != 0 && g.Machine.Ownership().Sealed:
 		// Apply would refuse the items. But the members are dropping the group, so the entry might never get an outcome.
 		p.rejection = &forward.Answer{Outcome: forward.NotApplied}
-	case changed > p.Frame.ACLIndex:
-		p.rejection = &forward.Answer{Outcome: forward.StaleACL, Index: changed}
+	case usersChangedAt > p.Frame.ACLIndex:
+		p.rejection = &forward.Answer{Outcome: forward.StaleACL, Index: usersChangedAt}
 	case noWriteLeft && p.leftOut.First() == errs.DisksFull:
 		p.rejection = &forward.Answer{Outcome: forward.RefusedDisks}
 	case noWriteLeft:
@@ -130,13 +130,14 @@ func (p *Proposal) sinksFor(items [][]byte) []any {
 	return p.sinks
 }
 
-// IsReady reports whether Wait should be called now, because it has the outcome or has work to do.
+// IsReady reports whether Wait should be called now, because the outcome is known or because Wait has work to do.
 func (p *Proposal) IsReady() bool { return p.ready.Load() }
 
 // WasForwarded reports whether Start sent the items to another node.
 func (p *Proposal) WasForwarded() bool { return p.forwarded }
 
-// Wait returns the outcome, and the index that a forward.Answer would carry. After Applied, Out may have overflowed.
+// Wait returns the outcome, and the index that a forward.Answer would carry. Even if the outcome is forward.Applied, the caller must check
+// Out.Overflowed.
 func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
 	if p.rejection != nil {
 		p.Out.Decode(p.rejection.Replies)

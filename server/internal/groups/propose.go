@@ -65,8 +65,8 @@ func (e *proposalError) OutOfSpace() bool {
 }
 
 // ProposeTo proposes the node's own items to any group, whether or not this node has a copy of it. It returns their concatenated RESP2
-// replies, and the index of the entry. It retries until ctx ends, as long as the items have certainly not been applied because no leader
-// accepts them. The error is a *proposalError or clustermap.ErrNoGroup.
+// replies, and the index of the entry. While no leader accepts the items, it is certain that they were not applied, so it retries until ctx
+// ends. The error is a *proposalError or clustermap.ErrNoGroup.
 func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
 	for attempt := 0; ; attempt++ {
 		changed := s.MapChanged()
@@ -115,13 +115,13 @@ const (
 	longestRoutePause  = 50 * time.Millisecond
 )
 
-// AwaitRoute waits until a request that a group did not accept is worth retrying: until changed, a result of MapChanged, is closed, or for
-// a time that grows with the number of attempts. It returns false if ctx ends first.
-func AwaitRoute(ctx context.Context, changed <-chan struct{}, attempts int) bool {
+// AwaitRoute waits until a request that a group did not accept is worth retrying: until mapChanged is closed (see Set.MapChanged), or for a
+// time that grows with the number of attempts. It returns false if ctx ends first.
+func AwaitRoute(ctx context.Context, mapChanged <-chan struct{}, attempts int) bool {
 	timer := time.NewTimer(min(shortestRoutePause<<min(attempts, 10), longestRoutePause))
 	defer timer.Stop()
 	select {
-	case <-changed:
+	case <-mapChanged:
 	case <-timer.C:
 	case <-ctx.Done():
 	}

@@ -9,7 +9,7 @@ import (
 
 // This file counts the nodes that have the entries of a group, for WAIT, WAITAOF and min-replicas-to-write. It also checks for full disks.
 
-// DisksFull reports whether this node leads, and the disks have no space for writes that need it.
+// DisksFull reports whether this node leads the group, and has to refuse writes that need disk space because the disks are full.
 func (g *Copy) DisksFull() bool {
 	c := g.node.Cluster()
 	return c != nil && c.DisksFull(g.Number)
@@ -74,14 +74,14 @@ func (g *Copy) GoodReplicas(seconds int64) int {
 		if other.Leader || !other.Known {
 			continue
 		}
-		needs := c.applied[0]
-		if had, ok := c.caughtUp[other.ID]; ok { // had was committed, so a shorter log means that the follower has lost data
-			needs = had
+		minIndex := c.applied[0]
+		if hadIndex, ok := c.caughtUp[other.ID]; ok { // that entry was committed, so a shorter log means that data was lost
+			minIndex = hadIndex
 		}
-		if other.Last < max(needs, 1) {
+		if other.Last < max(minIndex, 1) {
 			continue
 		}
-		caughtUp[other.ID] = max(needs, other.Applied)
+		caughtUp[other.ID] = max(minIndex, other.Applied)
 		if other.Contact <= time.Duration(seconds)*time.Second {
 			c.n++
 		}

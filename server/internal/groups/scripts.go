@@ -45,7 +45,8 @@ func (g *Copy) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	m.Disconnect()
 }
 
-// HasScript reports whether a data group has a script that SCRIPT FLUSH has not removed, as far as this node knows.
+// HasScript reports whether a data group has a script that SCRIPT FLUSH has not removed, as far as this node knows. The script counts only
+// if the group's machine knows of as many flushes as the machine of group 0.
 func (g *Copy) HasScript(digest []byte) bool {
 	c := g.Machine.FindScript(digest)
 	return c.Found && c.Flushes == g.node.Machine.ScriptFlushes()

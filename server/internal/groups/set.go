@@ -28,7 +28,7 @@ type Set struct {
 
 	mu          sync.Mutex     // held while list or copies is replaced; guards changed and relayedUpTo
 	changed     chan struct{}  // see MapChanged; nil while nobody waits
-	relayedUpTo map[int]uint64 // the highest index of NoteRelayed for each group
+	relayedUpTo map[int]uint64 // the highest index passed to NoteRelayed, by group
 
 	// OnCopy is called with each new copy of a data group, before it applies anything. The function that it returns is called when the copy
 	// is withdrawn.
@@ -109,7 +109,7 @@ func (s *Set) AddGroup(g *Copy) {
 	})
 }
 
-// RemoveGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
+// RemoveGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are retried elsewhere.
 func (s *Set) RemoveGroup(g *Copy) {
 	g.Use.Closed.Store(true)
 	if s.Hosted(g.Number) == g {
@@ -135,7 +135,7 @@ func (s *Set) HostedGroups() []*Copy {
 	return nil
 }
 
-// Hosted returns the group with a number, or nil if it was not added.
+// Hosted returns the copy of the group with the given number, or nil if AddGroup has not added it.
 func (s *Set) Hosted(number int) *Copy {
 	for _, g := range s.HostedGroups() {
 		if g.Number == number {

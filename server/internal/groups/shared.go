@@ -10,7 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// Share proposes the shared state to all data groups at once, unless it has done so for this version. It waits for at most request-timeout.
+// Share proposes the shared state, such as the users and the replicated parameters, to all data groups in parallel, unless it has done so
+// for this version. It waits for at most request-timeout.
 func (s *Set) Share() {
 	if s.node.Machine.SharedVersion() <= s.sharedVersion.Load() {
 		return
@@ -20,15 +21,16 @@ func (s *Set) Share() {
 	item, version := s.node.Machine.SharedItem()
 	var copies sync.WaitGroup
 	for _, g := range s.node.ClusterMap().Groups[1:] {
-		if g.Founder == 0 { // otherwise it may have no log yet, and it has no slots
+		if g.Founder == 0 { // skip a group that is being created: it has no slots, and may have no log yet
 			copies.Go(panics.Guard(s.node.Fatal, func() { s.copyShared(ctx, g.Number, item, version) }))
 		}
 	}
 	copies.Wait()
-	s.sharedVersion.Store(version) // if a slower client stores an older version, that only causes another copy
+	s.sharedVersion.Store(version) // if a slower caller stores an older version, the state is merely proposed again
 }
 
-// copyShared proposes the item with a version of the shared state to a data group, until the group has that version or ctx ends.
+// copyShared proposes item, which holds the given version of the shared state, to a data group. It retries until the group has that version
+// or ctx ends.
 func (s *Set) copyShared(ctx context.Context, number int, item []byte, version uint64) {
 	for attempt := 0; ; attempt++ {
 		g := s.Hosted(number)
@@ -55,7 +57,7 @@ func (g *Copy) UsersChangedAt() uint64 {
 	return max(g.node.Machine.Access().Index, g.Machine.Access().Index)
 }
 
-// HasUsers reports whether this node's users are as up to date as the group's.
+// HasUsers reports whether this node's users (those in its copy of group 0) are at least as recent as the group's.
 func (g *Copy) HasUsers() bool {
 	return g.Number == core.RootGroup || g.Machine.Access().Index <= g.node.Machine.Access().Index
 }

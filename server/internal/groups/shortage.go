@@ -39,7 +39,8 @@ func (r Refusals) First() string {
 }
 
 // admitItems returns the items that may go into the log, in their log form, and the errors for the others. It runs on the leader, and
-// refuses items if memory or disk space has run out. The result may exceed max-item-bytes; see core.LargestProposal.
+// refuses items if memory or disk space has run out. The limits that it attaches to the items may take the result over max-item-bytes; see
+// core.LargestProposal.
 func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
 	disksFull := g.DisksFull()
 	memoryFull := g.OverMemory() && !g.MakeRoom(ctx)
@@ -92,7 +93,7 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 }
 
 // withRefusalItems replaces each refused item with an item that replies with the error. The log then yields a reply for every item, so the
-// node that forwarded them can take the replies from there.
+// node that forwarded them can take all the replies from its own log.
 func withRefusalItems(items [][]byte, refused Refusals) [][]byte {
 	all := make([][]byte, len(refused))
 	for i, problem := range refused {

@@ -50,7 +50,7 @@ func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
 	keys = map[int]int{core.RootGroup: KeysOf(total.Databases)}
 	for _, g := range s.dataCopies() {
 		if s.Hosted(g.Number) != g {
-			total.Memory.Data += g.Machine.Used() // Stats would wait while the copy loads a snapshot
+			total.Memory.Data += g.Machine.Used() // Machine.Stats would block while the copy loads a snapshot
 			continue
 		}
 		groupStats := g.stats()
@@ -98,21 +98,21 @@ func FirstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
 	return databases[0]
 }
 
-// AddDatabase adds a group's share of database 0 to list, modifying it in place.
-func AddDatabase(list []fsm.DatabaseStats, share fsm.DatabaseStats) []fsm.DatabaseStats {
+// AddDatabase adds one group's share of database 0 to the figures in databases. It modifies the slice in place, and returns it.
+func AddDatabase(databases []fsm.DatabaseStats, share fsm.DatabaseStats) []fsm.DatabaseStats {
 	switch {
 	case share.Keys == 0:
-		return list
-	case len(list) == 0 || list[0].Number != 0:
-		return slices.Insert(list, 0, share)
+		return databases
+	case len(databases) == 0 || databases[0].Number != 0:
+		return slices.Insert(databases, 0, share)
 	}
-	db := &list[0]
+	db := &databases[0]
 	db.Keys += share.Keys
 	db.Expires += share.Expires
 	db.ExpiringHashes += share.ExpiringHashes
 	db.AverageTTL += int64(float64(share.AverageTTL-db.AverageTTL) * core.Fraction(int64(share.Expires), int64(db.Expires)))
 	db.Memory.Add(share.Memory)
-	return list
+	return databases
 }
 
 // Storage is the state of the logs and snapshots of all copies of a node together.
@@ -129,7 +129,7 @@ type Storage struct {
 
 // Storage returns the combined storage state of all copies. root is the status of group 0.
 func (s *Set) Storage(c core.Cluster, root core.Status) Storage {
-	all := Storage{Disk: c.Disk(core.RootGroup), SnapshotTook: -1} // the reserve already covers all groups
+	all := Storage{Disk: c.Disk(core.RootGroup), SnapshotTook: -1} // Disk.Reserved already covers all groups
 	all.add(c, core.RootGroup, root)
 	for _, g := range s.dataCopies() {
 		all.add(c, g.Number, c.Status(g.Number))

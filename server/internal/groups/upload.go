@@ -11,7 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// maxUploaders is how many of a node's clients may send parts to a group at a time. A short write waits behind one part from each of them.
+// maxUploaders is how many of a node's clients may send parts to a group at a time. (A write that is too large for one entry is uploaded in
+// parts.) A short write waits behind one part from each of them.
 const maxUploaders = 8
 
 // Uploads lets the clients of a node take turns at sending parts to a group.
@@ -49,7 +50,7 @@ func (u Uploads) Drop(id string) {
 	_, _, _ = g.set.ProposeTo(ctx, g.Number, fsm.DropParts(id))
 }
 
-// proposeInParts is like ProposeTo, but for one item of any size. An error reply becomes an error.
+// proposeInParts is like ProposeTo, but for one item of any size. If the item gets an error reply, that reply is returned as err.
 func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (index uint64, err error) {
 	err = s.node.Machine.ProposeInParts("node-"+rand.Text(), item, s.node.ItemLimit(), func(item []byte) (err error) {
 		var answer []byte

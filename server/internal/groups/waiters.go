@@ -21,7 +21,7 @@ type waiterState struct {
 	leaderless int         // seconds since this node last knew a leader; only DropOrphanedWaiters uses it
 }
 
-// abandonedCommands holds the blocked commands whose sessions have stopped waiting, until the log has ended them.
+// abandonedCommands holds the blocked commands whose sessions have stopped waiting, until an item in the log has ended them.
 type abandonedCommands struct {
 	mu      sync.Mutex
 	origins map[logitem.Origin]bool
@@ -92,7 +92,7 @@ func (g *Copy) CheckWaiters() (hasRemoteWaiters bool) {
 		return false
 	}
 	if g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
-		g.announceReturn() // the last call had no effect if an earlier call was just finishing
+		g.announceReturn() // try again: the last call had no effect if an earlier call was just finishing
 	}
 	if !c.Leads(g.Number) || !g.Machine.HasLevel(fsm.LevelFailover) {
 		return false
@@ -105,10 +105,10 @@ func (g *Copy) CheckWaiters() (hasRemoteWaiters bool) {
 	return true
 }
 
-// markSilentNodes checks the nodes in served. It marks nodes that do not answer this leader as away, and drops the waiting commands of
-// nodes that are no longer members.
-func (g *Copy) markSilentNodes(served []string, members []core.Member) {
-	for _, id := range served {
+// markSilentNodes checks servedNodes, the nodes that have waiting commands and are not marked as away. If one of them does not answer this
+// leader, markSilentNodes marks it as away. If one is no longer a member, its waiting commands are dropped.
+func (g *Copy) markSilentNodes(servedNodes []string, members []core.Member) {
+	for _, id := range servedNodes {
 		i := slices.IndexFunc(members, func(m core.Member) bool { return m.ID == id })
 		switch {
 		case i < 0 && len(members) > 0: // the node was removed, and kept sending commands until it noticed
@@ -134,7 +134,7 @@ func (g *Copy) announceReturn() {
 			select {
 			case <-g.Ctx.Done():
 				return
-			case <-time.After(returnPause): // until this node has applied it
+			case <-time.After(returnPause): // give this node time to apply the entry
 			}
 		}
 	})
@@ -143,8 +143,8 @@ func (g *Copy) announceReturn() {
 const returnPause = 10 * time.Millisecond
 
 // DropOrphanedWaiters drops blocked commands whose clients can no longer get a reply. These are the commands from before this node's last
-// start and, on the leader at early feature levels, the commands of nodes that have long been silent. It is called every second. If this
-// node has been without a leader for longer than request-timeout, its sessions stop waiting.
+// start and, on the leader below fsm.LevelFailover, the commands of nodes that have been silent for longer than silentLimit. It is called
+// every second. If this node has been without a leader for longer than request-timeout, its sessions stop waiting.
 func (g *Copy) DropOrphanedWaiters() {
 	c := g.node.Cluster()
 	if c == nil || !g.node.Ready.Load() {
@@ -167,12 +167,13 @@ func (g *Copy) DropOrphanedWaiters() {
 	}
 }
 
-// dropWaiting proposes to end the waiting commands of a node's clients. If except is not 0, the commands of that incarnation are kept.
-func (g *Copy) dropWaiting(node string, except uint64) {
-	if !g.Machine.Waits(node, except) || g.Dropping.Load() {
+// dropWaiting proposes to end the waiting commands of a node's clients. If keepIncarnation is not 0, the commands of that incarnation are
+// kept.
+func (g *Copy) dropWaiting(node string, keepIncarnation uint64) {
+	if !g.Machine.Waits(node, keepIncarnation) || g.Dropping.Load() {
 		return
 	}
 	g.node.Log.Warn("blocked commands of a node's clients are dropped, because it was removed, has restarted or does not respond",
 		"node", g.node.NodeName(node))
-	g.node.StartTask(&g.Dropping, func() { g.TryItem(fsm.DropWaiting(node, except)) })
+	g.node.StartTask(&g.Dropping, func() { g.TryItem(fsm.DropWaiting(node, keepIncarnation)) })
 }

@@ -1,4 +1,5 @@
-// Package hashtag finds a hash tag for each slot. A cluster client sends a string that contains such a tag to the master of that slot.
+// Package hashtag finds a hash tag for each slot. If a key contains such a tag, a cluster client sends the command to the master of that
+// slot.
 package hashtag
 
 import (

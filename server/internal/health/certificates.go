@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// AskCertificates is the request for server.Server.HandleAsk that calls CertificateProblem.
+// AskCertificates is a request for server.Server.HandleAsk. The answer is the result of CertificateProblem.
 const AskCertificates = 'T'
 
 // CertificateProblem returns why the certificates that this node has loaded do not work for new connections, or an empty string.

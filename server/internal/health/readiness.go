@@ -21,8 +21,8 @@ type Checker struct {
 // CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed. Otherwise
 // the error says why not, in a sentence for an operator. The sentence does not name any key or address.
 //
-// In a sharded cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. After that
-// only group 0 counts: a node that loses one data group still serves the slots of the others.
+// In a sharded cluster the node must also have caught up with its data groups once since it started, so that a rolling restart waits for
+// them. From then on only group 0 counts: a node that loses one data group still serves the slots of the others.
 //
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
 func (ch *Checker) CheckReady(ctx context.Context) error {
@@ -55,8 +55,8 @@ func (ch *Checker) CheckReady(ctx context.Context) error {
 
 // CheckSourceLoaded returns an error while a migration makes reads fail with LOADING. The error does not name any address.
 //
-// Only probes may depend on it. A node must be able to start, join and stop during the migration, because the migration needs a leader and
-// may need an operator.
+// Only probes may depend on this check. A node must be able to start, join and stop during the migration, because the migration needs a
+// leader and may need an operator.
 func (ch *Checker) CheckSourceLoaded() error {
 	source := ch.Node.Machine.Source()
 	switch {

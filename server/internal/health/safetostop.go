@@ -20,7 +20,8 @@ const stopCheckTimeout = 1500 * time.Millisecond
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
 // sentence for an operator. Anything that cannot be determined counts as unsafe, and so does an expired certificate.
 //
-// It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
+// It relies only on answers that the other nodes give after it was called. It takes at most three seconds: the rest of a check that is
+// already running, plus a check of its own. It does not lock the machine.
 func (ch *Checker) CheckSafeToStop() error { return ch.stopChecks.run(ch.checkSafeToStop) }
 
 func (ch *Checker) checkSafeToStop() error {
@@ -45,7 +46,7 @@ func (ch *Checker) checkSafeToStop() error {
 	return ch.checkGroups(ch.Node.ClusterMap(), func(g *clustermap.Group) error {
 		ids := ch.Leaders.ContactsOf(g)
 		if g.Number != core.RootGroup && g.Slots.IsEmpty() && g.Incoming.IsEmpty() {
-			if id, _ := poller.FindLeader(ctx, g.Number, ids); id == "" { // it has neither a majority nor keys to lose
+			if id, _ := poller.FindLeader(ctx, g.Number, ids); id == "" { // the group has neither a majority nor keys to lose
 				return nil
 			}
 		}
@@ -88,7 +89,7 @@ func (ch *Checker) checkGroups(m *clustermap.Map, check func(*clustermap.Group) 
 type stopChecks struct {
 	mu    waitlock.Mutex // held during a check
 	begun atomic.Uint64  // number of checks that have begun
-	err   error          // the result of the last one
+	err   error          // the result of the last check
 }
 
 // run returns the result of a call of check that started after run was called.

@@ -1,6 +1,6 @@
 // Package history keeps the figures of a node's last hour, for INFO history and the charts of the console.
 //
-// Time is divided into steps, and a [Ring] has one [Point] for each. The server's periodic work adds them, so the package has no timer.
+// Time is divided into steps, and a [Ring] has one [Point] for each step. The server's tick adds the points, so the package has no timer.
 // Points carry no time: a list of them always ends now. So the lists of several nodes line up even if their clocks differ.
 package history
 
@@ -31,7 +31,7 @@ const (
 	Commits                // entries that this node has proposed and applied, as a leader
 	CommitMicros           // total time from proposal to apply, for all these entries
 	SlowestCommit          // the longest of these times, in µs
-	Memory                 // used_memory
+	Memory                 // used_memory, without deleted data that has not been freed yet
 	Clients                // connections
 	Lag                    // entries by which the slowest follower is behind, in the groups that this node leads
 	Resident               // used_memory_rss
@@ -51,7 +51,7 @@ type Ring struct {
 	points [Length]Point
 	added  int       // the number of points so far
 	end    time.Time // end of the newest point; zero before the first Advance
-	totals Point     // as measured at end
+	totals Point     // what Advance measured for the newest point, with running totals for the sums
 }
 
 // NoteCommit counts an entry of the log. It does not block.
@@ -78,7 +78,8 @@ func (r *Ring) Advance(now time.Time, measure func() Point) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.end.IsZero() {
-		// The steps of all nodes end together. Unlike Truncate, Add keeps the monotonic clock.
+		// Round down to a multiple of Step, so that the steps of all nodes end together. Add keeps the monotonic clock reading, which
+		// Truncate alone would drop.
 		r.end = now.Add(now.Truncate(Step).Sub(now))
 		r.totals = totals
 		return
@@ -107,9 +108,9 @@ func (r *Ring) Points(now time.Time) []Point {
 	return aged(list, now.Sub(r.end)-Step/2) // Advance may be a little late
 }
 
-// aged appends an Unknown point for each full step in passed, a period without measurements, and keeps the newest Length points.
-func aged(points []Point, passed time.Duration) []Point {
-	missed := int(max(0, passed) / Step)
+// aged appends an Unknown point for each full step in gap, which is a period without measurements. It keeps only the newest Length points.
+func aged(points []Point, gap time.Duration) []Point {
+	missed := int(max(0, gap) / Step)
 	if missed >= Length || len(points) == 0 {
 		return nil
 	}

@@ -23,8 +23,8 @@ type received struct {
 	at     time.Time
 }
 
-// Store records what Encode returned on a node. After an error, the node's earlier points are kept. Its points from before a restart are
-// kept too.
+// Store records the points that the node id has sent, in the form that Encode returns. If they cannot be decoded, the node's earlier points
+// are kept. If the node has restarted, its points from before the restart are kept in front of the new points.
 func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
 	var points []Point
 	if err := json.Unmarshal(encoded, &points); err != nil {

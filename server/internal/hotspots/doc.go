@@ -1,8 +1,8 @@
 // Package hotspots finds out which keys and slots cause the load on a node, for HOTKEYS and CLUSTER SLOT-STATS.
 //
 // Sessions report the Cost of each command to Keys and to Slots. Both are off by default. While they are off they have no tables, and a
-// session asks them once for all commands that arrive together. A command is counted on the node to which its client is connected, wherever
-// it runs. Any goroutine may use Keys and Slots.
+// session checks whether they are on once for all commands that arrive together. A command is counted on the node to which its client is
+// connected, wherever it runs. Any goroutine may use Keys and Slots.
 package hotspots
 
 // A Cost is what one or more commands have used.

@@ -46,13 +46,13 @@ type Keys struct {
 type measurement struct {
 	report       Report // without the rankings
 	nanos, bytes *ranking
-	user, system time.Duration // at the start
+	user, system time.Duration // CPU time of the process when the measurement began
 }
 
 // On reports whether Add has to be called.
 func (k *Keys) On() bool { return k.on.Load() }
 
-// Start begins a measurement, which replaces the last one. It returns false if the last one is still active.
+// Start begins a measurement, which replaces the previous measurement. It returns false if that measurement is still active.
 func (k *Keys) Start(o Options) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -66,7 +66,7 @@ func (k *Keys) Start(o Options) bool {
 	return true
 }
 
-// Active reports whether a measurement is running. It stops one whose time is over.
+// Active reports whether a measurement is running. It stops the measurement if Options.Duration has passed.
 func (k *Keys) Active() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -96,7 +96,7 @@ func (k *Keys) Reset() bool {
 	return true
 }
 
-// Report returns the result of the present or the last measurement, or nil if there is none.
+// Report returns the result of the current or the most recent measurement, or nil if there is none.
 func (k *Keys) Report() *Report {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -114,7 +114,7 @@ func (k *Keys) Report() *Report {
 	return &r
 }
 
-// Add counts a command, if it has keys. They share its cost equally.
+// Add counts a command, if it has keys. Its cost is divided equally among the keys.
 func (k *Keys) Add(keys [][]byte, c Cost) {
 	if len(keys) == 0 {
 		return

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	rankingSize = 4096    // keys that a ranking counts at a time
-	maxName     = 1 << 10 // bytes that it keeps of a key
+	rankingSize = 4096    // how many keys a ranking counts at a time
+	maxName     = 1 << 10 // how many bytes of each key a ranking keeps
 )
 
 // A ranking finds the keys with the largest sums of weights in bounded memory, using the Space-Saving algorithm.
 //
-// When all counters are in use, a new key takes over the lowest one, and continues from its value. So a key with more than 1/rankingSize of
+// When all counters are in use, a new key takes over the lowest counter, and inherits its value. So a key with more than 1/rankingSize of
 // all weight always has a counter. The results exclude the inherited value, so they are exact or too low.
 type ranking struct {
 	seed   maphash.Seed

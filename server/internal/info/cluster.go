@@ -111,7 +111,8 @@ func commandstatsLines(v *view, line func(name, value string)) {
 	}
 }
 
-// errorstatsLines writes the error counts by code. Scripts choose codes, and several of them may have the same name in INFO.
+// errorstatsLines writes the error counts by code. Scripts can choose any code, so several codes may map to the same field name in INFO.
+// Their counts are added up.
 func errorstatsLines(v *view, line func(name, value string)) {
 	counts := map[string]uint64{}
 	for kind, count := range v.reporter.Node.Stats.Errors.ByKind() {
@@ -140,7 +141,7 @@ func latencystatsLines(v *view, line func(name, value string)) {
 	}
 }
 
-// raftFields are the fields of the section that only redraft has, and of the reply to RAFT STATUS.
+// raftFields returns the fields of INFO raft, a section that Redis does not have. RAFT STATUS replies with the same fields.
 func raftFields() []field {
 	status := func(v *view) *core.Status { return &v.replication.status }
 	return []field{

@@ -27,14 +27,14 @@ type field struct {
 	value func(v *view) string
 }
 
-// section is a section of INFO. It has either fixed fields, or lines that depend on the current state.
+// section is a section of INFO. It has fixed fields, or lines that depend on the current state, or both. The fields come first.
 type section struct {
 	title  string
 	fields []field
 	lines  func(v *view, line func(name, value string))
 	extra  bool // shown by "all" and "everything" only
 	costly bool // shown only if the client names it
-	// later, if not nil, adds the lines that Redis 7.0 lacks, if redis-version asks for them.
+	// later, if not nil, adds the lines that Redis 7.0 lacks, if redis-version selects a version that has them.
 	later func(v *view, line func(name, value string))
 	// prepare, if not nil, collects the data that only this section needs. present, if not nil, reports whether to show the section.
 	prepare func(caller session.Caller, v *view)
@@ -93,7 +93,7 @@ func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply
 	}
 	names, defaults, all := wantedSections(args[1:])
 	v := &view{reporter: rep, caller: caller}
-	if defaults || all || !slices.Equal(names, []string{"overview"}) { // that section alone must not wait for a leader or a machine
+	if defaults || all || !slices.Equal(names, []string{"overview"}) { // INFO overview must not wait for a leader or a machine
 		caller.AwaitState()
 		v = rep.viewFor(caller)
 	}

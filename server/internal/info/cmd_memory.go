@@ -143,7 +143,8 @@ func findings() []finding {
 	}
 }
 
-// memoryDoctor reports the findings that apply. While little memory is in use, the ratios mean nothing.
+// memoryDoctor reports the findings that apply. It reports no findings while little memory is in use, because the ratios are meaningless
+// then.
 func (rep *Reporter) memoryDoctor(caller session.Caller, _ [][]byte, out reply.Sink) {
 	const minUsed = 5 << 20
 	v := rep.viewFor(caller)

@@ -73,7 +73,7 @@ func (rep *Reporter) roleCommand(caller session.Caller, _ [][]byte, out reply.Si
 type replication struct {
 	status                 core.Status
 	leads                  bool
-	known                  bool // there is a cluster, and this node belongs to it
+	known                  bool // this node is a member of a cluster, and has caught up since it started
 	leaderHost, leaderPort string
 	offset                 int64           // this node's offset
 	members                []replicas.Info // the other nodes that are connected; only the leader knows them

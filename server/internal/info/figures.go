@@ -10,15 +10,15 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// MachineFigures are the figures of the machines of all copies. Reading Stats needs their locks.
+// MachineFigures are the figures of the machines of all copies. Collecting them requires the machines' locks.
 type MachineFigures struct {
 	Stats fsm.Stats
 	Nodes []fsm.NodeAddr
 	keys  map[int]int // by group
 }
 
-// MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
-// may hold for minutes.
+// MachineFigures returns the figures of all machines. It waits for each machine's lock, which may be held for minutes by a long command or
+// while a snapshot is loaded.
 func (rep *Reporter) MachineFigures() MachineFigures {
 	total, keys := rep.Groups.MachineStats()
 	return MachineFigures{total, rep.Node.Machine.Nodes(), keys}
@@ -61,10 +61,10 @@ type CommandFigures struct {
 	Durations               *stats.Distribution // nil if there are none, or latency-tracking is off
 }
 
-// Figures returns the current figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
-// lock the machine.
-func (rep *Reporter) Figures(machine MachineFigures) Figures {
-	memory := rep.readMemory(machine.Stats)
+// Figures returns the current figures. The figures about keys and memory are derived from machineFigures, which may be outdated. Figures
+// does not lock any machine.
+func (rep *Reporter) Figures(machineFigures MachineFigures) Figures {
+	memory := rep.readMemory(machineFigures.Stats)
 	f := Figures{
 		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: rep.Node.Machine.MaxMemory(), SystemMemory: memory.total,
 		Capacity: CapacityFigures{memory.cgroupLimit, memory.cgroupUsed, rep.Groups.RefusesAtCapacity()},
@@ -78,10 +78,10 @@ func (rep *Reporter) Figures(machine MachineFigures) Figures {
 	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()
 	if c := rep.Node.Cluster(); c != nil {
 		f.Storage = rep.Groups.Storage(c, c.Status(core.RootGroup))
-		f.Spread = rep.spreadFigures(machine.keys)
+		f.Spread = rep.spreadFigures(machineFigures.keys)
 	}
 	if rep.Node.Ready.Load() {
-		since := rep.Node.Stats.SinceReset(machine.Stats)
+		since := rep.Node.Stats.SinceReset(machineFigures.Stats)
 		f.Hits = since.Hits
 		f.Misses = since.Misses
 		f.Expired = since.Expired

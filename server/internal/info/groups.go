@@ -14,10 +14,11 @@ import (
 type SpreadFigures struct {
 	Map    *clustermap.Map
 	Groups []GroupFigures // one for each group of Map, in the same order
-	// Moves are the sums for the moves that this node has driven, in the groups of which it has a copy now. The pauses are the highest
-	// values of these groups. The fields about the current attempt are not set.
+	// Moves are the sums for the moves that this node has driven, in the groups of which it currently has a copy. MedianPause and
+	// LongestPause are the highest values among these groups. The fields about the current attempt are not set.
 	Moves mover.Progress
-	// RelayStreams counts the connections on which members run commands for this node. RelaySessions counts those in the other direction.
+	// RelayStreams counts the connections on which members run commands for this node. RelaySessions counts the connections on which this
+	// node runs commands for other nodes.
 	RelayStreams, RelaySessions int
 	// LostSlots counts the slots whose groups are abandoned, or have had no leader for longer than request-timeout.
 	LostSlots int
@@ -28,7 +29,7 @@ type GroupFigures struct {
 	*clustermap.Group
 	Leader string // the ID; empty during an election that this node knows of
 	Bytes  int64  // size of this node's copy, or the size last reported
-	// Copy is set if this node has a copy, and Current if the copy has caught up. Raft and LogBytes need a copy.
+	// Copy is set if this node has a copy, and Current if the copy has caught up. Raft and LogBytes are set only if Copy is set.
 	Copy, Current bool
 	Raft          core.Status
 	LogBytes      int64
@@ -38,7 +39,8 @@ type GroupFigures struct {
 // Leads reports whether this node leads the group.
 func (g *GroupFigures) Leads() bool { return g.Copy && g.Raft.State == "leader" }
 
-// spreadFigures returns nil unless the cluster is sharded. keys is the result of MachineStats. It does not lock any machine.
+// spreadFigures returns the figures of a sharded cluster, or nil if the cluster is not sharded. keys holds the number of keys by group,
+// from groups.Set.MachineStats. It does not lock any machine.
 func (rep *Reporter) spreadFigures(keys map[int]int) *SpreadFigures {
 	c, m := rep.Node.Cluster(), rep.Node.ClusterMap()
 	if c == nil || !m.IsSpread() {

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// AskHistory is a request for server.Server.HandleAsk that calls History.Answer.
+// AskHistory is a request for server.Server.HandleAsk. The answer is the result of History.Answer.
 const AskHistory = 'H'
 
 // historyTimeout is how long INFO history waits for the other nodes.
@@ -38,7 +38,8 @@ func (h *History) Sample(now time.Time) { h.Own.Advance(now, h.measure) }
 // Answer answers the request AskHistory.
 func (h *History) Answer() ([]byte, error) { return history.Encode(h.Own.Points(time.Now())) }
 
-// measure counts only commands on data, so that a node looks idle while it is only being monitored.
+// measure returns the current figures for history.Ring.Advance. It counts only commands on data, so that a node looks idle while it is only
+// being monitored.
 func (h *History) measure() history.Point {
 	p := history.Point{history.Memory: h.Groups.UsedMemory(), history.Clients: int64(h.Sessions.Len()), history.Lag: h.largestLag()}
 	resident, _ := systemMemory()
@@ -57,7 +58,7 @@ func (h *History) measure() history.Point {
 	return p
 }
 
-// largestLag returns the value for history.Lag. Members that are down do not count, since their lag would dwarf the others.
+// largestLag returns the value for history.Lag. Members that are down do not count, since their lag would dwarf the lag of the others.
 func (h *History) largestLag() int64 {
 	lag, c := int64(history.Unknown), h.Node.Cluster()
 	for _, g := range h.Groups.HostedGroups() {

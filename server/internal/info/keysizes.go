@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// Redis updates the histograms of INFO keysizes with each write. Here the section visits all keys of the node, while other commands keep
-// running. So only clients that ask for it by name get it.
+// Redis updates the histograms of INFO keysizes with each write. redraft instead scans all keys of the node for each request, while other
+// commands keep running. That is expensive, so a client gets the section only if it asks for it by name.
 
 // A sizeHistogram counts values by their length. Class 0 holds the empty values, and class i those from 2^(i-1) to 2^i-1.
 type sizeHistogram [64]int64

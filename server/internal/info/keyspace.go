@@ -18,7 +18,8 @@ import (
 )
 
 // In a sharded cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
-// otherwise those of all groups. Unlike DBSIZE it never fails. For a group that does not answer, it uses the figures that it has.
+// otherwise those of all groups. Unlike DBSIZE it never fails. For a group that does not answer, it uses the last figures that this node
+// knows.
 
 func keyspaceLines(v *view, line func(name, value string)) {
 	for _, db := range v.keyspace {
@@ -59,7 +60,7 @@ const countTimeout = 250 * time.Millisecond
 
 func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats {
 	counted := rep.countedGroups(caller)
-	until := time.Now().Add(countTimeout)
+	deadline := time.Now().Add(countTimeout)
 	shares := make([]fsm.DatabaseStats, len(counted))
 	copies := make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
@@ -74,8 +75,8 @@ func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats 
 			continue
 		}
 		if rep.Node.Cluster().Status(g.Number).LeaderID != "" {
-			// An error only means that the figures may be stale.
-			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(until))
+			// Ignore the error: it only means that the figures may be stale.
+			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(deadline))
 		}
 		shares[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
 	}
@@ -101,8 +102,8 @@ type remoteCount struct {
 	asking atomic.Bool // for StartTask
 }
 
-// countElsewhere asks the leader of a group for its keys. After a failure it returns the last answer, and asks only in the background until
-// there is an answer again.
+// countElsewhere asks the leader of a group for its key counts. After a failure it returns the last answer, and asks only in the background
+// until the leader answers again.
 func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 	entry, _ := rep.remoteCounts.LoadOrStore(g.Number, new(remoteCount))
 	count := entry.(*remoteCount)
@@ -112,7 +113,7 @@ func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 		var db fsm.DatabaseStats
 		answer, err := rep.Node.Cluster().Ask(ctx, core.RootGroup, g.Status.Leader, strconv.AppendInt([]byte{AskKeys}, int64(g.Number), 10))
 		if err == nil {
-			// Earlier versions send only three numbers.
+			// Earlier versions send only three numbers, so append a default for the fourth.
 			_, err = fmt.Sscan(string(answer)+" 0", &db.Keys, &db.Expires, &db.AverageTTL, &db.ExpiringHashes)
 		}
 		count.silent.Store(err != nil)
@@ -131,7 +132,8 @@ func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 	return fsm.DatabaseStats{}
 }
 
-// AskKeys is the first byte of a request for server.Server.HandleAsk that calls AnswerKeys. The number of a group follows, in decimal.
+// AskKeys is the first byte of a request for server.Server.HandleAsk. The number of a group follows, in decimal. The answer is the result
+// of AnswerKeys.
 const AskKeys = 'K'
 
 // AnswerKeys answers a request from countElsewhere.

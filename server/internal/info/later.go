@@ -7,7 +7,7 @@ import (
 
 // This file contains the fields that Redis 8.6 or Valkey 9.1 have, and Redis 7.0 lacks. See section.later.
 
-// hasLater reports whether redis-version asks for these fields.
+// hasLater reports whether redis-version selects a version that has these fields.
 func (v *view) hasLater() bool { return v.reporter.Node.Machine.Dialect().Server.LaterInfo }
 
 // zoneLines shows availability-zone if it is set, with any redis-version.
@@ -38,16 +38,16 @@ func laterClientLines(v *view, line func(name, value string)) {
 	line("pubsub_clients", decimalOf(subscribers))
 	line("watching_clients", decimalOf(watchers))
 
-	var watched, awaited, needed int
+	var watched, blocking, blockingOnNoKey int
 	for _, g := range v.reporter.Groups.HostedGroups() {
 		w, a, n := g.Machine.AwaitedKeys(v.reporter.Node.ID)
 		watched += w
-		awaited += a
-		needed += n
+		blocking += a
+		blockingOnNoKey += n
 	}
 	line("total_watched_keys", decimalOf(watched))
-	line("total_blocking_keys", decimalOf(awaited))
-	line("total_blocking_keys_on_nokey", decimalOf(needed))
+	line("total_blocking_keys", decimalOf(blocking))
+	line("total_blocking_keys_on_nokey", decimalOf(blockingOnNoKey))
 
 	reason := "none"
 	actions, remains := v.reporter.Sessions.Paused()

@@ -30,8 +30,8 @@ func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
 	return func() { slot.CompareAndSwap(m, nil) }
 }
 
-// MeasureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need the copy, because only
-// the leader has the migrator's meter. The server's tick calls it.
+// MeasureMigration updates a meter with how much of a migration's snapshot the cluster has loaded. It takes the progress from the
+// replicated state, because only the leader has the migrator's own meter. The server's tick calls it.
 func (rep *Reporter) MeasureMigration() {
 	source, m := rep.Node.Machine.Source(), rep.LongWork.migration.Load()
 	if !source.Incomplete() {
@@ -68,7 +68,8 @@ func (rep *Reporter) loadState(now time.Time) loadState {
 	return l
 }
 
-// loadingLines writes the fields that Redis has only while it loads. Like Redis, it estimates 1 second while it has no estimate.
+// loadingLines writes the fields that Redis has only while it loads. Like Redis, it reports 1 second as the remaining time until there is
+// an estimate.
 func loadingLines(v *view, line func(name, value string)) {
 	l := &v.load
 	if !l.loading && !l.async {

@@ -20,7 +20,7 @@ func (rep *Reporter) MigrationFigures() MigrationFigures {
 	return rep.migrationFigures(rep.Node.Machine.Source(), rep.Node.Leads())
 }
 
-// migrationFigures describes the migration from s. leads says whether this node leads.
+// migrationFigures describes the migration whose source is s. leads says whether this node leads.
 func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigures {
 	up, problem := rep.Migrator.Link()
 	f := MigrationFigures{Running: s.Following(), Stage: s.Stage.String(), Link: "down", Error: problem,
@@ -40,7 +40,7 @@ func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigure
 	return f
 }
 
-// migrationLines writes the section of INFO about the source.
+// migrationLines writes the Migration section, which describes the migration from a Redis server.
 func migrationLines(v *view, line func(name, value string)) {
 	s := v.reporter.Node.Machine.Source()
 	f := v.reporter.migrationFigures(s, v.replication.leads)

@@ -20,7 +20,7 @@ func overviewLines(v *view, line func(name, value string)) {
 }
 
 // Describe writes this node's fields for INFO overview. It is used as survey.Survey.Describe. The fields have the same names as in the
-// other INFO sections, so a client can fall back on those sections for a node that is too old to answer a survey.
+// other INFO sections, so a client can fall back on those sections for a node whose version is too old to answer a survey.
 func (rep *Reporter) Describe(line func(name, value string)) {
 	v := rep.viewWithoutLocks()
 	wanted := []string{"redraft_version", "uptime_in_seconds", "connected_clients", "instantaneous_ops_per_sec", "used_memory", "maxmemory",

@@ -41,7 +41,7 @@ type view struct {
 }
 
 func (rep *Reporter) viewFor(caller session.Caller) *view {
-	saving := rep.Snapshots.InProgress() // read before the status, which then has the result of a snapshot that has ended
+	saving := rep.Snapshots.InProgress() // read first: if a snapshot has just ended, the status below has its result
 	v := &view{reporter: rep, caller: caller, now: time.Now(), saving: saving}
 	v.replication = rep.replication(rep.Leaders.OwnShard(caller.Client().Options.Clustered))
 	v.rates = rep.Node.Stats.Throughput.Rates()
@@ -62,9 +62,9 @@ func (rep *Reporter) viewFor(caller session.Caller) *view {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = rep.readMemory(v.machine)
 	for _, g := range rep.Groups.HostedGroups() {
-		total, present := g.Eviction.Exceeded(v.now)
+		total, current := g.Eviction.Exceeded(v.now)
 		v.exceededTotal = max(v.exceededTotal, total)
-		v.exceededNow = max(v.exceededNow, present)
+		v.exceededNow = max(v.exceededNow, current)
 	}
 	return v
 }

@@ -8,15 +8,16 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// waitableReplicas returns connected_slaves of a master. Clients such as Redisson pass that number to WAIT or WAITAOF after each write, so
-// it counts only replicas that these commands count too. That leaves out Redis servers, and members that are down or need a snapshot. In a
-// sharded cluster a write reaches only the members of its group, so the group with the fewest such replicas determines the result.
+// waitableReplicas returns the value of connected_slaves on a master. Clients such as Redisson pass that number to WAIT or WAITAOF after
+// each write, so it counts only replicas that these commands count too. That leaves out Redis servers, and members that are down or need a
+// snapshot. In a sharded cluster a write reaches only the members of its group, so the group with the fewest such replicas determines the
+// result.
 //
-// shard is the result of leaders.View.OwnShard. own and members describe group 0.
-func waitableReplicas(m *clustermap.Map, shard *topology.Group, own *core.Status, members []core.Member) (count int) {
-	up := map[string]bool{own.NodeID: true}
+// shard is the result of leaders.View.OwnShard. rootStatus is this node's status in group 0, and members are the members of group 0.
+func waitableReplicas(m *clustermap.Map, shard *topology.Group, rootStatus *core.Status, members []core.Member) (count int) {
+	up := map[string]bool{rootStatus.NodeID: true}
 	for _, other := range members {
-		if other.ID == own.NodeID || !isConnected(other) || other.Down || needsSnapshot(other, own) {
+		if other.ID == rootStatus.NodeID || !isConnected(other) || other.Down || needsSnapshot(other, rootStatus) {
 			continue
 		}
 		up[other.ID] = true
@@ -26,7 +27,7 @@ func waitableReplicas(m *clustermap.Map, shard *topology.Group, own *core.Status
 	}
 	for i := range m.Groups {
 		g := &m.Groups[i]
-		inOtherShard := shard != nil && g.Status.Leader != own.NodeID
+		inOtherShard := shard != nil && g.Status.Leader != rootStatus.NodeID
 		if g.Number == core.RootGroup || g.Slots.IsEmpty() || inOtherShard {
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// AskClusterMode is a request for HandleAsk. The answer is not empty if the node has cluster-enabled.
+// AskClusterMode is a request for server.Server.HandleAsk. The answer is not empty if the node has cluster-enabled.
 const AskClusterMode = 'C'
 
 // AnyClusterMode reports whether any node has cluster-enabled set. It is used as controller.Config.ClusterMode. A node that does not answer
@@ -45,7 +45,7 @@ func (v *View) anyConfirms(ctx context.Context, request []byte) bool {
 }
 
 // AskMayPass is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if
-// controller.MayPass returns true.
+// View.MayPass returns true for that group.
 const AskMayPass = 'P'
 
 // AnswerMayPass answers the request AskMayPass.
@@ -54,7 +54,8 @@ func (v *View) AnswerMayPass(group string) []byte {
 	return YesOrNo(err == nil && v.MayPass(number))
 }
 
-// MayPass reports whether this node may still pass the leadership of a group on to a master.
+// MayPass reports whether this node may still pass the leadership of a group on to a master, that is, to a node that already leads a group
+// with slots. See controller.Controller.MayPass.
 func (v *View) MayPass(group int) bool {
 	ctl := v.groups.Controller.Load()
 	return ctl != nil && ctl.MayPass(group)

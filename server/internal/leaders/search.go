@@ -14,13 +14,14 @@ import (
 )
 
 // This file finds out which groups have no leader. The cluster map cannot tell: only leaders report to it, and only while group 0 has a
-// majority. So each second a node asks the members of those data groups whose leader it does not know from Raft.
+// majority. So if a node does not know the leader of a data group from Raft, it asks the members of that group every second. A group that
+// has had no leader for longer than request-timeout is called lost.
 
 // leaderSearchTimeout limits one round of such requests.
 const leaderSearchTimeout = 900 * time.Millisecond
 
-// inheritingRounds is the number of rounds in which a node that has just caught up asks the others whether a group is lost. The node
-// itself cannot know how long the group was without a leader before the node started.
+// inheritingRounds is for how many rounds after catching up a node also asks the other nodes whether a group is lost. The node itself
+// cannot know how long the group was without a leader before the node started.
 const inheritingRounds = 3
 
 // leaderSearches holds the results of the last round.
@@ -130,8 +131,8 @@ func (v *View) LostSlots(m *clustermap.Map) (lost slots.Set) {
 	return lost
 }
 
-// reportedLeader returns the ID of the leader of a data group according to the map, or to the last round if that round found a later
-// leader.
+// reportedLeader returns the ID of the leader of a data group according to the cluster map. If the last round found a leader with a later
+// term, it returns that leader instead.
 func (v *View) reportedLeader(g *clustermap.Group) string {
 	if found := v.searches.of(g); found.term > g.Status.Term {
 		return found.id

@@ -10,12 +10,13 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose client address is not known yet are
-// left out.
+// Topology returns the cluster as this node sees it. Before core.Node.Attach the result has no groups. Members whose client address is not
+// known yet are left out.
 //
 // Topology does not block. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
 //
-// In a sharded cluster the groups of the map are shards, in which each node appears once (topology.Shards).
+// In a sharded cluster the groups of the result are shards rather than Raft groups, and each node is in exactly one shard; see
+// topology.Shards.
 func (v *View) Topology() topology.Map {
 	t, m := v.RootTopology(), v.node.ClusterMap()
 	if m.IsSpread() && len(t.Groups) > 0 {
@@ -118,8 +119,8 @@ func HasFixedShard(m *clustermap.Map, id string) bool {
 	})
 }
 
-// WatchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns about keys
-// that clients cannot reach. The server calls it every second.
+// WatchClusterMode keeps the data behind Topology up to date, so that a follower knows who is down and who led last when a client asks. It
+// also warns about keys that clients cannot reach. The server calls it every second.
 func (v *View) WatchClusterMode() {
 	mode := v.node.ClusterMode
 	if mode == nil || v.node.Cluster() == nil {
