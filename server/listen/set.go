@@ -35,8 +35,8 @@ type Set struct {
 	wait    sync.WaitGroup
 }
 
-// NewSet returns an empty Set. It calls serve for each of its listeners, on a separate goroutine; serve returns when the listener is
-// closed.
+// NewSet returns an empty Set. The Set calls serve for each of its listeners, on a separate goroutine; serve must return when the listener
+// is closed.
 func NewSet(serve func(Listener)) *Set { return NewSetOn(nil, serve) }
 
 // NewSetOn is like NewSet, but the Set opens its TCP endpoints on the given network. nil means the system's network.
@@ -47,7 +47,7 @@ func NewSetOn(network Network, serve func(Listener)) *Set {
 	return &Set{network: network, serve: serve}
 }
 
-// Add serves a listener. After Close it closes the listener instead.
+// Add starts serving l. After Close, Add closes l instead.
 func (s *Set) Add(l Listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +73,8 @@ func (s *Set) Started() bool {
 	return s.started
 }
 
-// Retain closes the listeners whose endpoint is not in the list. Connections that they have accepted stay open.
+// Retain closes the listeners whose endpoint is not in endpoints, except those that the configuration does not manage. Connections that
+// they have accepted stay open.
 func (s *Set) Retain(endpoints []Endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,8 +87,9 @@ func (s *Set) Retain(endpoints []Endpoint) {
 	})
 }
 
-// Open opens the endpoints that have no listener yet. It opens either all of them, apart from optional ones that fail, or none. mode
-// applies to a Unix socket; 0 leaves its permissions to the umask.
+// Open opens the endpoints that have no listener yet. It skips optional endpoints that fail, and endpoints whose address family the kernel
+// lacks. After any other failure, it closes the listeners that it has just opened. mode applies to a Unix socket; 0 leaves its permissions
+// to the umask.
 func (s *Set) Open(endpoints []Endpoint, mode fs.FileMode) error {
 	missing := slices.DeleteFunc(slices.Clone(endpoints), s.has)
 	opened, err := s.openAll(missing, mode)
@@ -149,5 +151,5 @@ func (s *Set) Close() {
 	}
 }
 
-// Wait waits until serve has returned for every listener. It is called after Close.
+// Wait waits until serve has returned for every listener. It must be called after Close.
 func (s *Set) Wait() { s.wait.Wait() }

@@ -2,12 +2,12 @@
 //
 //  1. A session that is about to write calls MakeRoom, which chooses victims until enough memory would be free, or until the write
 //     has waited as long as maxmemory-eviction-tenacity allows.
-//  2. The Run goroutine proposes the deletion of the victims. It becomes part of the same log entry as the write, or of an earlier one.
-//  3. Victims whose deletion has not been applied yet count as deleted. Otherwise concurrent writers would choose too many.
+//  2. The Run goroutine proposes the deletion of the victims. The deletion is in the same log entry as the write, or in an earlier entry.
+//  3. Victims whose deletion has not been applied yet count as deleted. Otherwise concurrent writers would choose too many victims.
 //
 // Package fsm/eviction decides which keys are the victims. Nodes other than the leader never evict on their own.
 //
-// In a sharded cluster each group has an Evictor, which keeps it within its Share.
+// In a sharded cluster each group has an Evictor, which keeps the group within its Share.
 package maxmemory
 
 import (
@@ -34,7 +34,7 @@ type Machine interface {
 // Config connects an Evictor to its server. Any goroutine may call the functions.
 type Config struct {
 	Machine  Machine
-	Used     func() int64 // used memory, in bytes; in a sharded cluster, the limit plus what the group has beyond its Share
+	Used     func() int64 // used memory, in bytes; in a sharded cluster, maxmemory plus the group's size minus its Share
 	Leads    func() bool  // reports whether this node leads
 	ClockLag func() int64 // how many ms have passed since the machine's clock last changed
 	// Propose proposes items as one entry of the log, and waits until it has been applied.
@@ -52,7 +52,7 @@ type Evictor struct {
 	bytes     int64         // size of all victims that have not been deleted yet
 	progress  chan struct{} // closed and replaced when deletions are done, or have failed
 	overSince time.Time     // when memory went over the limit; zero if it is not over the limit
-	overTotal time.Duration // how long it was over the limit before that
+	overTotal time.Duration // total length of the earlier periods over the limit
 }
 
 // New returns an Evictor. It evicts nothing before Run is called.
@@ -72,8 +72,8 @@ func (ev *Evictor) chooseForWrite(started time.Time) (enough bool, bytes int64, 
 	return enough, ev.bytes, ev.progress
 }
 
-// MakeRoom chooses victims until memory is within its limit again. It returns false if evicting keys cannot achieve that. If it takes
-// longer than a write may wait, it returns true, and the Run goroutine continues.
+// MakeRoom chooses victims until memory is within its limit again. It returns false if evicting keys cannot achieve that. If choosing takes
+// longer than a write may wait, MakeRoom returns true, and the Run goroutine chooses the remaining victims.
 func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 	for started := time.Now(); ; {
 		enough, bytes, progress := ev.chooseForWrite(started)
@@ -132,8 +132,8 @@ func (ev *Evictor) excess() int64 {
 	return ev.c.Used() - ev.bytes - limit
 }
 
-// choose chooses victims until there are enough, or until limit has passed since started. It returns false if there is nothing left to
-// evict before that. The caller holds ev.mu.
+// choose chooses victims until there are enough, or until limit has passed since started. It returns false if it runs out of keys to evict
+// first. The caller holds ev.mu.
 func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 	for {
 		need := ev.excess()
@@ -185,7 +185,8 @@ func (ev *Evictor) Run(ctx context.Context) {
 	}
 }
 
-// take returns the victims to delete next. If there are none, it chooses some. If this node is not the leader, it discards them.
+// take returns the victims to delete next. If the queue is empty, it chooses more victims. If this node is not the leader, it discards the
+// queue and returns nil.
 func (ev *Evictor) take() []fsm.Victim {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()
@@ -207,7 +208,7 @@ func (ev *Evictor) take() []fsm.Victim {
 	return victims
 }
 
-// evictionsPerProposal is the maximum number of keys that one proposal deletes, so that its log entry does not delay others.
+// evictionsPerProposal is the maximum number of keys that one proposal deletes, so that its log entry does not delay other writes.
 const evictionsPerProposal = 512
 
 // deletions returns the items that delete victims: one for each database.
@@ -263,7 +264,7 @@ func (ev *Evictor) Check(now time.Time) {
 	}
 }
 
-// Exceeded returns how long memory has been over its limit: in total, and without interruption until now.
+// Exceeded returns how long memory has been over its limit in total, and how long the current period over the limit has lasted.
 func (ev *Evictor) Exceeded(now time.Time) (total, current time.Duration) {
 	ev.mu.Lock()
 	defer ev.mu.Unlock()

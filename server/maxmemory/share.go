@@ -8,22 +8,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/eviction"
 )
 
-// Share divides the memory of a sharded cluster among its groups. room is how many bytes each node has for data, and the function bytes
-// returns the size of a group.
+// Share divides the memory of a sharded cluster among its groups. room is how many bytes each node has for data, and sizeOf returns the
+// size of a group in bytes.
 //
 // share is how large the group g may grow without any of its members exceeding room. On each member, groups that are smaller than an equal
 // share keep what they have, and the others divide the rest equally. So g exceeds its share only if a member exceeds room. And if a member
 // exceeds room, its largest group exceeds its share. share is negative if room is negative.
 //
 // free is the room that the fullest member of g has left. It is negative if that member exceeds room.
-func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clustermap.Group) int64) (share, free int64) {
+func Share(m *clustermap.Map, g *clustermap.Group, room int64, sizeOf func(*clustermap.Group) int64) (share, free int64) {
 	share, free = math.MaxInt64, math.MaxInt64
-	own := bytes(g)
+	groupSize := sizeOf(g)
 	limitBy := func(node string) {
-		others, used := make([]int64, 0, 16), own
+		others, used := make([]int64, 0, 16), groupSize
 		for i := range m.Groups {
 			if other := &m.Groups[i]; other.Number != g.Number && other.Hosts(node) {
-				size := bytes(other)
+				size := sizeOf(other)
 				others = append(others, size)
 				used += size
 			}
@@ -31,7 +31,7 @@ func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clust
 		share = min(share, shareOf(room, others))
 		free = min(free, room-used)
 	}
-	limitBy("") // stands for a node that hosts only group 0; it is the fullest node only if there are no others
+	limitBy("") // an imaginary node that hosts only g and group 0; it affects the result only if the loop below finds no node
 	for i := range m.Groups {
 		if group := &m.Groups[i]; g.Number == 0 || group.Number == g.Number { // every node has group 0
 			for _, node := range group.Members {
@@ -57,12 +57,12 @@ func shareOf(room int64, others []int64) int64 {
 	return room / int64(len(others)+1)
 }
 
-// Admits reports whether a group that is within its share may accept writes that need memory. limit is maxmemory, and free the result of
-// Share.
+// Admits reports whether a group that is within its share may accept writes that need memory. limit is maxmemory, and free is the second
+// result of Share.
 //
 // If a member is full, the leaders of its larger groups evict. So this group refuses writes only if the policy keeps those leaders from
-// evicting: immediately under noeviction, and under a volatile policy when the excess (over an eighth of limit) shows that they find no
-// keys to evict.
+// evicting: immediately under noeviction, and under a volatile policy once the excess is more than an eighth of limit, which shows that
+// they are finding no keys to evict.
 func Admits(policy eviction.Policy, limit, free int64) bool {
 	switch {
 	case policy == eviction.NoEviction:

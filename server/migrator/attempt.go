@@ -24,18 +24,19 @@ const (
 // errSuperseded ends an attempt because this node no longer leads, or the migration has ended or changed.
 var errSuperseded = errors.New("the migration has changed")
 
-// A permanentError would recur at the next attempt. It stops the migration.
+// A permanentError is an error that would recur at the next attempt, so it stops the migration.
 type permanentError struct{ error }
 
 func permanent(format string, args ...any) error { return permanentError{fmt.Errorf(format, args...)} }
 
-// An attempt follows the source over one connection. The Migrator.Run goroutine owns it, and shares the fields below mu with watch.
+// An attempt follows the source over one connection. The Migrator.Run goroutine owns it, and shares the fields below mu with the goroutine
+// that runs the watch method.
 type attempt struct {
 	*Migrator
 	addr     string
 	settings Settings
 	link     *link
-	helpers  sync.WaitGroup // watch, and the reader of the stream
+	helpers  sync.WaitGroup // the goroutines that run watch and readStream
 
 	mu        sync.Mutex
 	at        fsm.SourcePosition // the machine's position after the last step
@@ -65,7 +66,7 @@ func (a *attempt) run(ctx context.Context) error {
 	err := a.follow(ctx, from)
 	var stop permanentError
 	if errors.As(err, &stop) {
-		_ = a.step(ctx, a.at.Stop(stop.Error()), a.at) // if that fails, the next attempt finds the same cause
+		_ = a.step(ctx, a.at.Stop(stop.Error()), a.at) // if this step fails, the next attempt gets the same error and proposes Stop again
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -84,7 +85,7 @@ func (a *attempt) follow(ctx context.Context, current *fsm.Source) (err error) {
 	if err != nil {
 		return err
 	}
-	if psync.id == a.c.OwnID() { // each would replicate the other, starting by deleting all data
+	if psync.id == a.c.OwnID() { // each side would replicate the other, and would begin by deleting all its data
 		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes",
 			a.addr)
 	}
@@ -111,8 +112,8 @@ func (a *attempt) follow(ctx context.Context, current *fsm.Source) (err error) {
 	return a.stream(ctx, next.DB)
 }
 
-// newGeneration returns a number that no other attempt uses. REPLICAOF uses the index of its entry as the generation, so the number is
-// larger than any index.
+// newGeneration returns a random value for fsm.SourcePosition.Generation that no other attempt uses. REPLICAOF uses the index of its log
+// entry as the generation, so the top bit is set to keep the value larger than any index.
 func newGeneration() uint64 { return rand.Uint64() | 1<<63 }
 
 func (a *attempt) setKeepAlive(keepAlive func() error) {
@@ -166,7 +167,8 @@ func (a *attempt) step(ctx context.Context, item []byte, target fsm.SourcePositi
 	a.mu.Unlock()
 	id := fmt.Sprintf("migration-%x", rand.Uint64())
 	err := a.c.Machine.ProposeInParts(id, item, a.c.MaxItem, func(part []byte) error { return a.propose(ctx, part) })
-	// A retry of the last item fails if the first try has consumed the parts. So check the position, not err.
+	// Check the position rather than err: if the item that completes an upload is applied and then retried, the retry fails, because the
+	// first try has consumed the parts.
 	if s := a.c.Machine.Source(); s.SourcePosition != target || !s.Following() || s.Stopped != "" {
 		if err == nil {
 			err = errSuperseded

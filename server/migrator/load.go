@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	scratchBytes  = 4 << 20 // the scratch database is replaced when it has mapped more
+	scratchBytes  = 4 << 20 // the scratch database is replaced when it has mapped more memory than this
 	skipsLogged   = 10      // how many skipped keys are named in the log
 	indexesLogged = 1000    // how many skipped search indexes are named; an operator has to recreate each one
 )
@@ -64,7 +64,7 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	if err := l.readAll(ctx); err != nil {
 		return 0, 0, err
 	}
-	if count := l.clusterKeys(); !sameHistory && 2*l.keys < count { // the source has lost its data; ours may be the only copy
+	if count := l.clusterKeys(); !sameHistory && 2*l.keys < count { // the source may have lost its data; ours may be the only copy
 		return 0, 0, permanent("the source has only %d keys and may have lost its data, so the cluster keeps its %d keys; "+
 			"REPLICAOF NO ONE makes them writable, and FLUSHALL after that lets a migration begin anew", l.keys, count)
 	}
@@ -77,7 +77,8 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	return l.streamDB, skipped, nil
 }
 
-// clusterKeys returns the number of keys that the cluster has from a complete load. It is 0 if another load has begun since.
+// clusterKeys returns the number of keys in the cluster, or 0 if the cluster's data is incomplete. That includes the case where this load
+// has already deleted the old data.
 func (l *loader) clusterKeys() (keys int) {
 	if l.c.Machine.Source().Incomplete() {
 		return 0
@@ -127,7 +128,7 @@ func (l *loader) readAll(ctx context.Context) error {
 }
 
 // explain returns the error for a snapshot that cannot be read. The error is permanent unless the connection is the cause: the next
-// snapshot would fail too, and each one puts load on the source.
+// snapshot would fail too, and each snapshot puts load on the source.
 func (l *loader) explain(err error) error {
 	switch {
 	case l.link.broken != nil:
@@ -138,8 +139,8 @@ func (l *loader) explain(err error) error {
 	return permanent("the snapshot of the source: %w", err)
 }
 
-// addIndexes adds the search indexes that have been read up to the entry e. Indexes precede the keys in a snapshot, so the keys are indexed
-// as they arrive.
+// addIndexes adds to the pending batch the search indexes that have been read up to the snapshot entry e. Indexes precede the keys in a
+// snapshot, so the keys are indexed as they arrive.
 func (l *loader) addIndexes(e snapshot.Entry) error {
 	if l.indexes == nil {
 		return nil
@@ -253,5 +254,6 @@ func (l *loader) flush(ctx context.Context) error {
 	if l.from.total == 0 { // a diskless source does not announce the length
 		l.meter.Extrapolate(uint64(l.keys), l.announced)
 	}
-	return l.apply(ctx, max(l.at.Offset+1, l.from.read), 0, items) // the reader reads ahead, and the offset must grow
+	// Each batch must increase the offset. But l.rd reads ahead, so l.from.read may not have changed since the previous batch.
+	return l.apply(ctx, max(l.at.Offset+1, l.from.read), 0, items)
 }

@@ -8,8 +8,8 @@
 //  3. It proposes the commands of the stream in batches, each with the offset at its end. A transaction is never split. It acknowledges an
 //     offset only after the batch has been applied, so a majority has it on disk (stream.go).
 //
-// Every item names the position that it expects, and does nothing at any other position. So an item whose outcome is unknown is simply
-// proposed again, and a node that no longer leads does no harm.
+// Every proposed item names the position (fsm.SourcePosition) that it expects the machine to be at, and does nothing at any other position.
+// So an item whose outcome is unknown is simply proposed again, and a node that no longer leads does no harm.
 //
 // After a connection failure the leader tries again. A permanent failure, such as an unknown command, stops the migration until an operator
 // acts.
@@ -44,7 +44,7 @@ type Settings struct {
 	Dialer          Dialer        // nil for the system's TCP stack
 	TLS             *tls.Config   // nil for plain TCP
 	Timeout         time.Duration // for connecting, and for each read and write
-	Host, Port      string        // where clients reach this node; the source shows them, and connects there during a FAILOVER
+	Host, Port      string        // where clients reach this node; the source lists this address, and connects to it for FAILOVER
 	SkipUnsupported bool          // skip keys of unsupported data types, instead of stopping
 	OneShard        bool          // follow a node of a Redis Cluster even if it does not have all slots
 }
@@ -104,7 +104,7 @@ func (m *Migrator) isDue() bool {
 }
 
 // Link reports whether this node's link to the source is up. While the link is down, problem is the error of the last attempt. While it is
-// up, problem says why the cluster does not accept the source's writes. problem is empty if there is none.
+// up, problem says why the cluster does not accept the source's writes. problem is empty if nothing is wrong.
 func (m *Migrator) Link() (up bool, problem string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -133,7 +133,7 @@ func (m *Migrator) Run(ctx context.Context) {
 	}
 }
 
-// tryConnection follows the source over one connection, and reports why the connection ended. It pauses if another attempt may follow.
+// tryConnection follows the source over one connection, and logs why the connection ended. It pauses if another attempt may follow.
 func (m *Migrator) tryConnection(ctx context.Context) {
 	a := newAttempt(m)
 	err := a.run(ctx)
@@ -156,7 +156,7 @@ func (m *Migrator) tryConnection(ctx context.Context) {
 	}
 }
 
-// pause waits for a time, or until ctx ends.
+// pause waits for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -38,7 +38,7 @@ func (q *queue) isFull() bool {
 	return q.pending.bytes >= batchBytes
 }
 
-// fail makes take return err, after everything that was put.
+// fail makes take return err, once it has returned everything that was passed to put.
 func (q *queue) fail(err error) {
 	q.mu.Lock()
 	q.err = err
@@ -66,7 +66,7 @@ func (q *queue) take(ctx context.Context) (batch, error) {
 	}
 }
 
-// signal wakes the goroutine that waits for c, or the next one that does.
+// signal wakes the goroutine that waits for c, or else the next goroutine to wait for it.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

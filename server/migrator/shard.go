@@ -14,29 +14,29 @@ import (
 
 const (
 	allSlots    = 16384
-	nodesBytes  = 16 << 20 // the longest answer to CLUSTER NODES
+	nodesBytes  = 16 << 20 // maximum length of the answer to CLUSTER NODES
 	shardAdvice = "to copy all shards, send REPLICAOF NO ONE and use redraft import; to copy only this one, send CONFIG SET " +
 		fsm.ParamOneShard + " yes and REPLICAOF again"
 )
 
-// checkAllSlots returns a permanent error if the source is a node of a Redis Cluster, unless its shard has all slots. known is false if the
-// source does not say whether it is such a node.
-func (l *link) checkAllSlots() (known bool, err error) {
-	clustered, known, err := l.inCluster()
-	if err != nil || known && !clustered {
-		return known, err
+// checkAllSlots returns a permanent error if the source is a node of a Redis Cluster, unless its shard has all slots. modeKnown is false if
+// the source does not say whether it is such a node.
+func (l *link) checkAllSlots() (modeKnown bool, err error) {
+	clustered, modeKnown, err := l.inCluster()
+	if err != nil || modeKnown && !clustered {
+		return modeKnown, err
 	}
 	answer, err := l.askUpTo(nodesBytes, "CLUSTER", "NODES")
 	switch {
 	case err != nil:
-		return known, err
+		return modeKnown, err
 	case answer[0] == '$':
 		if n := shardSlots(answer[1:]); n < allSlots {
 			return true, permanent("the source is a node of a Redis Cluster, and has only %d of the %d slots; %s", n, allSlots, shardAdvice)
 		}
 		return true, nil
 	case isTemporary(answer):
-		return known, fmt.Errorf("the source refuses CLUSTER NODES: %.200s", answer[1:])
+		return modeKnown, fmt.Errorf("the source refuses CLUSTER NODES: %.200s", answer[1:])
 	case clustered:
 		return true, permanent("the source is a node of a Redis Cluster, and does not say which slots it has (its user needs +cluster|nodes); %s",
 			shardAdvice)
@@ -46,7 +46,7 @@ func (l *link) checkAllSlots() (known bool, err error) {
 
 // inCluster reports whether the source runs in cluster mode. If the source rejects INFO, inCluster uses HELLO, which no ACL rule can
 // forbid.
-func (l *link) inCluster() (clustered, known bool, err error) {
+func (l *link) inCluster() (clustered, modeKnown bool, err error) {
 	answer, err := l.ask("INFO", "cluster")
 	switch {
 	case err != nil:

@@ -16,7 +16,7 @@ import (
 type batch struct {
 	items [][]byte
 	bytes int   // total size of the items
-	end   int64 // the offset at its end
+	end   int64 // the stream offset at the end of the batch
 	db    int   // the database that is selected at that offset
 }
 
@@ -28,7 +28,7 @@ func newBatch(items [][]byte, end int64, db int) batch {
 	return b
 }
 
-// add appends the batch that follows b.
+// add appends next, which must follow b in the stream, to b.
 func (b *batch) add(next batch) {
 	b.items = append(b.items, next.items...)
 	b.bytes += next.bytes
@@ -36,8 +36,8 @@ func (b *batch) add(next batch) {
 	b.db = next.db
 }
 
-// stream applies the stream until that fails. Another goroutine reads while this one waits for a proposal. The commands that arrive
-// meanwhile form the next batch.
+// stream applies the source's stream until an error occurs. Another goroutine reads commands while this one waits for a proposal to be
+// applied. The commands that arrive meanwhile form the next batch.
 func (a *attempt) stream(ctx context.Context, db int) error {
 	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
 	a.helpers.Go(panics.Guard(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
@@ -57,7 +57,7 @@ func (a *attempt) stream(ctx context.Context, db int) error {
 	}
 }
 
-// readStream puts the commands of the stream into a queue, until that fails.
+// readStream puts the commands of the stream into q, until an error occurs.
 func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *queue) error {
 	commands := fsm.ForeignStream{DB: db}
 	for {
@@ -92,10 +92,11 @@ type commandReader struct {
 	buf    []byte // holds the arguments
 }
 
-// tooLong returns the error for a command or a transaction that is too long. further is how many more bytes it has announced.
-func (r *commandReader) tooLong(further int64) error {
+// tooLong returns the error for a command or a transaction that is too long. unreadBytes is how many bytes the source has announced beyond
+// those already read.
+func (r *commandReader) tooLong(unreadBytes int64) error {
 	return permanentError{fmt.Errorf("a command or a transaction of the source is longer than max-upload-bytes; raise that. "+
-		"It has at least %d bytes, and the limit is %d", uint64(r.offset-r.start+further), r.limit-r.start)}
+		"It has at least %d bytes, and the limit is %d", uint64(r.offset-r.start+unreadBytes), r.limit-r.start)}
 }
 
 // next returns the arguments of the next command, which are valid until the next call. An empty line has no arguments.

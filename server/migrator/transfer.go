@@ -13,13 +13,13 @@ import (
 // first. In a diskless sync it sends a random mark before and after the snapshot.
 type transfer struct {
 	in    *bufio.Reader
-	total int64  // bytes; 0 if there is a mark
+	total int64  // length of the snapshot in bytes; 0 if there is a mark
 	mark  []byte // nil if the length is known
-	read  int64  // bytes so far
-	ended bool   // the mark was read
+	read  int64  // bytes read so far
+	ended bool   // the mark after the snapshot has been read
 }
 
-// beginTransfer reads what comes before a snapshot.
+// beginTransfer reads the line before a snapshot, which has either the length or the mark.
 func (l *link) beginTransfer() (*transfer, error) {
 	line, err := l.nextLine()
 	if err != nil {

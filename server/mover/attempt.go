@@ -15,15 +15,15 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// The sizes are bytes of memory in the source. If the sender sends effects (changes to keys instead of whole values), a unit of work counts
-// as a byte too.
+// These sizes are in bytes of memory in the source group. If the sender sends effects (changes to keys instead of whole values), a unit of
+// work counts as a byte too.
 const (
-	// pageBytes limits the keys of one item. Entries of the source wait while they are read.
+	// pageBytes limits the size of the keys in one item, because the source applies no log entries while those keys are being read.
 	pageBytes = 256 << 10
 	// fewBytes is how much may be pending for the slots to be frozen immediately.
 	fewBytes = 64 << 10
 	// maxRounds is how many times changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
-	// does not count if it leaves at least a tenth less pending than the best earlier round.
+	// does not count if it leaves at least a tenth less pending than the first round and every earlier uncounted round.
 	maxRounds = 6
 	// maxFrozenBytes is how much may be pending after maxRounds. With more, the attempt fails with a heavyError, unless fitsIntoFreeze
 	// returns true.
@@ -121,7 +121,7 @@ func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) 
 	return nil
 }
 
-// run performs the steps up to Moved. Whatever its result, finish must follow.
+// run performs the steps from Leave to the first Drop. Whatever its result, finish must follow.
 func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.advance(ctx, Leave, fsm.Leave(a.Attempt), ownership.Leaving); err != nil {
 		return err
@@ -137,12 +137,12 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.confirm(ctx); err != nil {
 		return err
 	}
-	last, err := a.freezeAndGive(ctx)
+	unsent, err := a.freezeAndGive(ctx)
 	if err != nil {
 		return err
 	}
 	if o := a.c.Machine.Ownership(); o.Stage == ownership.Given && o.Outgoing == a.Attempt {
-		return a.take(ctx, o, last...)
+		return a.take(ctx, o, unsent...)
 	}
 	return fsm.ErrAttemptEnded
 }
@@ -174,17 +174,17 @@ func (a *attempt) check() error {
 	return nil
 }
 
-// copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round obeys the rate limit, because the
-// others must be faster than the clients. Their bytes still count towards the limit, and so delay the next attempt.
+// copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round obeys the rate limit, because later
+// rounds must send keys faster than clients change them. Their bytes still count towards the limit, and so delay the next attempt.
 func (a *attempt) copyKeys(ctx context.Context) error {
-	minPending := int64(0) // the fewest bytes that were pending after any round
-	for first, round := true, 0; ; first = false {
-		if err := a.copyRound(ctx, first); err != nil {
+	minPending := int64(0) // bytes pending after the first round, or after the latest round that was shrinking
+	for firstRound, round := true, 0; ; firstRound = false {
+		if err := a.copyRound(ctx, firstRound); err != nil {
 			return err
 		}
 		keys, bytes, largest := a.sender.Pending()
 		shrinking := a.sender.SendsEffects() && bytes < minPending-minPending/10
-		if first || shrinking {
+		if firstRound || shrinking {
 			minPending = bytes
 		}
 		switch {
@@ -214,10 +214,10 @@ func (a *attempt) fitsIntoFreeze(bytes int64) bool {
 }
 
 // copyRound sends the keys that are pending when it begins. The first round begins with Arrive.
-func (a *attempt) copyRound(ctx context.Context, first bool) error {
+func (a *attempt) copyRound(ctx context.Context, firstRound bool) error {
 	step, check := Copy, a.check
 	var items [][]byte
-	if first {
+	if firstRound {
 		step, items = Arrive, [][]byte{fsm.Arrive(a.Attempt)}
 		check = func() error { return a.awaitRate(ctx, a.check) }
 	}
@@ -266,7 +266,8 @@ func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 	return err
 }
 
-// confirm makes sure that group 0 and the target have just answered. After Give, commands wait until both answer again.
+// confirm makes sure that group 0 and the target have just answered. This matters because after Give, commands for the slots wait until
+// both groups answer again.
 func (a *attempt) confirm(ctx context.Context) error {
 	if time.Since(a.mapRead) > maxAnswerAge {
 		if err := a.catchUp(ctx, 0); err != nil {
@@ -281,14 +282,14 @@ func (a *attempt) confirm(ctx context.Context) error {
 
 // freezeAndGive performs the steps from Freeze to Give within MaxFreeze. It returns the last item with keys if that item has not been sent
 // yet.
-func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) {
+func (a *attempt) freezeAndGive(ctx context.Context) (unsent [][]byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, a.c.MaxFreeze)
 	defer cancel()
 	a.frozenAt = time.Now()
 	if err := a.advance(ctx, Freeze, fsm.Freeze(a.Attempt), ownership.Frozen); err != nil {
 		return nil, err
 	}
-	last, err = a.sendLast(ctx)
+	unsent, err = a.sendLast(ctx)
 	if err != nil {
 		if a.heavyKeys != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			err = a.heavyKeys
@@ -298,7 +299,7 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 	if err := a.check(); err != nil {
 		return nil, err
 	}
-	return last, a.advance(ctx, Give, fsm.Give(a.Attempt, a.sender.Receipt()), ownership.Given)
+	return unsent, a.advance(ctx, Give, fsm.Give(a.Attempt, a.sender.Receipt()), ownership.Given)
 }
 
 // sendLast sends the keys that are pending after Freeze. If they fit into one small item, it returns that item unsent, because sending it

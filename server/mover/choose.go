@@ -16,9 +16,9 @@ const (
 	attemptKeys  = 100_000
 )
 
-// A chooser divides moves into attempts. It learns from attempts that were too heavy.
+// A chooser divides moves into attempts. It learns from attempts that failed with a heavyError.
 type chooser struct {
-	lastTarget int       // targets take turns, so that one that fails does not stop the others
+	lastTarget int       // targets take turns, so that a failing target does not block the others
 	maxSlots   int       // maximum per attempt; 0 for no limit
 	suspects   slots.Set // slots that had the largest key of an attempt that was too heavy; each moves alone, after the others
 }
@@ -85,7 +85,7 @@ func (c *chooser) tooHeavy(tried slots.Set, e *heavyError) {
 // succeeded lets the next attempt be larger.
 func (c *chooser) succeeded() { c.maxSlots = min(2*c.maxSlots, slots.Count) }
 
-// A rateLimiter limits the rate at which bytes are sent. The wait comes after the item, so that an item may have any size.
+// A rateLimiter limits the rate at which bytes are sent. The wait comes after an item is sent, so that an item may have any size.
 type rateLimiter struct {
 	owed  float64   // bytes that have been sent but not yet waited for
 	since time.Time // when owed was last reduced
@@ -109,7 +109,7 @@ func (l *rateLimiter) left(rate int64) time.Duration {
 	return time.Duration(min(l.owed/float64(rate), time.Hour.Seconds()) * float64(time.Second))
 }
 
-// awaitRate waits until the rate limit allows more bytes. While it waits, it follows changes to the limit, and returns any error from
+// awaitRate waits until the rate limit allows more bytes. While it waits, it picks up changes to the limit, and returns any error from
 // check.
 func (m *Mover) awaitRate(ctx context.Context, check func() error) error {
 	for {

@@ -31,8 +31,8 @@ func (m *Mover) holdAt(ctx context.Context, step Step) {
 	if _, err := fmt.Fprintf(f, "%d %d %d %s\n", os.Getpid(), m.c.Group, p.To, p.Slots.String()); err != nil {
 		return
 	}
-	for own, _ := f.Stat(); sleep(ctx, 200*time.Microsecond) == nil; {
-		if now, err := os.Stat(held); err != nil || !os.SameFile(now, own) {
+	for opened, _ := f.Stat(); sleep(ctx, 200*time.Microsecond) == nil; {
+		if current, err := os.Stat(held); err != nil || !os.SameFile(current, opened) {
 			return
 		}
 	}

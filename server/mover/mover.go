@@ -1,7 +1,8 @@
 // Package mover drives the moves of slots from one group to others.
 //
 // A Mover runs on every member of a group, and works while its node leads the group. It moves the slots that the cluster map assigns to the
-// group and lists as Incoming for another group. It also cancels what other groups' attempts have left in its own group.
+// group and lists as Incoming for another group. Slots move in attempts, each of which takes one set of slots from the source group to one
+// target group. A Mover also cleans up what other groups' failed attempts have left in its own group.
 //
 // A Mover keeps nothing that safety depends on. Each step is a log item that does no harm if it is applied late or twice. After a failure,
 // the Mover or its successor reads the state of the group, and continues from there. docs/internals/decisions/slot-moves.md describes the
@@ -26,7 +27,7 @@ const DefaultMaxFreeze = time.Second
 // The waits after a failure. They start at shortestWait, and double up to urgentWait or longestWait.
 const (
 	shortestWait = 2 * time.Millisecond
-	urgentWait   = 50 * time.Millisecond // within a step, and while commands wait for slots
+	urgentWait   = 50 * time.Millisecond // the limit for retries within a step, and while commands wait for slots
 	longestWait  = time.Second
 )
 
@@ -46,8 +47,8 @@ type Config struct {
 	WaitLinearizable func(ctx context.Context, group int) error
 	// Propose proposes items to any group, which applies them in order. It returns their concatenated RESP replies, and an index of the
 	// group's log that is at least the index of the last item. After an error the items may have been applied, or may be applied later. It
-	// must return soon after ctx has ended. Nobody changes the items afterwards. An error with the method OutOfSpace() bool says whether
-	// the group's memory or disks are full.
+	// must return soon after ctx has ended. The Mover does not modify the items after the call. If the error has the method OutOfSpace()
+	// bool, that method reports whether the group's memory or disks are full.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
 	// MaxItem returns max-item-bytes.
 	MaxItem func() int
@@ -71,7 +72,7 @@ type Mover struct {
 	chooser  chooser
 	limiter  rateLimiter
 	report   report
-	frozenAt time.Time // when Freeze was proposed; zero outside a pause
+	frozenAt time.Time // when Freeze was proposed; zero unless commands are waiting for the slots
 	counted  uint64    // the number of the last attempt that was counted as a success
 }
 
@@ -149,7 +150,8 @@ func (m *Mover) idle(ctx context.Context) {
 	}
 }
 
-// backOff waits after a failure. Wake alone does not end the wait, because an attempt that fails also changes the ownership.
+// backOff waits after a failure. A call of Wake ends the wait only if the map has changed or commands are waiting for slots. That is
+// because a failed attempt changes the ownership, and so causes a call of Wake itself.
 func (m *Mover) backOff(ctx context.Context, failures int) {
 	limit, epoch := longestWait, m.c.Map().Epoch
 	if m.paused() {

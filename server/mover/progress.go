@@ -14,13 +14,13 @@ type Step string
 // The steps of a successful attempt, in order.
 const (
 	Leave  Step = "leave"  // the source begins the attempt
-	Arrive Step = "arrive" // the target begins it, and gets the first keys
+	Arrive Step = "arrive" // the target begins the attempt, and gets the first keys
 	Copy   Step = "copy"   // the target gets more keys; skipped if there are none
 	Freeze Step = "freeze" // the source stops writes
 	Last   Step = "last"   // the target gets the last keys; skipped if there are only a few, which are then sent with Take
 	Give   Step = "give"   // the source stops reads, and can no longer abort
 	Take   Step = "take"   // the target takes the slots, or refuses them
-	Moved  Step = "moved"  // the cluster map names the target
+	Moved  Step = "moved"  // the cluster map assigns the slots to the target
 	Drop   Step = "drop"   // the source deletes its keys
 )
 
@@ -29,7 +29,7 @@ const (
 	Abort         Step = "abort"          // the source ends the attempt before Give
 	Retake        Step = "retake"         // the source takes back slots that it has given
 	CancelArrival Step = "cancel-arrival" // the target deletes what has arrived
-	CancelMove    Step = "cancel-move"    // the cluster map no longer has the plan
+	CancelMove    Step = "cancel-move"    // the planned move is removed from the cluster map
 )
 
 // keptPauses is the number of pauses from which the median is taken.
@@ -51,8 +51,8 @@ type Progress struct {
 	Attempts, Succeeded, Failed uint64
 	// SlotsMoved and KeysMoved count what the targets have taken. BytesSent also counts data that was resent, or sent in vain.
 	SlotsMoved, KeysMoved, BytesSent int64
-	// A pause lasts from the proposal of Freeze until the map names the target, or the source serves the slots again. MedianPause is the
-	// median of the last 255 pauses.
+	// A pause lasts from the proposal of Freeze until the map assigns the slots to the target, or the source serves the slots again.
+	// MedianPause is the median of the last 255 pauses.
 	LastPause, LongestPause, MedianPause time.Duration
 }
 

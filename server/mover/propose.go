@@ -17,7 +17,7 @@ import (
 const (
 	// stepTimeout is how long a step is retried. Large items get more time.
 	stepTimeout = 5 * time.Second
-	// slowestBytesPerSecond is how many bytes of a large item a slow group receives and applies per second.
+	// slowestBytesPerSecond is the assumed rate at which a slow group receives and applies a large item. It determines the extra time.
 	slowestBytesPerSecond = 1 << 20
 )
 
@@ -75,9 +75,9 @@ func (m *Mover) retry(ctx context.Context, group int, items [][]byte) ([]string,
 func isBusy(reply string) bool { return answerOf(reply) == ownership.Busy }
 
 func isRetryable(err error) bool {
-	var text replyError
-	if errors.As(err, &text) {
-		return strings.HasPrefix(string(text), "TRYAGAIN") // a part is missing
+	var replyErr replyError
+	if errors.As(err, &replyErr) {
+		return strings.HasPrefix(string(replyErr), "TRYAGAIN") // a part of an upload is missing
 	}
 	return !errors.Is(err, errOutOfSpace) && !errors.Is(err, clustermap.ErrNoGroup)
 }

@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	// quietTime is how long the Mover must be idle before it logs what it has moved. The delay helps because tools plan moves one slot at a
-	// time.
+	// quietTime is how long the Mover must be idle before it logs what it has moved. Tools plan moves one slot at a time, so without the
+	// delay each slot would get its own log line.
 	quietTime = time.Second
 	// warnAfter is how long steps must keep failing before a warning is logged.
 	warnAfter = 3 * time.Second
 )
 
-// A report writes the log lines of a Mover. It sums up moves that follow each other closely. Only the Run goroutine uses it.
+// A report writes the log lines of a Mover. It summarizes moves that happen in quick succession. Only the Run goroutine uses it.
 type report struct {
 	log *slog.Logger
 
-	meter   *meter.Meter // counts the bytes sent; nil while there is nothing to sum up
+	meter   *meter.Meter // counts the bytes sent; nil while there is nothing to summarize
 	stop    func()       // stops the meter's log lines
 	targets []int
 	slots   int
 	keys    int64
 	lastAt  time.Time // when slots last moved
 
-	failingSince time.Time // zero if the last attempt succeeded
+	failingSince time.Time // zero if nothing has failed since the last success or idle period
 	warned       bool
 }
 
@@ -58,8 +58,8 @@ func (r *report) step(ctx context.Context, progress func() Progress) {
 
 func (r *report) sent(bytes int) { r.meter.Add(int64(bytes)) }
 
-// moved is called after an attempt has succeeded. left is the number of slots that remain to be moved.
-func (r *report) moved(a fsm.Attempt, keys int64, left int) {
+// moved is called after an attempt has succeeded. remaining is the number of slots that are still to be moved.
+func (r *report) moved(a fsm.Attempt, keys int64, remaining int) {
 	r.begin()
 	if !slices.Contains(r.targets, a.To) {
 		r.targets = append(r.targets, a.To)
@@ -67,14 +67,14 @@ func (r *report) moved(a fsm.Attempt, keys int64, left int) {
 	r.slots += a.Slots.Len()
 	r.keys += keys
 	r.lastAt = time.Now()
-	r.meter.Extrapolate(uint64(r.slots), uint64(r.slots+left))
+	r.meter.Extrapolate(uint64(r.slots), uint64(r.slots+remaining))
 	if r.warned {
 		r.log.Info("slots move again")
 	}
 	r.failingSince, r.warned = time.Time{}, false
 }
 
-// failed is called after a failure. A problem that lasts gets one warning.
+// failed is called after a failure. If failures continue for warnAfter, it logs one warning.
 func (r *report) failed(err error) {
 	r.log.Debug("a step of a slot move has failed", "error", err)
 	if r.failingSince.IsZero() {
@@ -91,7 +91,8 @@ func (r *report) cancelled(to int, set slots.Set, reason string) {
 	r.log.Warn("a move of slots is cancelled", "to", to, "slots", set.Len(), "first", first, "reason", reason)
 }
 
-// idle is called when there is no work. It returns a channel that fires when end should be called, or nil if there is nothing to log.
+// idle is called when there is no work. It returns a channel that fires when report.end should be called, or nil if there is nothing to
+// log.
 func (r *report) idle() <-chan time.Time {
 	r.failingSince, r.warned = time.Time{}, false
 	if r.meter == nil {

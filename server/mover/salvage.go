@@ -12,16 +12,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A group that has lost its majority cannot finish or begin an attempt. Once the map marks it as abandoned, Salvage makes its last attempts
-// from outside, with group 0 as the target:
+// A group that has lost its majority cannot finish or begin an attempt. Once the map marks it as abandoned, Salvage makes the remaining
+// attempts on that group's behalf, with group 0 as the target:
 //
-//  1. Every other group is fenced: it refuses all attempts that the abandoned group has begun or may still begin. If it has taken slots
-//     that the map does not know about, the map is updated first. Without this step such slots would have two owners.
+//  1. Every other group is fenced: it refuses all attempts that the abandoned group has begun or may still begin. If a group has taken
+//     slots and the map does not record that yet, the map is updated first. Without this step such slots would have two owners.
 //  2. The slots that the map still assigns to the abandoned group arrive in group 0, as in any attempt.
-//  3. When it has no slots left, the group is dropped from the map, and the slots are balanced.
+//  3. When the abandoned group has no slots left, it is dropped from the map, and the slots are balanced.
 //
 // Salvage may be interrupted, repeated, and called on several nodes at once. Fencing group 0 returns the number of the last
-// attempt. Salvage then reads the map, and uses the next number. So if another call moves the slots first, this attempt is outdated.
+// attempt. Salvage then reads the map, and uses the next number. So if another call moves the slots first, group 0 rejects this call's
+// attempt as outdated.
 //
 // Attempts with the abandoned group as their target need no step: the map refuses their Moved step, and their sources retake the slots.
 
@@ -82,7 +83,7 @@ func (m *Mover) abandoned(ctx context.Context) (*clustermap.Group, error) {
 	return nil, ErrNotAbandoned
 }
 
-// fenceAll fences all groups that are not abandoned. It returns the number of the last attempt that group 0 knows.
+// fenceAll fences all groups that are not abandoned. It returns the number of the abandoned group's last attempt that group 0 knows about.
 func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 	if _, err := m.abandoned(ctx); err != nil {
 		return 0, err
@@ -100,7 +101,7 @@ func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 	return number, nil
 }
 
-// fence fences a group, and returns the number of the last attempt that it knows.
+// fence fences a group, and returns the number of the abandoned group's last attempt that the fenced group knows about.
 func (m *Mover) fence(ctx context.Context, group int) (uint64, error) {
 	for {
 		g, err := m.abandoned(ctx)
@@ -111,21 +112,21 @@ func (m *Mover) fence(ctx context.Context, group int) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		last := fsm.ParseFenced(replies[0])
+		arrival := fsm.ParseFenced(replies[0])
 		switch {
-		case last.Outcome == ownership.Invalid:
+		case arrival.Outcome == ownership.Invalid:
 			return 0, unexpected(CancelArrival, group, replies[0])
-		case last.Outcome != ownership.Taken || last.Number <= g.LastAttempt:
-			return last.Number, nil
+		case arrival.Outcome != ownership.Taken || arrival.Number <= g.LastAttempt:
+			return arrival.Number, nil
 		}
-		last.From, last.To = g.Number, group
-		if err := m.recordMoved(ctx, last.Attempt, last.Index); err != nil {
+		arrival.From, arrival.To = g.Number, group
+		if err := m.recordMoved(ctx, arrival.Attempt, arrival.Index); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// sendSalvaged makes an attempt whose source takes no steps, and returns the number of its keys.
+// sendSalvaged carries out the attempt a without any steps in the source, and returns the number of keys moved.
 func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, err error) {
 	sender, receipt, err := m.c.Machine.SendSalvaged(a)
 	if err != nil {
@@ -138,7 +139,7 @@ func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, e
 			item, err = sender.Next(m.pageSize())
 		}
 		if err != nil {
-			_, _ = m.propose(ctx, CancelArrival, a.To, fsm.CancelArrival(a)) // if this fails, the next fence does it
+			_, _ = m.propose(ctx, CancelArrival, a.To, fsm.CancelArrival(a)) // if this fails, the next fence cancels the arrival
 			return 0, err
 		}
 	}

@@ -24,7 +24,7 @@ const archiveTimeout = 5 * time.Second
 type nodeBackups struct {
 	*backup.Service
 	dump *backup.Dump
-	node *atomic.Pointer[cluster.Node] // nil until start
+	node *atomic.Pointer[cluster.Node] // holds nil until the start method is called
 }
 
 var _ server.Backups = nodeBackups{}
@@ -72,7 +72,7 @@ func scheduleWarnings(c *config.Config) []string {
 	return nil
 }
 
-// addTo sets the options with which the cluster reports new snapshots, and keeps entries for the archive.
+// addTo sets the fields of o that make package cluster report new snapshots and keep log entries for the archive.
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
 	if c.Get("archive-dir") != "" {

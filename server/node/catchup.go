@@ -37,7 +37,7 @@ func catchUp(ctx context.Context, n *cluster.Node, log *slog.Logger) error {
 	}
 }
 
-// logCatchUp logs why the node has not caught up yet, and returns the time until the next such line.
+// logCatchUp logs why the node has not caught up yet, and returns how long to wait before logging that again.
 func logCatchUp(n *cluster.Node, log *slog.Logger, err error) time.Duration {
 	const text = "still catching up with the cluster; until then clients only get stale reads"
 	if s := n.Status(0); s.LeaderID != "" {

@@ -114,8 +114,8 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	return c
 }
 
-// reportFailures returns a function that calls find, and passes its errors to onWaiting. Either argument may be nil, in which case it
-// returns find.
+// reportFailures returns a function that calls find, and passes its errors to onWaiting. If either argument is nil, reportFailures returns
+// find unchanged.
 func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func {
 	if find == nil || onWaiting == nil {
 		return find
@@ -132,9 +132,9 @@ func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func 
 // firstWaitMargin is the margin in firstWait that allows for the network and for a busy machine.
 const firstWaitMargin = 300 * time.Millisecond
 
-// firstWait returns how long a node listens for an earlier cluster of its own before it creates one. A leader contacts a missing member
-// about once per heartbeat timeout. If that member was the leader, the others contact it when they stand for election, after at most 4/3 of
-// the timeout.
+// firstWait returns how long a node waits before it creates a cluster, in case it is already a member of a running cluster that will
+// contact it. A leader contacts a missing member about once per heartbeat timeout. If that member was the leader, the others contact it
+// when they stand for election, after at most 4/3 of the timeout.
 func firstWait(heartbeatTimeout time.Duration) time.Duration {
 	return heartbeatTimeout*3/2 + firstWaitMargin
 }

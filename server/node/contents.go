@@ -11,8 +11,8 @@ import (
 // contents describes what the machine holds, for cluster.Options.Contents. Parameters and the default user do not count.
 func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m, true), ", ") }
 
-// contentsOf is like contents, but returns one phrase per kind of data. A data group counts even if it is empty: its keys are not in this
-// machine.
+// contentsOf is like contents, but returns one phrase per kind of data. Users count only if withUsers is set. A data group counts even if
+// it is empty, because its keys are not in this machine and cannot be checked.
 func contentsOf(m *fsm.Machine, withUsers bool) []string {
 	keys, users := 0, 0
 	if withUsers {

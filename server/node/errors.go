@@ -11,7 +11,7 @@ import (
 )
 
 // openError explains err, an error from cluster.Open. It returns the cause of a shutdown, a permanent failure to join, or err itself with
-// advice. opening is the context that was passed to Open.
+// advice. ctx ends when the node shuts down, and opening is the context that was passed to Open.
 func openError(ctx, opening context.Context, err error) error {
 	var permanent *joining.Error
 	switch {

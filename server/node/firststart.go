@@ -20,12 +20,13 @@ import (
 )
 
 // This file is for nodes that are set up like Redis servers (docs/tutorial.md). Each of them first runs alone, and so creates an empty
-// cluster without a password. Then the operator adds bind, requirepass and replicaof to their files, and they are restarted in any order.
+// cluster without a password. Then the operator adds bind, requirepass and replicaof to their configuration files, and restarts the nodes
+// in any order.
 
 // startGates delay two membership changes while this node starts: another node joining, and this node becoming a voter.
 type startGates struct {
 	options      *setup.Options
-	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and may wait
+	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and there is a master to wait for
 	passwordFits atomic.Bool // requirepass has been checked, and will not make this node exit
 }
 
@@ -67,7 +68,7 @@ func isSameAddress(ctx context.Context, a, b string) bool {
 }
 
 // checkPassword is called once this node has caught up. It lets the node ask to become a voter, unless a wrong requirepass is about to make
-// it exit. If it exited as a voter, the cluster could lose its majority.
+// the node exit. If the node exited as a voter, the cluster could lose its majority.
 func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
 	if !mayAdoptPassword(g.options, machine, wasAlone) {
 		if err := comparePassword(g.options.Config, machine); err != nil {
@@ -84,10 +85,11 @@ const (
 )
 
 // awaitMaster waits while this node is the only member of an empty cluster, and the node named in replicaof does not answer. Clients get
-// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could no longer join.
+// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and this node could no longer join the
+// master's cluster.
 //
-// If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start discards the empty cluster, and joins
-// the other one. With bootstrap-expect, awaitMaster returns immediately, because package cluster waits instead.
+// If the master answers and belongs to another cluster, awaitMaster restarts this node. The next start discards the empty cluster, and
+// joins the other one. With bootstrap-expect, awaitMaster returns immediately, because package cluster waits instead.
 func (in *instance) awaitMaster(ctx context.Context) {
 	o, log := in.options, in.log
 	if !hasMaster(o) || !isAlone(in.node) || catchUp(ctx, in.node, log) != nil {
@@ -123,7 +125,7 @@ func (in *instance) awaitMaster(ctx context.Context) {
 	}
 }
 
-// withoutDigits returns the text of an error without the ports and durations, which change with each attempt.
+// withoutDigits returns the text of an error with all digits removed, because port numbers and durations change with each attempt.
 func withoutDigits(err error) string {
 	return strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
 }

@@ -67,7 +67,7 @@ func (in *instance) run() (err error) {
 	return err
 }
 
-// serve takes the steps that the package comment lists, and returns when the instance has to stop.
+// serve performs the startup steps that the package comment lists, and returns when the instance has to stop.
 func (in *instance) serve() (err error) {
 	defer panics.Catch(in.fail, &err)
 	ctx, o := in.ctx, in.options
@@ -202,7 +202,8 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
 }
 
-// fail stops the instance because of a panic outside package cluster, which logs its own panics.
+// fail stops the instance because of a fatal error outside package cluster, and logs the error if it is a panic. Package cluster logs its
+// own panics.
 func (in *instance) fail(err error) {
 	if p, ok := errors.AsType[*panics.Error](err); ok {
 		in.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)

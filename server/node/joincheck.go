@@ -28,19 +28,20 @@ func joinSettings(c *config.Config) []byte {
 }
 
 // checkJoinSettings implements cluster.Options.CheckJoinSettings, with the rules of startGates.checkPassword. A leader that is not ready
-// rejects no one, because it may be about to give the cluster its own password.
+// rejects no node, because its own requirepass may be about to become the cluster's password.
 func (in *instance) checkJoinSettings(digest []byte) error {
 	current, _ := in.machine.Setting(fsm.ParamRequirePass)
 	if len(digest) == 0 || !in.ready.Load() || bytes.Equal(digest, passwordDigest(current)) {
 		return nil
 	}
-	if current == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster will adopt that node's password
+	if current == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster will adopt the joining node's password
 		return nil
 	}
 	return passwordError(current)
 }
 
-// withdrawAfter undoes the join of a node whose startup failed with err, unless err is nil or the node is going to restart. It returns err.
+// withdrawAfter undoes the join of a node whose startup failed with err, unless err is nil or has the method AtOnce, which marks errors
+// that ask for a restart. It returns err.
 func (in *instance) withdrawAfter(err error) error {
 	var restart interface{ AtOnce() bool }
 	if err != nil && !errors.As(err, &restart) {

@@ -35,7 +35,7 @@ type meeting struct {
 	users             []string // this node's users, as in ACL LIST, if the other cluster has the same ones
 
 	mu       sync.Mutex
-	handover *server.Handover // nil after take
+	handover *server.Handover // nil once the take method has returned it
 }
 
 func (m *meeting) Error() string {
@@ -64,8 +64,8 @@ func (m *meeting) disconnect() {
 	}
 }
 
-// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET verified, so that
-// joining needs no password. Later it calls find.
+// findMember returns a function for cluster.Options.Join. After CLUSTER MEET, that function returns the address that MEET verified until
+// the node is ready, so that joining needs no password. In all other cases it calls find.
 func (in *instance) findMember(find joining.Func) joining.Func {
 	m := in.meeting
 	if m == nil || m.failed {
@@ -87,7 +87,7 @@ func (in *instance) handOver(cause error) {
 	}
 }
 
-// resume passes the clients from the previous start on to the server, which must be ready.
+// resume marks the instance as ready, and hands any clients kept from the previous start to the server, which must be ready.
 func (in *instance) resume() {
 	in.ready.Store(true)
 	if m := in.meeting; m != nil {
@@ -103,7 +103,8 @@ func (in *instance) resume() {
 var errNeitherEmpty = errors.New("both nodes have data or other members, and two clusters cannot be merged")
 
 // meet carries out CLUSTER MEET with the node at addr. If this node is to join the other cluster, meet returns a function, leave, that
-// stops this instance. Otherwise it invites the other node to join this cluster. It implements server.Options.Meet.
+// stops this instance. Otherwise it invites the other node to join this cluster, unless that node is already a member. It implements
+// server.Options.Meet.
 func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave func(), err error) {
 	peer, err := in.dialPeer(ctx, addr, clusterAddr)
 	if err != nil {
@@ -137,11 +138,11 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 	return nil, err
 }
 
-// askStatus authenticates with peer, and returns its reply to RAFT STATUS. If this node's password is not enough, it uses the login of the
-// client that sent MEET, because a node with an aclfile may not know any password.
+// askStatus authenticates with peer, and returns its reply to RAFT STATUS. If peer rejects this node's masterauth or requirepass, askStatus
+// uses the login of the client that sent MEET, because a node with an aclfile may not know any password.
 func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status any, err error) {
-	own, _ := in.machine.Setting(fsm.ParamRequirePass)
-	err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own))
+	clusterPassword, _ := in.machine.Setting(fsm.ParamRequirePass)
+	err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), clusterPassword))
 	if err == nil {
 		status, err = peer.Do("RAFT", "STATUS")
 	}
@@ -157,13 +158,13 @@ func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status an
 
 // sharedUsers returns the users of this node if peer shows that it has the same users, and nil otherwise.
 func (in *instance) sharedUsers(peer *client.Conn) []string {
-	own := server.ListUsers(in.server)
+	ours := server.ListUsers(in.server)
 	answer, err := peer.Do("ACL", "LIST")
 	theirs, _ := answer.([]any)
-	if err != nil || !slices.EqualFunc(own, theirs, func(a string, b any) bool { return a == b }) {
+	if err != nil || !slices.EqualFunc(ours, theirs, func(a string, b any) bool { return a == b }) {
 		return nil
 	}
-	return own
+	return ours
 }
 
 // lostBy returns what the node would lose by discarding its cluster, as contentsOf does. m is nil except during CLUSTER MEET. Users that
@@ -173,8 +174,8 @@ func (in *instance) lostBy(m *meeting) []string {
 	return contentsOf(in.machine, losesUsers)
 }
 
-// dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, because it will be sent
-// passwords.
+// dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, because this node is going
+// to send it passwords.
 func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*client.Conn, error) {
 	probe, cancel := context.WithTimeout(ctx, joining.Timeout)
 	defer cancel()
@@ -237,7 +238,7 @@ func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn, 
 }
 
 // invite asks peer, a node of the cluster otherID, to join this node's cluster, and waits until it has joined. If peer has data too, it
-// invites this node in turn. instance.invited detects that, and both commands fail.
+// invites this node in turn. instance.invited detects that cycle, and both MEET commands fail.
 func (in *instance) invite(peer *client.Conn, otherID string) error {
 	answer, err := peer.Do("RAFT", "MEMBERS")
 	if err != nil {

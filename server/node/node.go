@@ -36,19 +36,19 @@ type Node struct {
 	grace   context.Context // ends when a shutdown must no longer wait for a snapshot or another leader
 	hurry   context.CancelFunc
 
-	done     chan struct{} // closed when the node has stopped for good. Until then, only run uses err and closeErr
+	done     chan struct{} // closed when the node has stopped for good. Until then, only Node.run uses err and closeErr
 	err      error         // for Wait
 	closeErr error         // for Close
 
 	mu      sync.Mutex
 	current *instance     // the latest start's instance; nil between starts, and after the last one
-	addr    string        // for clients
+	addr    string        // the client address; see Addr
 	changed chan struct{} // closed and replaced when there is a new instance, or the instance has made progress
 }
 
 // Start starts a node, and returns when it has locked its directory and opened its ports. It does not wait for other nodes.
 //
-// ctx covers the whole life of the node: when it ends, the node shuts down as with Close, and logs the cause of ctx as the reason.
+// ctx covers the whole life of the node: when ctx ends, the node shuts down as with Close, and logs the cause of ctx as the reason.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStopped, context.Cause(ctx))
@@ -108,7 +108,7 @@ func (n *Node) Status() (s Status) {
 }
 
 // Dial returns a client connection to the node that uses no port and no TLS. The node treats it like one from 127.0.0.1, so passwords and
-// ACLs apply. While the node is restarting, Dial waits. If it has stopped, Dial fails as Ready does.
+// ACLs apply. While the node is restarting, Dial waits. If the node has stopped, Dial fails as Ready does.
 func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	for {
 		in, err := n.await(ctx, func(in *instance) bool { return in.ctx.Err() == nil })
@@ -129,9 +129,9 @@ func (n *Node) Wait() error {
 	return n.err
 }
 
-// Close shuts the node down, and waits until it has stopped. A leader first transfers its leadership, until ctx ends or shutdown-timeout
-// has passed. If Close returns nil, the node has left no goroutines or open files behind. Close may be called more than once, and after the
-// node has stopped on its own.
+// Close shuts the node down, and waits until it has stopped. A leader first tries to transfer its leadership, until ctx ends or
+// shutdown-timeout has passed. If Close returns nil, the node has left no goroutines or open files behind. Close may be called more than
+// once, and after the node has stopped on its own.
 func (n *Node) Close(ctx context.Context) error {
 	n.stop(&shutdownRequest{why: "the program has closed it"})
 	defer context.AfterFunc(ctx, n.hurry)()
@@ -148,7 +148,7 @@ func (n *Node) Kill() error {
 	return n.closeErr
 }
 
-// await waits until the current instance meets a condition, and returns it.
+// await waits until the current instance meets a condition, and returns that instance.
 func (n *Node) await(ctx context.Context, condition func(*instance) bool) (*instance, error) {
 	for {
 		n.mu.Lock()

@@ -71,9 +71,9 @@ func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
 	return survey, nil
 }
 
-// Recover turns the node, a member of the cluster lostID, into a new single-node cluster, and returns the new cluster ID. Writes that only
-// other nodes had are lost, even acknowledged ones; see docs/recovery.md. If the only failure is in closing the stores, Recover returns the
-// ID along with the error.
+// Recover turns the node, a member of the cluster whose ID is lostID, into a new single-node cluster, and returns the new cluster ID.
+// Writes that only other nodes had are lost, even acknowledged ones; see docs/recovery.md. If the only failure is in closing the stores,
+// Recover returns the ID along with the error.
 func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string, err error) {
 	f.cluster.ForceNewCluster = lostID
 	return f.openAndClose(ctx)
@@ -82,8 +82,8 @@ func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string,
 // Create creates a cluster from a file, as Options.Restore does, and returns its id. The directory must not belong to a cluster. origin
 // says in a few words where the data comes from, and progress receives messages about loading it.
 //
-// prepare is called when the directory is locked, and marked so that no node creates an empty cluster in it. It must call load exactly
-// once, with the path of an RDB file or an AOF.
+// prepare is called after the directory has been locked and marked, so that no node creates an empty cluster in it. prepare must call load
+// exactly once, with the path of an RDB file or an AOF.
 func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logger,
 	prepare func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	loader := firstdata.NewLoader(f.options, f.machine, f.server, progress)

@@ -25,7 +25,7 @@ type Options struct {
 	Config *config.Config
 	// Log receives the messages for the operator; nil means no log.
 	Log *slog.Logger
-	// LogLevel, if not nil, follows the parameter loglevel. It is meant for the handler of Log.
+	// LogLevel, if not nil, is kept in sync with the parameter loglevel. Pass it to the handler of Log.
 	LogLevel *slog.LevelVar
 	// Network carries all connections of the node; nil means TCP.
 	Network Network
@@ -63,8 +63,8 @@ type Process struct {
 
 	// Reload returns the parameters for a node that restarts within the process. If it is nil, Options.Config is used again.
 	Reload func() (*config.Config, error)
-	// Exec replaces the process when the node has stopped with cause and must restart. join is a new value for the join parameter, or
-	// empty. Exec returns only if it fails. If it is nil, the node restarts within the process.
+	// Exec replaces the process when the node has stopped and must restart. cause is the error that stopped the node. join is a new value
+	// for the join parameter, or empty. Exec returns only if it fails. If Exec is nil, the node restarts within the process.
 	Exec func(cause error, join string) error
 	// OnListen is called whenever the node has opened its ports for clients.
 	OnListen func()
@@ -78,8 +78,8 @@ type Testing struct {
 	WallClock func() time.Time
 	// LeaseClock replaces the system's clock for leases. Under testing/synctest it must be set, and follow the simulated time.
 	LeaseClock func() time.Duration
-	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time derived from
-	// heartbeat-timeout. With a negative value the node does not wait.
+	// FirstWait is how long a node waits before it creates a cluster, in case it is already a member of a running cluster that will contact
+	// it. 0 means a time derived from heartbeat-timeout. With a negative value the node does not wait.
 	FirstWait time.Duration
 	// FS replaces the system's file system for the names and contents of the files in dir, backup-dir and archive-dir.
 	FS fileutil.FS
@@ -99,7 +99,7 @@ func (o Options) Check() (warnings []string, err error) {
 	return warnings, cmp.Or(s.CheckServing(), server.CheckUsers(s.Config))
 }
 
-// withDefaults returns options that have a log, and a Config of their own.
+// withDefaults returns options whose Log is not nil, and whose Config is a private copy.
 func (o Options) withDefaults() Options {
 	if o.Config == nil {
 		o.Config = config.New()

@@ -14,7 +14,7 @@ import (
 )
 
 // reconcile compares the configuration with the cluster, and may give the cluster its first password. The node must have caught up.
-// wasAlone is set if it was the only member when it started.
+// wasAlone is set if the node was the only member when it started.
 func reconcile(ctx context.Context, o *setup.Options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) error {
 	adoptPassword(ctx, o, srv, machine, wasAlone, log)
 	if ctx.Err() != nil {
@@ -36,8 +36,8 @@ func reconcile(ctx context.Context, o *setup.Options, srv *server.Server, machin
 const adoptTimeout = time.Minute
 
 // mayAdoptPassword reports whether this node's requirepass may become the cluster's password. The cluster must not have a password. It must
-// also be empty, or this node must have been its only member at startup. Otherwise one node with a wrong file could lock out the clients of
-// all the others.
+// also be empty, or this node must have been its only member at startup. Otherwise one node with a mistake in its configuration could lock
+// out the clients of all the others.
 func mayAdoptPassword(o *setup.Options, machine *fsm.Machine, wasAlone bool) bool {
 	current, _ := machine.Setting(fsm.ParamRequirePass)
 	onlyNodeHasPassword := o.Config.Get(fsm.ParamRequirePass) != "" && current == "" && lacksPassword(machine)
@@ -71,7 +71,7 @@ func adoptPassword(ctx context.Context, o *setup.Options, srv *server.Server, ma
 // lacksPassword reports whether the default user of the cluster needs no password.
 func lacksPassword(m *fsm.Machine) bool { return m.Access().Users.Named(acl.Default).NoPass() }
 
-// warnOfProtectedMode says which line is missing if the node listens for clients on other machines, but would reject all of them.
+// warnOfProtectedMode logs which setting is missing if the node listens for clients on other machines, but would reject all of them.
 func warnOfProtectedMode(o *setup.Options, machine *fsm.Machine, log *slog.Logger) {
 	if !o.Config.Bool("protected-mode") || setup.OnLoopback(o.Addresses.Listen) || !lacksPassword(machine) {
 		return
@@ -100,10 +100,10 @@ func comparePassword(c *config.Config, m *fsm.Machine) error {
 	return passwordError(current)
 }
 
-// passwordError returns the error for a node whose requirepass differs from the cluster's password, which is passed as current.
-func passwordError(current string) error {
+// passwordError returns the error for a node whose requirepass differs from clusterPassword.
+func passwordError(clusterPassword string) error {
 	const name = fsm.ParamRequirePass
-	if current == "" {
+	if clusterPassword == "" {
 		return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
 			"that runs without this setting, and start this node again", name, name)
 	}
@@ -111,8 +111,8 @@ func passwordError(current string) error {
 		"change: give this node that password, and start it again. Afterwards CONFIG SET %s changes it for all nodes", name, name)
 }
 
-// compareParameters compares the other replicated parameters in the file and the flags with the cluster's values, which take precedence. It
-// logs a warning for each difference.
+// compareParameters compares the replicated parameters in the file and the flags with the cluster's values, which take precedence. It logs
+// a warning for each difference, except in the passwords and rename-command.
 func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) {
 	for _, s := range m.Settings() {
 		isPassword := s.Name == fsm.ParamRequirePass || s.Name == fsm.ParamSourcePassword // this node needs its own masterauth to join

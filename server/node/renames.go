@@ -14,7 +14,7 @@ import (
 )
 
 // A renaming compares a node's rename-command lines with the cluster's, after the node has caught up. No command can change the cluster's
-// lines: as with Redis, that requires access to a node's configuration, and a restart.
+// lines: as with Redis, changing them requires access to a node's configuration, and a restart.
 type renaming struct {
 	config   *config.Config
 	machine  *fsm.Machine
@@ -37,8 +37,8 @@ func (r renaming) replaces() bool {
 	return onlyHere+onlyCluster != "" && allowed && r.machine.HasLevel(fsm.LevelRedis8)
 }
 
-// check returns an error if the cluster lacks a restriction of the configuration, and is not going to get it. Somebody may be relying on
-// that restriction.
+// check returns an error if the configuration has a restriction that the cluster lacks and is not going to adopt. Somebody may be relying
+// on that restriction.
 func (r renaming) check() error {
 	onlyHere, _ := r.differences()
 	switch {
@@ -53,7 +53,7 @@ func (r renaming) check() error {
 		fsm.ParamRenames, onlyHere)
 }
 
-// reconcile replaces the cluster's lines if r.replaces returns true, and reports the differences that remain.
+// reconcile replaces the cluster's lines if r.replaces returns true. Otherwise it reports any differences, as an error or a warning.
 func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.Logger) error {
 	onlyHere, onlyCluster := r.differences()
 	if !r.replaces() {

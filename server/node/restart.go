@@ -80,32 +80,32 @@ func (n *Node) prepare(plan startPlan) (_ *instance, err error) {
 
 // next returns the plan for the start that follows an error, or the error with which the node stops for good.
 //
-// A node on its way into another cluster (CLUSTER MEET) always stays in the process, so that its clients stay connected. Any other node
-// restarts only if the error has the method StartAgain.
-func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
+// A node that is joining another cluster after CLUSTER MEET always restarts within the same process, so that its clients stay connected.
+// Any other node restarts only if the error has the method StartAgain.
+func (n *Node) next(plan startPlan, lastRun outcome) (startPlan, error) {
 	plan.again = true
-	isMeeting := plan.meeting != nil && !plan.meeting.failed && !last.wasReady
+	isMeeting := plan.meeting != nil && !plan.meeting.failed && !lastRun.wasReady
 	switch {
-	case errors.As(last.err, &plan.meeting):
+	case errors.As(lastRun.err, &plan.meeting):
 		time.AfterFunc(handoverTimeout, plan.meeting.disconnect)
 		return plan, nil
-	case isMeeting && errors.Is(last.err, link.ErrCluster): // the node received data or gained a member at the last moment
+	case isMeeting && errors.Is(lastRun.err, link.ErrCluster): // the node received data or gained a member at the last moment
 		plan.meeting.failed = true
 		return plan, nil
-	case isMeeting && isPlanned(last.err):
+	case isMeeting && isPlanned(lastRun.err):
 		return plan, nil
-	case !errors.As(last.err, new(interface{ StartAgain() bool })):
-		return plan, last.err
+	case !errors.As(lastRun.err, new(interface{ StartAgain() bool })):
+		return plan, lastRun.err
 	}
-	askOperator := fmt.Errorf("%w: start this node again", last.err)
-	if last.ran < restartAfter && !isPlanned(last.err) {
+	askOperator := fmt.Errorf("%w: start this node again", lastRun.err)
+	if lastRun.ran < restartAfter && !isPlanned(lastRun.err) {
 		return plan, askOperator
 	}
-	join, _ := errors.AsType[joinRestart](last.err)
+	join, _ := errors.AsType[joinRestart](lastRun.err)
 	if exec := n.options.Process.Exec; exec != nil && n.running.Err() == nil {
-		return plan, errors.Join(askOperator, exec(last.err, string(join)))
+		return plan, errors.Join(askOperator, exec(lastRun.err, string(join)))
 	}
-	n.options.Log.Warn(resp.OneLine(last.err.Error()) + "; this node restarts by itself")
+	n.options.Log.Warn(resp.OneLine(lastRun.err.Error()) + "; this node restarts by itself")
 	plan.meeting.disconnect()
 	return startPlan{again: true, join: cmp.Or(string(join), plan.join)}, nil
 }
@@ -116,7 +116,8 @@ func isPlanned(err error) bool {
 	return errors.As(err, &planned) && planned.AtOnce()
 }
 
-// joinInstead returns the function for server.Options.Join. That function calls end to stop the node, so that it restarts with --join.
+// joinInstead returns the function for server.Options.Join. That function calls end to stop the node, which then restarts with --join. It
+// returns an error instead if the node holds any data.
 func joinInstead(m *fsm.Machine, end context.CancelCauseFunc) func(addr string) error {
 	return func(addr string) error {
 		if held := contents(m); held != "" {

@@ -20,7 +20,7 @@ const (
 	storesTimeout   = 5 * time.Second // after the leadership transfer
 )
 
-// shutdownRequest is the cause of a context that ends because of the program or a client.
+// shutdownRequest is the cause with which a context is cancelled when the program or a client asks the node to stop.
 type shutdownRequest struct {
 	why  string
 	save bool   // take a snapshot first
@@ -66,7 +66,7 @@ func (in *instance) close() error {
 // kill is the variant of close for Node.Kill. Running commands get no time to finish.
 func (in *instance) kill(cause error) error {
 	in.http.Close()
-	_ = in.server.Close(in.ctx) // the context has ended, so this aborts; closeServer reports whether anything is left
+	_ = in.server.Close(in.ctx) // the context has ended, so Close does not wait; closeServer reports any commands that still run
 	return errors.Join(in.backups.close(in.log), in.closeCluster(cause), closeServer(in.log, in.server))
 }
 
@@ -114,7 +114,8 @@ func (in *instance) takeSnapshots() {
 	}
 }
 
-// closeWithin calls closeStores, and leaves it running after the timeout, because a disk may hang forever.
+// closeWithin calls closeStores, and waits for it no longer than timeout, because a disk may hang forever. After the timeout, closeStores
+// keeps running in the background.
 func (in *instance) closeWithin(timeout time.Duration, closeStores func() error) error {
 	closed := make(chan error, 1)
 	go panics.Guard(in.fail, panics.Reply(closed, errors.New("an invariant is broken"), closeStores))()

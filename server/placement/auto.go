@@ -7,8 +7,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// Automatic balancing knows the size of each group, but not the size of each slot. Any slot that it moves may hold nearly all the data. If
-// it then moved slots back, that slot could travel back and forth forever. Two rules prevent this, whatever sizes the groups report:
+// Automatic balancing knows the size of each group, but not the size of each slot. Any slot that it moves may hold nearly all of a group's
+// data. If balancing then moved slots back, that slot could travel back and forth forever. Two rules prevent this, whatever sizes the
+// groups report:
 //
 //  1. A move made because of size makes the slot counts less even: the sum of their squares grows. So no such move undoes another.
 //  2. Such a move leaves each slot count within wideTolerance of the mean, and only a count outside that range causes the slots to be
@@ -18,18 +19,19 @@ import (
 // a rebalance.
 const (
 	// Slots are evened out if a group's slot count differs from the mean by more than a tolerance, in percent. The narrow tolerance is for
-	// clusters that hold less than half of minByteGap, and so are far from any move because of size.
+	// clusters that hold less than half of minByteGap, and so are far too small for a move because of size.
 	narrowTolerance = 10
 	wideTolerance   = 50
 
-	// Slots move because of size if one group has minByteRatio percent of the bytes of another, and at least minByteGap bytes more.
+	// Slots move because of size if one group has at least minByteRatio percent of the bytes of another, and at least minByteGap bytes
+	// more.
 	minByteRatio = 150
 	minByteGap   = 128 << 20
 	// minByteMove is the smallest number of slots that is worth such a move.
 	minByteMove = 8
 
-	// retryEpochs is the number of map changes after which slots whose move failed are planned again. An idle cluster has no changes, so
-	// the failure cannot repeat itself.
+	// retryEpochs is the number of map changes after which slots whose move failed are planned again. The map of an idle cluster does not
+	// change, so such a cluster does not keep repeating a move that fails.
 	retryEpochs = 50
 )
 
@@ -46,7 +48,8 @@ func (p *planner) autoBalance(targets []int) {
 	} else {
 		p.balanceBytes(groups)
 	}
-	// The whole plan waits, not only the slots that have failed. The map records only the last failure, so two such slots would take turns.
+	// Discard the whole plan, not only the slots whose move has failed. The map records only the last failure, so otherwise two slots that
+	// cannot move would be retried in turn forever.
 	f := &before.Failure
 	failedRecently := before.Epoch < f.Epoch+retryEpochs
 	if failedRecently && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
@@ -61,7 +64,7 @@ func slotBounds(n, tolerance int) (low, high int) {
 	return mean - mean*tolerance/100, mean + 1 + mean*tolerance/100
 }
 
-// slotsUneven reports whether some slots are in none of the groups, or one of them has too few or too many.
+// slotsUneven reports whether some slots are in none of the groups, or one of the groups has too few or too many slots.
 func slotsUneven(groups []*clustermap.Group) bool {
 	var bytes int64
 	total, tolerance := 0, wideTolerance
@@ -89,7 +92,7 @@ func (p *planner) balanceBytes(groups []*clustermap.Group) {
 			if gap <= widest || from.Status.Bytes*100 < to.Status.Bytes*minByteRatio {
 				continue
 			}
-			// Half of the gap would make the two equal. A third leaves room for late reports.
+			// Moving half of the gap would make the two groups equal. Move only a third, because the reported sizes may be out of date.
 			fromSlots, toSlots := from.Slots.Len(), to.Slots.Len()
 			n := min(int(int64(fromSlots)*gap/3/from.Status.Bytes), fromSlots-low, high-toSlots)
 			if n >= minByteMove && n > fromSlots-toSlots { // the second condition is rule 1 above

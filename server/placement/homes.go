@@ -17,7 +17,8 @@ func (p *planner) cleanUp() {
 		case p.unneeded(g) && p.drop(g): // drop takes a step, and returns true once the group is gone
 		case g.Home == "":
 		case p.gone(g.Home) || p.byID[g.Home].ReadOnlyReplica, !anyHome && !p.usable(g.Home):
-			// If no node keeps a home group, the slots of a draining node have no group to move to, so a replica has to adopt them.
+			// If no node keeps a home group, the slots of a draining node have no group to move to. So its group loses its home, and a
+			// replica has to adopt the group.
 			p.setMembers(g, "", g.Members)
 		}
 	}
@@ -41,7 +42,7 @@ func (p *planner) cleanRoles() {
 	}
 }
 
-// unneeded reports whether a group should be dropped now. If its home node still wants a group, it adds a new one.
+// unneeded reports whether a group should be dropped now. If the group's home node still wants a home group, that node adds a new one.
 func (p *planner) unneeded(g *clustermap.Group) bool {
 	switch {
 	case !g.Slots.IsEmpty():
@@ -82,7 +83,8 @@ func (p *planner) emptying(g *clustermap.Group) bool {
 	return p.m.Mode == clustermap.Gathering || !p.usable(g.Home)
 }
 
-// adopt assigns groups that have no home to nodes that have no slots. That copies the data once, and no slots move.
+// adopt assigns groups that have no home to nodes that have no slots. The new home node copies the group's data at most once, and no slots
+// move.
 func (p *planner) adopt() {
 	for _, g := range p.groups() {
 		id := p.adopter(g)
@@ -115,7 +117,8 @@ func (p *planner) adopt() {
 	}
 }
 
-// adopter returns the node that should become the home of a group, or "". A node that was added as a replacement is preferred to a replica.
+// adopter returns the node that should become the home of a group, or "". A node that was added as a replacement is preferred to a replica
+// of the group (Role.ReplicaOf).
 func (p *planner) adopter(g *clustermap.Group) string {
 	if g.Home != "" || !p.majorityUp(g.Status.Voters) {
 		return ""

@@ -10,8 +10,8 @@ import (
 // suitable member is removed. So a replacement never leaves a group with fewer copies. Only a member that is gone, or is not a voter, is
 // removed first.
 //
-// The leader of a group keeps a leaving voter until all members are voters, and as long as the others do not form a majority. If a node
-// that is down or gone is the cause, the planner must not wait for that voter to leave: only the planner can replace that node.
+// The leader of a group removes a leaving voter only when all members are voters, and a majority of the remaining voters is up. If the
+// removal is held up by a node that is down or gone, the planner must not wait for it, because only the planner can replace that node.
 
 func (p *planner) setMembers(g *clustermap.Group, home string, members []string) {
 	p.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: home, Members: members}})
@@ -29,8 +29,8 @@ func (p *planner) kept(g *clustermap.Group, id string) bool {
 	return isVoter(g, id) && (stalled || !p.majorityUp(without(g.Status.Voters, id)))
 }
 
-// canJoin reports whether a node can be added to a group. A former member has to wait for a report that does not list it. Otherwise it
-// would count as a voter before it has the data.
+// canJoin reports whether a node can be added to a group. A former member has to wait until the group's status report stops listing it as a
+// voter. Otherwise it would count as a voter before it has the data.
 func (p *planner) canJoin(g *clustermap.Group, id string) bool {
 	return p.up(id) && p.usable(id) && !g.Hosts(id) && !isVoter(g, id)
 }
@@ -68,7 +68,8 @@ func (p *planner) repairMembers() {
 func (p *planner) nextMembers(g *clustermap.Group) []string {
 	newcomer := p.newcomer(g)
 	for _, id := range without(g.Members, g.Home) {
-		// The group is not changing, so a member without a vote is down or not usable. The group waits for it only if it has no choice.
+		// The group is not changing, so a member without a vote is down or not usable. Such a member stays only if it is usable, is needed
+		// for the group's size, and no other node can replace it.
 		dispensable := !p.usable(id) || newcomer != "" || len(g.Members) > p.size
 		if p.gone(id) || !isVoter(g, id) && dispensable {
 			if newcomer != "" && len(g.Members) <= p.size && slices.ContainsFunc(g.Leaving, p.up) {
@@ -77,7 +78,7 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 			return without(g.Members, id)
 		}
 	}
-	// A group that is being emptied keeps draining members: new ones would copy data that is about to move.
+	// A group that is being emptied keeps draining members: replacements would copy data that is about to move.
 	emptying := p.emptying(g)
 	staying := count(g.Members, func(id string) bool { return emptying || p.usable(id) })
 	pinned := count(g.Members, func(id string) bool { return p.pinned(g, id) })
@@ -100,7 +101,8 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 	})
 }
 
-// withoutSurplus returns the members of a group without the least suitable one. It returns nil if too few of the others are up.
+// withoutSurplus returns the members of a group without the least suitable one. It returns nil unless a majority of the remaining voters is
+// up.
 func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 	loads := p.loads()
 	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
@@ -115,7 +117,7 @@ func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 }
 
 // evenOutMembers starts the most helpful member exchange, if nothing else is going on. Only one exchange runs at a time in the whole
-// cluster, because each one copies a group, and changes the loads on which the next one depends.
+// cluster, because each one copies a group, and changes the loads (groups per node) on which the next exchange depends.
 //
 // An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So the exchanges
 // eventually stop. The leader is never exchanged: its successor might be a node that Redis Cluster clients do not know as a master.

@@ -12,15 +12,15 @@ import (
 func (p *planner) planMoves() {
 	targets, ready := p.targets()
 	if p.m.Balancing && !ready {
-		return // claims wait too, or the rebalance would forget them
+		return // claims (Role.Claim) wait too; if they were planned now, the later rebalance would not know about them
 	}
 	claimed := p.planClaims()
 	if !ready || p.options.PauseMoves && claimed.IsEmpty() {
 		return
 	}
 	if p.m.Balancing {
-		// The request lasts until it is fulfilled, so moves that fail are planned again. It ends early if there were claims, because the
-		// next call would not know about them.
+		// Balancing stays set until the rebalance is complete, so moves that fail are planned again. It is cleared early if there were
+		// claims, because the next call would not know about them, and could move the claimed slots away.
 		p.balance(targets, claimed)
 		fulfilled := p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome)
 		if !claimed.IsEmpty() || fulfilled {
@@ -69,7 +69,8 @@ func (p *planner) targets() (targets []int, ready bool) {
 	return targets, len(targets) > 0 && !p.homesPending()
 }
 
-// planClaims turns claims into plans where that is possible. It returns all slots that were claimed.
+// planClaims plans a move for each node's claim (Role.Claim), if the node's home group can take slots. It returns all slots that were
+// claimed.
 func (p *planner) planClaims() (claimed slots.Set) {
 	for _, role := range p.m.Roles {
 		claimed = claimed.Union(role.Claim)
@@ -96,7 +97,7 @@ func (p *planner) gather() {
 	}
 }
 
-// failedLast returns the subset of s that should be planned now. An operator waits for these moves, so they are tried again after a
+// failedLast returns the subset of s that should be planned now. An operator is waiting for these moves, so they are tried again after a
 // failure. But the slots that have failed come after all others, which they would otherwise hold up.
 func (p *planner) failedLast(s slots.Set) slots.Set {
 	if others := s.Minus(p.m.Failure.Slots); !others.IsEmpty() || !p.m.Moving().IsEmpty() {
@@ -116,7 +117,8 @@ func (p *planner) move(s slots.Set, to int) {
 	}
 }
 
-// balance distributes all slots evenly over the targets, except the fixed ones, and those of groups that are merely unavailable.
+// balance distributes all slots evenly over the targets, except the slots in fixed, and those of permanent groups that cannot take slots at
+// the moment.
 func (p *planner) balance(targets []int, fixed slots.Set) {
 	for _, g := range filter(p.groups(), p.permanent) {
 		if !slices.Contains(targets, g.Number) {
@@ -129,7 +131,7 @@ func (p *planner) balance(targets []int, fixed slots.Set) {
 // A share is a group's portion of the movable slots in distribute.
 type share struct {
 	group int
-	held  slots.Set // the movable slots that it has now
+	held  slots.Set // the movable slots that the group has once the moves already planned are done
 	has   int       // held.Len()
 	fixed int       // the number of its other slots
 	quota int       // how many movable slots it should have
@@ -143,7 +145,8 @@ func (p *planner) distribute(targets []int, movable slots.Set) {
 		held := all.Intersect(movable)
 		shares[i] = &share{group: number, held: held, has: held.Len(), fixed: all.Len() - held.Len()}
 	}
-	// Each slot goes to the group with the fewest slots. In a tie, a group that already has the slot wins, which saves a move.
+	// Each slot goes to the group with the fewest slots. In a tie, a group that holds more movable slots than its quota so far wins, which
+	// saves a move.
 	for range movable.Len() {
 		smallest := slices.MinFunc(shares, func(a, b *share) int {
 			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(prefer(a.quota < a.has), prefer(b.quota < b.has)))
@@ -155,7 +158,7 @@ func (p *planner) distribute(targets []int, movable slots.Set) {
 		free = free.Minus(s.held).Union(spare(s.held, s.has-s.quota))
 	}
 	for _, s := range shares {
-		// Slots that have not left the group yet come first.
+		// Prefer slots that are planned to leave this group but are still in it, because they need not move.
 		taken := lowest(free.Intersect(p.m.Group(s.group).Slots), s.quota-s.has)
 		taken = taken.Union(lowest(free.Minus(taken), s.quota-s.has-taken.Len()))
 		free = free.Minus(taken)

@@ -4,8 +4,8 @@
 //	client := redis.NewClient(&redis.Options{Addr: c.Addr(1)})
 //	c.Kill(c.Leader())
 //
-// The nodes listen on 127.0.0.1, keep their data in a temporary directory, and stop when the test ends. If the test has failed, it prints
-// the end of their logs. Tests with clusters may run in parallel.
+// The nodes listen on 127.0.0.1, keep their data in a temporary directory, and stop when the test ends. If the test fails, the last lines
+// of their logs are printed. Tests with clusters may run in parallel.
 package nodetest
 
 import (
@@ -37,8 +37,8 @@ type member struct {
 	node    *node.Node // nil while it is stopped
 }
 
-// Start starts a cluster of n nodes, and returns when all of them are voters that serve commands. parameters are names and values for all
-// nodes, such as "requirepass", "secret". The cluster itself sets dir, bind, port and join.
+// Start starts a cluster of n nodes, and returns when all of them are voters that serve commands. parameters holds alternating names and
+// values of parameters for all nodes, such as "requirepass", "secret". The cluster itself sets dir, bind, port and join.
 func Start(t testing.TB, n int, parameters ...string) *Cluster {
 	t.Helper()
 	if n < 1 || len(parameters)%2 != 0 {
@@ -106,8 +106,8 @@ func (c *Cluster) Dial(ctx context.Context, network, addr string) (conn net.Conn
 	return conn, err
 }
 
-// Leader waits until the running nodes agree on a leader among them, and returns its number. In a sharded cluster it is the leader of group
-// 0.
+// Leader waits until the running nodes agree on a leader among them, and returns its number. In a sharded cluster it returns the leader of
+// group 0.
 func (c *Cluster) Leader() (leader int) {
 	c.t.Helper()
 	running := c.running()
@@ -174,7 +174,7 @@ func (m *member) runs() bool {
 	if m.node.Status() != (node.Status{}) {
 		return true
 	}
-	conn, err := m.node.Dial(context.Background()) // waits for the end of a shutdown
+	conn, err := m.node.Dial(context.Background()) // if the node is shutting down, Dial waits until it has stopped
 	if err == nil {
 		_ = conn.Close()
 	}

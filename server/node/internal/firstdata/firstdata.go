@@ -24,7 +24,7 @@ import (
 )
 
 // Items returns the first items in the log of a new cluster. They set the feature level, the replicated parameters, and the users if
-// aclfile or user lines define any. Parameters that the level does not have are left out.
+// aclfile or user lines define any. Parameters whose values need a higher feature level are left out.
 func Items(c *config.Config, srv *server.Server, level uint64) [][]byte {
 	settings := slices.DeleteFunc(c.InitialSettings(), func(s fsm.Setting) bool {
 		p, _ := c.Lookup(s.Name)
@@ -70,14 +70,15 @@ func (f *Loader) Choose(s cluster.Start) (*cluster.FirstData, error) {
 	return f.firstData(path)
 }
 
-// replacesClusterNode reports whether the node has cluster-enabled, and its directory has a cluster-config-file with a usual name.
+// replacesClusterNode reports whether the node has cluster-enabled, and its directory has a Redis cluster-config-file with a typical name
+// (nodes*.conf).
 func (f *Loader) replacesClusterNode() bool {
 	found, _ := fs.Glob(os.DirFS(f.options.Config.Get("dir")), "nodes*.conf") // the pattern is valid
 	return len(found) > 0 && f.options.Config.Bool("cluster-enabled")
 }
 
 // checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node created the cluster from
-// those files. They may have been removed since, or replaced by this node's newest snapshot.
+// the files that --restore names. Those files may have been removed since, or replaced by this node's newest snapshot.
 func (f *Loader) checkRestored(origin *cluster.Origin) error {
 	path := f.options.Restore
 	current, err := originOf(path)
@@ -223,7 +224,8 @@ func (f *Loader) loadFiles(ctx context.Context, files *datafile.Files, loader *f
 	return files.Load(ctx, loader, m, f.log)
 }
 
-// loadOptions returns what the configuration says about the first state. Items does the same for an empty cluster.
+// loadOptions returns the options for loading the files, including the parameters and users from the configuration. For an empty cluster,
+// Items provides those instead.
 func (f *Loader) loadOptions() (o fsm.LoadOptions, err error) {
 	c := f.options.Config
 	o = fsm.LoadOptions{Now: f.options.WallClock().UnixMilli(), Seed: rand.Uint64(),

@@ -50,7 +50,7 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// New returns a Port that is not listening yet. running ends when the node begins to shut down.
+// New returns a Port that is not listening yet. The context running ends when the node begins to shut down.
 func New(running context.Context, o Options) *Port {
 	c, srv, log := o.Setup.Config, o.Server, o.Log
 	h := &Port{config: c, log: log, mux: http.NewServeMux(), tls: server.ConsoleOf(srv).TLS}
@@ -79,7 +79,7 @@ func New(running context.Context, o Options) *Port {
 	return h
 }
 
-// newConsole connects a console to the server, which closes the listeners when it stops.
+// newConsole returns the handler of the console, which reaches srv through two in-process listeners. srv closes them when it stops.
 func newConsole(c *config.Config, srv *server.Server) http.Handler {
 	backend := server.ConsoleOf(srv)
 	views := console.NewPairListener()
@@ -105,7 +105,7 @@ func Files(c *config.Config) int {
 	return httpConnections + console.Files
 }
 
-// Listen opens http-port on the addresses of bind, if it is set.
+// Listen opens http-port on the addresses of bind. It does nothing if http-port is not set.
 func (h *Port) Listen() error {
 	if err := h.listeners.Open(listen.OnPort(h.config, "http-port"), 0); err != nil {
 		return fmt.Errorf("HTTP port: %w%s", err, config.Advice(err, "--http-port"))

@@ -8,7 +8,7 @@ import (
 )
 
 // connectionLimit limits the number of connections. To make room for a new one, it closes the connection whose state has been unchanged the
-// longest. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would kill the node.
+// longest. If new connections had to wait instead, idle connections could lock out health probes, and a supervisor would kill the node.
 type connectionLimit struct {
 	limit int
 
@@ -23,7 +23,7 @@ func (l *connectionLimit) track(conn net.Conn, state http.ConnState) {
 	if i := slices.Index(l.open, conn); i >= 0 {
 		l.open = slices.Delete(l.open, i, i+1)
 	} else if state != http.StateNew {
-		return // it was closed to make room
+		return // conn was already closed to make room
 	}
 	if state == http.StateClosed || state == http.StateHijacked {
 		return

@@ -47,7 +47,8 @@ func setupAdvice(o *setup.Options, target string, err error) string {
 	}
 }
 
-// joinAdvice says what to do about an error reply at the client port. It returns "" if trying again may help.
+// joinAdvice says what to do about an error reply from another node's client port. It returns "" if err is not such a reply, or if trying
+// again may help.
 func joinAdvice(err error) string {
 	const portAdvice = "; or, if that node has another --raft-port, start this one with the same"
 	var refusal client.Error
@@ -71,7 +72,7 @@ func joinAdvice(err error) string {
 	return ""
 }
 
-// isNotRedraft reports whether err is another kind of server's reply to the RAFT command.
+// isNotRedraft reports whether err is the reply of a server that does not know the RAFT command, such as Redis.
 func isNotRedraft(err error) bool {
 	var refusal client.Error
 	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR unknown command")

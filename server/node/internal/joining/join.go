@@ -24,7 +24,7 @@ import (
 // Timeout is how long one member has to answer.
 const Timeout = 3 * time.Second
 
-// slowTargetInterval is how often findAny waits for a target even though others answer sooner.
+// slowTargetInterval is how often findAny waits for a slow target, even though other targets have already answered.
 const slowTargetInterval = 10 * time.Second
 
 // Error is a failure to join that lasts until an operator acts.
@@ -42,12 +42,12 @@ func (e *Error) Unwrap() error { return e.err }
 
 // joiner finds a member of the cluster that a new node joins.
 //
-// Members are identified by their client addresses. A member's cluster port can usually be derived from that address, and on that port both
-// nodes prove that they know the cluster secret. So the joiner tries the cluster port first. If the member uses a different port, the
-// joiner asks as a client, which may require a password.
+// Members are identified by their client addresses. A member's cluster port can usually be derived from that address, and on the cluster
+// port both nodes prove that they know the cluster secret. So the joiner tries the cluster port first. If the member uses a different port,
+// the joiner connects to the client port and asks there, which may require a password.
 type joiner struct {
 	targets  string             // client addresses of members, separated by commas
-	raftPort int64              // the cluster port of this node, if the configuration has one; other nodes may have the same
+	raftPort int64              // the cluster port of this node, if the configuration has one; other nodes may use it too
 	password string             // the password of the cluster's default user; empty for none
 	secure   func() *tls.Config // TLS for connections to client ports; without TLS it is nil or returns nil
 	options  *setup.Options     // this node's options
@@ -83,8 +83,9 @@ func NewFunc(o *setup.Options, secure func() *tls.Config, giveUp context.CancelC
 
 // findAny asks all targets at the same time, and returns the cluster address of the first member that it finds.
 //
-// If it is called repeatedly, it also waits for each slower target from time to time, and returns that member instead. Otherwise nodes that
-// have all moved would find only their neighbors, and two zones would never meet.
+// When findAny is called repeatedly, it also waits for each slower target once per slowTargetInterval, and returns that member instead.
+// Otherwise, after all nodes have changed their addresses, each would find only its nearest neighbors, and nodes in different zones would
+// never find each other.
 func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskFunc) (string, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -107,7 +108,7 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 		})
 	}
 	overdue := j.overdueTargets(targets)
-	var first string
+	var firstAddr string
 	var failures []error
 	for range targets {
 		r := <-results
@@ -120,11 +121,11 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 		}
 		if r.err != nil {
 			failures = append(failures, r.err)
-		} else if first == "" {
-			first = r.addr
+		} else if firstAddr == "" {
+			firstAddr = r.addr
 		}
-		if first != "" && len(overdue) == 0 {
-			return first, nil
+		if firstAddr != "" && len(overdue) == 0 {
+			return firstAddr, nil
 		}
 	}
 	// The log repeats a reason whenever its text changes, so the order must not depend on who answered first.
@@ -172,7 +173,7 @@ func (j *joiner) find(ctx context.Context, target string, ask cluster.AskFunc) (
 		return "", clusterErr // the refusal, such as NOAUTH, would not matter if the cluster port accepted this node
 	case errors.As(clientErr, &refusal):
 		return "", fmt.Errorf("%w (%w)", clientErr, clusterErr)
-	default: // nobody listens at the client port, so that was not the cluster port of this member
+	default: // the client port gives no reply, so clusterErr probably does not come from this member either
 		return "", clientErr
 	}
 }
@@ -213,7 +214,7 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 			return "", ErrOwnAddress
 		case errors.Is(err, link.ErrSecret):
 			refusal = err
-		case errors.Is(err, link.ErrRemote): // a node refuses this question only while it has no group
+		case errors.Is(err, link.ErrRemote): // a node rejects this request only while it has no group
 			refusal = ErrNoClusterYet
 		case err != nil && !errors.Is(err, link.ErrSelf):
 			failure = fmt.Errorf("%w; %w", failure, err)
@@ -232,8 +233,8 @@ var (
 
 var errNoMember = errors.New("the node is not a member of a cluster")
 
-// askClient asks the node at a client address for its leader, and returns the address of the leader's cluster port. If the node knows no
-// leader, it returns the node's own cluster address.
+// askClient asks the node at a client address for its leader, and returns the address of the leader's cluster port. If that node knows no
+// leader, askClient returns that node's cluster address.
 func (j *joiner) askClient(ctx context.Context, target string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -259,18 +260,18 @@ func (j *joiner) askClient(ctx context.Context, target string) (string, error) {
 		return "", err
 	}
 	members, _ := answer.([]any)
-	own := ""
+	targetAddr := ""
 	for _, m := range members {
 		addr, _ := client.Field(m, "addr").(string)
 		if client.Field(m, "leader") == int64(1) {
 			return addr, nil
 		}
 		if client.Field(m, "id") == client.Field(status, "node_id") {
-			own = addr
+			targetAddr = addr
 		}
 	}
-	if own == "" {
+	if targetAddr == "" {
 		return "", errNoMember
 	}
-	return own, nil
+	return targetAddr, nil
 }

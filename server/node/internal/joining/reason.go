@@ -16,17 +16,17 @@ type Wait struct {
 	reason atomic.Pointer[string]
 }
 
-// Set records the reason, or clears it if what is empty. It implements cluster.Options.OnWait. Anybody may read the reason without a
-// password, so it includes no text from cause, which contains addresses and the replies of other servers.
-func (w *Wait) Set(what string, cause error) {
-	if what == "" {
+// Set records the reason, or clears it if summary is empty. It implements cluster.Options.OnWait. Anybody may read the reason without a
+// password, so the reason includes no text from cause, which contains addresses and the replies of other servers.
+func (w *Wait) Set(summary string, cause error) {
+	if summary == "" {
 		w.reason.Store(nil)
 		return
 	}
 	if kind := describeCause(cause); kind != "" {
-		what += ": " + kind
+		summary += ": " + kind
 	}
-	w.reason.Store(new(what + "; its log has the details"))
+	w.reason.Store(new(summary + "; its log has the details"))
 }
 
 // Reason returns the reason as one line, or "".

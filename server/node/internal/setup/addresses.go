@@ -64,9 +64,9 @@ func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	switch {
 	case announced != "":
 	case isWildcard(host):
-		// A member keeps its address family, because the others may not be able to reach it in the other family.
-		last, _, _ := net.SplitHostPort(datadir.LastAddr(c.Get("dir")))
-		announced = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(last), onlyFamily(bound)))
+		// A member keeps the address family of its previous address, because the others may not be able to reach it in the other family.
+		previousHost, _, _ := net.SplitHostPort(datadir.LastAddr(c.Get("dir")))
+		announced = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(previousHost), onlyFamily(bound)))
 	default:
 		announced = host
 	}

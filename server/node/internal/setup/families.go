@@ -12,8 +12,8 @@ import (
 // chooseFamilies sets ListenNetwork. If the first address of bind is a wildcard, the cluster port listens in every address family for which
 // bind has a wildcard.
 //
-// Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and closing
-// that family would cut the member off. In that case chooseFamilies opens both, and sets BindWarning.
+// Up to version 0.2.0, a wildcard opened both families. So a member may be known by an address in the family that bind lacks, and not
+// listening in that family would cut the member off. In that case chooseFamilies opens both, and sets BindWarning.
 func (o *Options) chooseFamilies(bound []bind.Address) {
 	family := onlyFamily(bound)
 	announced, _, _ := net.SplitHostPort(o.Addresses.Advertise)
@@ -25,7 +25,7 @@ func (o *Options) chooseFamilies(bound []bind.Address) {
 	o.BindWarning = fmt.Sprintf("bind opens only IPv%s, which may not reach this node at %s, so the node listens on both IPv4 and IPv6: "+
 		"set bind to `0.0.0.0 ::`, or announce-host to an IPv%[1]s address", family, announced)
 
-	wasDualStack := !strings.HasSuffix(bound[0].Word, "*") // with a star, only the cluster port used to open both families
+	wasDualStack := !strings.HasSuffix(bound[0].Word, "*") // in 0.2.0, a star opened both families only for the cluster port
 	isListed := slices.ContainsFunc(bound, func(a bind.Address) bool { return a.Host == announced })
 	if wasDualStack && !isListed {
 		otherWildcard := map[bind.Family]string{bind.IPv4: "-::*", bind.IPv6: "-*"}[family]
@@ -33,7 +33,8 @@ func (o *Options) chooseFamilies(bound []bind.Address) {
 	}
 }
 
-// onlyFamily returns the family of the first address, if that is a wildcard and the other family has no wildcard. Otherwise it returns Any.
+// onlyFamily returns the family of the first address in bound, if that address is a wildcard and bound has no wildcard for the other
+// family. Otherwise it returns Any.
 func onlyFamily(bound []bind.Address) bind.Family {
 	family := bind.FamilyOf(bound[0].Host)
 	opensOther := func(a bind.Address) bool { return a.IsWildcard() && bind.FamilyOf(a.Host) != family }

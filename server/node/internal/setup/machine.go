@@ -78,11 +78,11 @@ func (m *machine) isReachable(host string, f bind.Family) bool {
 		return true
 	}
 	hosts, global := m.lookup(host), m.global()
-	if len(hosts) == 0 { // the name of a new pod appears later, and may get any address of the machine
+	if len(hosts) == 0 { // a new pod's name appears in DNS only later, and may then resolve to any address of the machine
 		return len(inFamily(global, f)) == len(global)
 	}
 	hosts = slices.DeleteFunc(hosts, isLoopback)
-	if len(hosts) == 0 { // /etc/hosts hides the addresses that other machines get
+	if len(hosts) == 0 { // /etc/hosts maps the name to loopback, which hides the addresses that other machines get from DNS
 		hosts = global
 	}
 	return len(hosts) == 0 || len(inFamily(hosts, f)) > 0

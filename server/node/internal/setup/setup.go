@@ -46,7 +46,7 @@ type Options struct {
 	ListenNetwork  string // the network of Addresses.Listen, as for net.Listen
 	BindWarning    string // for the log, if the node listens in an address family that bind lacks
 
-	machine *machine // nil for the real one
+	machine *machine // nil means the real machine; tests set a fake
 }
 
 // Complete derives the timeouts, the absolute paths, the secret and the addresses.
@@ -79,7 +79,7 @@ func (o *Options) CheckServing() error {
 	return err
 }
 
-// CertificateWarnings returns the problems of the TLS files that do not prevent startup. CheckServing reports the others.
+// CertificateWarnings returns those problems with the TLS files that do not prevent startup. CheckServing reports the others.
 func (o *Options) CertificateWarnings() (warnings []string) {
 	t, err := o.Config.TLS()
 	if err != nil || t == nil {
@@ -128,7 +128,7 @@ func (o *Options) makePathsAbsolute() error {
 	return o.Config.Set("dir", dir)
 }
 
-// readSecret sets the cluster secret from the parameter or the file. It empties the parameter, so that nothing can show the secret.
+// readSecret sets the cluster secret from the parameter or the file. It empties the parameter, so that the secret cannot be displayed.
 func (o *Options) readSecret() error {
 	given := o.Config.Get("cluster-secret")
 	file := o.Config.Get("cluster-secret-file")
