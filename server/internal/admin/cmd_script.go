@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// Scripts implements the subcommands of SCRIPT and FUNCTION that concern what runs on this node.
+// Scripts implements the subcommands of SCRIPT and FUNCTION that concern the scripts running on this node.
 type Scripts struct {
 	Node *core.Node
 }
@@ -34,8 +34,8 @@ func (sc *Scripts) scriptKillCommand(_ session.Caller, args [][]byte, out reply.
 	out.Status("OK")
 }
 
-// functionStatsCommand describes the function that runs on this node, and counts libraries and functions. While a script that is
-// not a function is overdue, it replies with the same error as other commands.
+// functionStatsCommand describes the function that runs on this node, and counts libraries and functions. While a script that is not a
+// function has exceeded busy-reply-threshold, it replies with BUSY, as other commands do.
 func (sc *Scripts) functionStatsCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if r := sc.Node.Overdue(); r != nil && !r.Function {
 		out.Error(errs.BusyText(r))

@@ -37,8 +37,8 @@ func (rp *Replication) SyncCommands() []*command.Spec {
 	}
 }
 
-// syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again. After any
-// other error except LOADING it forgets its offset, and sends SYNC.
+// syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis replica retries after that error.
+// After any other error except LOADING, the replica forgets its offset and sends SYNC.
 func syncRefusal(problem string) string {
 	kind, reason, _ := strings.Cut(problem, " ")
 	switch kind {
@@ -48,9 +48,9 @@ func syncRefusal(problem string) string {
 	return problem
 }
 
-// syncCommand implements SYNC. A master of a sharded cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli
-// --cluster backup. A Redis server, recognized by the listening port that it has announced, is refused: it would replace its data with that
-// snapshot over and over.
+// syncCommand implements SYNC. A master in a sharded cluster has no replication stream, but it sends a snapshot of its slots to tools such
+// as redis-cli --cluster backup. A Redis server, recognized by the listening port that it has announced, is refused: it would replace its
+// data with that snapshot over and over.
 func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
 	q := *caller.Handshake()
 	shard := rp.Leaders.OwnShard(caller.Client().Options.Clustered)
@@ -101,8 +101,8 @@ func (rp *Replication) attachReplica(caller session.Caller, q replicas.Request) 
 
 // prepareSync waits until this node can answer a replica's request. It returns an error text if it cannot.
 //
-// The node catches up first: the replica may come from a node that is ahead. A client that only wants a snapshot is a reader like any
-// other, and gets its own consistency level.
+// The node catches up first: the replica may have been connected to a node that is further ahead. A client that only wants a snapshot is a
+// reader like any other, and gets its own consistency level.
 func (rp *Replication) prepareSync(caller session.Caller, q replicas.Request) string {
 	if rp.Node.Removed.Load() {
 		return errs.Removed
@@ -195,7 +195,7 @@ func setReplicaHost(q *replicas.Request, host string) string {
 	switch {
 	case len(host) > maxReplicaHost:
 		return fmt.Sprintf("ERR REPLCONF ip-address provided by replica instance is too long: %d bytes", len(host))
-	case strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }): // it could add fields and lines to INFO
+	case strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }): // these could inject fields or lines into INFO
 		return errs.Syntax
 	}
 	q.Host = host

@@ -7,5 +7,6 @@
 // The methods that declare commands, such as Config.Commands, must not read the fields. The server calls them on zero values, because the
 // components that the fields point to need the command table. It sets the fields before it serves clients, and never changes them again.
 //
-// A handler runs on a worker that also serves other clients. So it waits through its Caller, or calls Caller.HandOff first.
+// A handler runs on a worker that also serves other clients. So to block, it must either use the methods of its Caller or call
+// Caller.HandOff first.
 package admin

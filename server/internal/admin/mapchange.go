@@ -28,8 +28,8 @@ const (
 	goalPause = 50 * time.Millisecond
 )
 
-// A goal compares a map with the desired state. It returns the steps that lead to that state, or errPending if it can only wait. If it
-// returns no steps and no error, the goal is reached. The text of any other error is the reply to the client.
+// A goal compares a map with the desired state. It returns the steps that lead to that state, or errPending if there is nothing to do but
+// wait. If it returns no steps and no error, the goal is reached. The text of any other error is the reply to the client.
 type goal func(m *clustermap.Map) ([]clustermap.Step, error)
 
 var errPending = errors.New(errs.StillChanging)
@@ -67,7 +67,8 @@ func (cl *Cluster) reach(ctx context.Context, g goal) error {
 	}
 }
 
-// proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
+// proposeSteps proposes a change of m. It returns errPending once it has made the proposal, or else the reason why the change is not
+// possible.
 func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
 	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: placement.Request(m, steps...)}
 	if !cl.Node.Machine.HasLevel(fsm.LevelGroups) {
@@ -91,14 +92,15 @@ func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) erro
 // spreadSteps returns the step that switches a cluster to sharded mode, without moving any slots.
 func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
 
-// await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
-func await(caller session.Caller, limit time.Duration, work func(ctx context.Context) error) string {
+// await calls work on behalf of a command, with a context that ends after timeout. It returns an error text, or "" on success. Other
+// sessions are served meanwhile.
+func await(caller session.Caller, timeout time.Duration, work func(ctx context.Context) error) string {
 	return caller.Client().Untimed(func() string {
 		if problem := caller.AwaitCluster(); problem != "" {
 			return problem
 		}
 		caller.HandOff()
-		ctx, cancel := context.WithCancel(caller.Client().Deadline.Begin(limit))
+		ctx, cancel := context.WithCancel(caller.Client().Deadline.Begin(timeout))
 		defer caller.Client().Deadline.End()
 		defer cancel()
 		if err := work(ctx); err != nil {
@@ -108,9 +110,9 @@ func await(caller session.Caller, limit time.Duration, work func(ctx context.Con
 	})
 }
 
-// awaitGoal drives the cluster towards goal g for at most limit. It returns an error text if the goal is not reached.
-func (cl *Cluster) awaitGoal(caller session.Caller, limit time.Duration, g goal) string {
-	return await(caller, limit, func(ctx context.Context) error { return cl.reach(ctx, g) })
+// awaitGoal drives the cluster towards goal g. It returns an error text if the goal is not reached within timeout.
+func (cl *Cluster) awaitGoal(caller session.Caller, timeout time.Duration, g goal) string {
+	return await(caller, timeout, func(ctx context.Context) error { return cl.reach(ctx, g) })
 }
 
 // toolState is what a node remembers between the commands of a Redis Cluster tool. It is not stored on disk.
@@ -162,7 +164,8 @@ func (cl *Cluster) isAlone() bool {
 	return len(cl.Node.Cluster().Members(core.RootGroup)) == 1 && !cl.Node.ClusterMap().IsSpread()
 }
 
-// ProposeClaim puts the slots of toolState into the map, if the node is no longer alone. The server's tick calls it.
+// ProposeClaim puts the slots that this node has claimed with CLUSTER ADDSLOTS into the map, if the node is no longer alone. The server's
+// tick calls it.
 func (cl *Cluster) ProposeClaim() {
 	if !cl.tools.hasClaim.Load() || cl.isAlone() {
 		return
@@ -210,7 +213,7 @@ func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
 	})
 }
 
-// claimsDone reports whether all claims have become plans, and no slots remain to be moved out of group 0.
+// claimsDone reports whether all claimed slots have been turned into planned moves, and no slots remain to be moved out of group 0.
 func claimsDone(m *clustermap.Map) bool {
 	for i := range m.Roles {
 		if !m.Roles[i].Claim.IsEmpty() {
@@ -223,5 +226,5 @@ func claimsDone(m *clustermap.Map) bool {
 // Claim returns the slots from ADDSLOTS that are not in the cluster map yet.
 func (cl *Cluster) Claim() slots.Set { return cl.tools.claimed() }
 
-// SetClaim restores the slots that Claim returned on the server that this one replaces in the same process.
+// SetClaim restores a result of Claim. It is used when a new server replaces the previous server within the same process.
 func (cl *Cluster) SetClaim(set slots.Set) { cl.tools.claim(set) }

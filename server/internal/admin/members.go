@@ -24,7 +24,7 @@ type Members struct {
 	Health *health.Checker
 }
 
-// change has the leader make a change, and returns an error text if that fails. The node must have joined its cluster.
+// change asks the leader to make a change, and returns an error text if that fails. The node must have joined its cluster.
 func (ms *Members) change(ctx context.Context, request memberRequest) string {
 	if len(request.node)+len(request.addr) > maxMemberNames {
 		return errs.MemberName
@@ -86,7 +86,7 @@ func (ms *Members) awaitChange(ctx context.Context, request memberRequest, answe
 	isSeen := func() bool {
 		status := c.Status(core.RootGroup)
 		switch {
-		case removesSelf: // it may never get the entry, and then learns of its removal from the leader's status
+		case removesSelf: // this node may never get the entry; it then learns of its removal from the leader's status
 			return c.Removed(core.RootGroup)
 		case request.verb == transferLeadership:
 			hasNewLeader := status.Term > request.term && status.LeaderID != ""
@@ -115,7 +115,7 @@ func (ms *Members) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	return answer.encode(), nil
 }
 
-// AnswerRemove answers the request AskRemove.
+// AnswerRemove serves an AskRemove request.
 func (ms *Members) AnswerRemove(ctx context.Context, id string) error {
 	if ms.Node.Cluster() == nil {
 		return core.ErrNotReady

@@ -11,7 +11,7 @@ import (
 const (
 	// AskMembers asks the leader of group 0 for a change; see Members.
 	AskMembers = 'M'
-	// AskRemove is how earlier versions ask for forgetMember. The ID follows.
+	// AskRemove is how earlier versions ask for forgetMember. The member's ID follows.
 	AskRemove = 'R'
 )
 
@@ -27,7 +27,7 @@ const (
 	forgetMember       memberVerb = 6 // remove a member only if it is drained
 )
 
-// maxMemberNames limits the total size of the names in a request, which shares its connection with urgent messages.
+// maxMemberNames limits the total size of the names in a request, because the request shares its connection with urgent messages.
 const maxMemberNames = 4096
 
 // A memberRequest asks the leader of a term for a change.

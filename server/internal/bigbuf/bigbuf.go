@@ -1,8 +1,8 @@
 // Package bigbuf lets a buffer of hundreds of megabytes use about as much memory as its length, and no memory once it is no longer needed.
 //
-// A slice that grows by append leaves several times its size as garbage, which stays resident until long after the next collection. And
-// make clears the spare capacity, which makes that resident too. Here the capacity stays untouched, and the pages of a large buffer go back
-// to the kernel while its bytes are copied to the next one.
+// A slice that grows by append leaves several times its size as garbage, which stays resident until long after the next collection. The
+// built-in make zeroes the spare capacity, so those pages become resident too. Here the capacity stays untouched, and the pages of a large
+// buffer go back to the kernel while its bytes are copied to the next one.
 //
 // The buffers are ordinary slices, and the garbage collector still owns them. So nothing has to be freed. But bytes that were freed or
 // moved may read as zeros: only an owner that is allowed to overwrite the bytes may free or move them.
@@ -48,20 +48,21 @@ func Move(dst, src []byte) []byte {
 	return dst
 }
 
-// Free gives the memory of b back to the kernel if b is Large. It does not change any byte outside b.
+// Free gives the memory of b back to the kernel if b has at least Large bytes. It does not change any byte outside b.
 func Free(b []byte) {
 	if len(b) >= Large {
 		freePages(b)
 	}
 }
 
-// FreeBefore frees the part of b before its suffix rest, if that part is Large. It returns what it has not freed.
-func FreeBefore(b, rest []byte) []byte {
-	if len(b)-len(rest) < Large {
+// FreeBefore frees the part of b that precedes suffix, if that part has at least Large bytes. It returns the part of b that it has not
+// freed.
+func FreeBefore(b, suffix []byte) []byte {
+	if len(b)-len(suffix) < Large {
 		return b
 	}
-	freePages(b[:len(b)-len(rest)])
-	return rest
+	freePages(b[:len(b)-len(suffix)])
+	return suffix
 }
 
 // freePages frees the pages that lie within b. It makes several short system calls, because the process cannot map memory while such a call

@@ -1,4 +1,5 @@
-// Package bind parses the bind parameter. As in Redis, a wildcard address covers only its own address family. Package net would open both.
+// Package bind parses the bind parameter. As in Redis, a wildcard address covers only its own address family. By default, package net would
+// listen on both IPv4 and IPv6.
 package bind
 
 import (

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// warningPeriod is how long before its expiry a certificate needs attention. docs/deploy/alerts.yml has the same figure.
+// warningPeriod is how long before its expiry a certificate needs attention. docs/deploy/alerts.yml uses the same period.
 const warningPeriod = 30 * 24 * time.Hour
 
 // An Expiry says when the certificates of one parameter expire.
@@ -16,7 +16,7 @@ type Expiry struct {
 	At        time.Time
 }
 
-// A Stage says how close a certificate is to its expiry. The values appear in INFO overview.
+// A Stage says how close a certificate is to its expiry. The values appear in the overview section of INFO.
 type Stage string
 
 // The stages.
@@ -45,7 +45,7 @@ func date(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // expiries returns the expiries for the results of identity.Identity.Certificates, the earliest first.
 //
 // Bundles often contain CAs that have expired and that nobody uses. So only the CAs that issued the node's own certificates count;
-// the other nodes monitor their own CAs. If there is no such CA, the bundle works until its last CA expires.
+// the other nodes monitor their own CAs. If no trusted CA issued them, the bundle counts as valid until its last CA expires.
 func expiries(own, client, trusted []*x509.Certificate) (list []Expiry) {
 	var anchors []*x509.Certificate
 	add := func(parameter string, chain []*x509.Certificate) {

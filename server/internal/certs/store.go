@@ -18,7 +18,7 @@ import (
 )
 
 // A Store holds the TLS configuration for new connections. Open connections keep the one that they were made with. Any goroutine may call
-// the methods, unless they say otherwise.
+// the methods, unless a method's comment says otherwise.
 type Store struct {
 	config   *config.Config
 	changing sync.Locker // held while parameters change, and for each write of state
@@ -27,7 +27,7 @@ type Store struct {
 
 	malformed []string // the CA files that warnOfMalformed has logged; guarded by changing
 
-	// These belong to Check.
+	// Only Check uses these fields.
 	lastReload time.Time
 	warned     map[string]warning // the last warning for each parameter
 	lastDefect string             // the last result of Defect
@@ -147,8 +147,8 @@ func (s *Store) Check(now time.Time) {
 	}
 }
 
-// reload switches to the files if their certificates have changed and pass Verify. It compares contents, because tools that swap links
-// or copy files may preserve modification times. Keeping an unchanged configuration keeps its session tickets valid.
+// reload reads the files again, and starts using their certificates if these have changed and pass Verify. It compares contents, because
+// tools that swap links or copy files may preserve modification times. Keeping an unchanged configuration keeps its session tickets valid.
 func (s *Store) reload(now time.Time) {
 	s.changing.Lock()
 	defer s.changing.Unlock()

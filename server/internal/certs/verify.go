@@ -15,10 +15,10 @@ import (
 // With tls-cluster, it performs the checks of the handshake between nodes, and assumes that the other nodes trust the same CAs. Otherwise
 // it checks only the dates, because clients may trust any CA.
 func Verify(t *config.TLS, now time.Time) error {
-	own, client := presented(t)
-	_, separate, trusted := t.Identity.Certificates()
+	server, client := presented(t)
+	_, separateClientChain, trusted := t.Identity.Certificates()
 	clientParameter := "tls-client-cert-file"
-	if len(separate) == 0 {
+	if len(separateClientChain) == 0 {
 		clientParameter = "tls-cert-file"
 	}
 	for _, role := range []struct {
@@ -26,7 +26,7 @@ func Verify(t *config.TLS, now time.Time) error {
 		encoded   [][]byte
 		usage     usage
 	}{
-		{"tls-cert-file", own, usage{x509.ExtKeyUsageServerAuth, "serverAuth"}},
+		{"tls-cert-file", server, usage{x509.ExtKeyUsageServerAuth, "serverAuth"}},
 		{clientParameter, client, usage{x509.ExtKeyUsageClientAuth, "clientAuth"}},
 	} {
 		chain, err := parseChain(role.encoded)
@@ -50,9 +50,9 @@ type usage struct {
 	name  string
 }
 
-// presented returns the chains, in DER, that a node presents in the connections that it accepts, and in those that it opens.
+// presented returns the certificate chains, in DER, that a node presents as a TLS server and as a TLS client.
 // Unlike identity.Identity.Certificates, it includes malformed certificates.
-func presented(t *config.TLS) (own, client [][]byte) {
+func presented(t *config.TLS) (server, client [][]byte) {
 	return t.Clients.Certificates[0].Certificate, t.Identity.ClientConfig("").Certificates[0].Certificate
 }
 
@@ -68,7 +68,7 @@ func parseChain(encoded [][]byte) (chain []*x509.Certificate, err error) {
 	return chain, nil
 }
 
-// verifyChain checks a chain as a TLS handshake does, except for the name.
+// verifyChain checks a chain as a TLS handshake does, except that it does not check the host name.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool, u usage, now time.Time) error {
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
@@ -90,7 +90,8 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool, u usage, now t
 	return err
 }
 
-// checkDates returns an error if a certificate of a chain has expired, or is not valid yet. It skips those above a trusted CA.
+// checkDates returns an error if a certificate of a chain has expired, or is not valid yet. It stops after the first certificate that a
+// trusted CA issued.
 func checkDates(chain, trusted []*x509.Certificate, now time.Time) error {
 	needed, _ := trustPath(chain, trusted)
 	for _, c := range needed {

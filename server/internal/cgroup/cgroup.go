@@ -1,4 +1,4 @@
-// Package cgroup reads the memory limit that Linux control groups set for this process, as containers and systemd do.
+// Package cgroup reads the memory limit that Linux control groups set for this process. Container runtimes and systemd set such limits.
 //
 // It supports versions 1 and 2. The limits of all parents apply too. A container sees only part of the hierarchy: version 1 reports the
 // limit of the hidden parents, and version 2 does not. A file that is missing or malformed means that there is no limit.
@@ -127,7 +127,7 @@ func (g Group) Read() Memory {
 	return Memory{Limit: smallest, Used: smallest - free}
 }
 
-// readStat returns how much a cgroup uses and, in version 1, the smallest limit of it and all its parents.
+// readStat returns how much a cgroup uses and, in version 1, the smallest limit among that cgroup and all its parents.
 func (g Group) readStat(dir string) (used, inherited int64) {
 	inherited = unlimited
 	for line := range strings.Lines(readFile(g.root, path.Join(dir, "memory.stat"))) {

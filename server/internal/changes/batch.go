@@ -12,7 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// A batch collects the changes of one reply, which begins with their number and the cursor after them. It is reused with its buffers.
+// A batch collects the changes of one reply. They cannot be sent right away, because the reply begins with the next cursor and the number
+// of changes. Batches are reused, along with their buffers.
 type batch struct {
 	changes resp.Writer
 	count   int
@@ -57,11 +58,11 @@ func (b *batch) nextChunk() []byte {
 
 // add encodes a change and appends it to the batch. It is used as reader.Reader.Emit.
 func (b *batch) add(id reader.ID, change *changefeed.Record) {
-	const fields, maxFields = 6, 256 // maxFields is in bytes, without the key and the commands
-	var room [48]byte
-	w, name := &b.changes, room[:0]
+	const fields, maxFieldBytes = 6, 256 // maxFieldBytes does not include the key and the commands
+	var nameBuf [48]byte
+	w, name := &b.changes, nameBuf[:0]
 	if len(w.Buf) > maxKept { // a large collection comes as many changes, and append would leave several times its size as garbage
-		w.Buf = bigbuf.Grow(w.Buf, maxFields+len(change.Key)+len(change.Commands)+reader.Framing(change.Commands))
+		w.Buf = bigbuf.Grow(w.Buf, maxFieldBytes+len(change.Key)+len(change.Commands)+reader.Framing(change.Commands))
 	}
 	b.count++
 	if id.Copy {

@@ -3,7 +3,7 @@
 // The machines write their feeds (package changefeed) to files (package store). Package reader builds a consumer's replies from them. This
 // package connects the two, and lets the nodes help each other:
 //
-//	cmd_changes.go   the command, and its waiting
+//	cmd_changes.go   the command, including the wait for BLOCK
 //	batch.go         encodes the reply
 //	memory.go        limits the memory of all replies
 //	source.go        finds a head, frames or a page, on this node or on another
@@ -37,16 +37,16 @@ type Service struct {
 	upkeep  upkeep
 	budget  budget
 	batches sync.Pool // of *batch
-	paging  sync.Map  // for each *router.Client that is reading a page, its *pageMemory
-	down    sync.Map  // the numbers of the groups that are being probed
+	paging  sync.Map  // maps each *router.Client that is reading a page to its *pageMemory
+	down    sync.Map  // the numbers of the groups that count as down; see confirmedHead
 
 	mu      sync.Mutex
-	sinks   map[int]*sink    // the sinks of this node's copies, by group
+	sinks   map[int]*sink    // the sinks of this node's copies of groups, by group number
 	remote  map[int]*watched // the heads of other groups that consumers are waiting for
 	changed chan struct{}    // see nextChange; nil while nobody waits
 }
 
-// Connect makes the service the sink of all copies of groups, present and future.
+// Connect makes the service record the feed of every group that this node has a copy of, including copies that are created later.
 func (s *Service) Connect(node *core.Node, set *groups.Set) {
 	s.node = node
 	s.groups = set
@@ -57,7 +57,7 @@ func (s *Service) Connect(node *core.Node, set *groups.Set) {
 	set.OnCopy = s.addSink
 }
 
-// Open lets the service use the data directory. Until then it keeps nothing.
+// Open lets the service use the data directory. Until Open is called, the service stores no changes.
 func (s *Service) Open(disk fileutil.Disk, dataDir, clusterID string) {
 	s.cluster = clusterID
 	s.dir.Store(store.OpenDir(disk, filepath.Join(dataDir, "changes"), clusterID, s.node.Log))
@@ -99,8 +99,8 @@ func (s *Service) storeOf(group int) *store.Store {
 	return nil
 }
 
-// readApplied is like store.Store.Read, but reads only as far as this node has applied the group's entries. What the files have beyond that
-// may be from a history that a rollback of the disks has undone. The caller has checked that mayStillGet is false.
+// readApplied is like store.Store.Read, but reads only as far as this node has applied the group's entries. Frames beyond that point may
+// belong to a history that was undone when the disks were rolled back. The caller has checked that mayStillGet is false.
 func (s *Service) readApplied(st *store.Store, group int, offset uint64, buf []byte) ([]byte, error) {
 	if h, ok := s.localHead(group); ok {
 		buf = buf[:min(uint64(len(buf)), max(h.End, offset)-offset)]
@@ -147,7 +147,7 @@ func (k *sink) Append(segment, offset uint64, frames []byte) {
 // Publish implements changefeed.Sink.
 func (k *sink) Publish(h changefeed.Head) {
 	if d := k.service.dir.Load(); d != nil && h.On {
-		k.checkFiles(d.Of(k.group), h) // upkeep needs the store too, if the head comes from a snapshot
+		k.checkFiles(d.Of(k.group), h) // Of also creates the store, which upkeep needs if the head comes from a snapshot
 	}
 	k.service.mu.Lock()
 	defer k.service.mu.Unlock()
@@ -175,8 +175,9 @@ func (k *sink) checkFiles(st *store.Store, h changefeed.Head) {
 	st.DropFrom(0)
 }
 
-// SkipFrom is called before the machine loads the leader's snapshot, with the end of what it has applied. What the files have beyond that
-// may be from a history that a rollback of the disks has undone, and no Append will reveal that. So it is fetched again from other nodes.
+// SkipFrom is called before the machine loads the leader's snapshot, with the offset at which the feed of the applied entries ends. Frames
+// beyond that offset may belong to a history that was undone when the disks were rolled back, and no Append will reveal the mismatch. So
+// SkipFrom drops them, and they are fetched again from other nodes.
 func (k *sink) SkipFrom(offset uint64) {
 	if st := k.service.storeOf(k.group); st != nil {
 		st.DropFrom(offset)

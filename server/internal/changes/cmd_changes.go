@@ -84,18 +84,18 @@ func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply
 		return
 	}
 	caller.HandOff()
-	from := &source{Service: s, caller: caller, args: args, batch: s.newBatch(caller.Out().Protocol())}
-	defer func() { s.freeBatch(from.batch) }()
-	cursor, err := from.begin(args[cursorArg])
+	src := &source{Service: s, caller: caller, args: args, batch: s.newBatch(caller.Out().Protocol())}
+	defer func() { s.freeBatch(src.batch) }()
+	cursor, err := src.begin(args[cursorArg])
 	if err == nil {
-		err = from.collect(cursor, o)
+		err = src.collect(cursor, o)
 	}
 	if err != nil {
-		from.batch.memory.cancel()
-		out.Error(from.batch.memory.explain(err).Error())
+		src.batch.memory.cancel()
+		out.Error(src.batch.memory.explain(err).Error())
 		return
 	}
-	from.batch.writeTo(caller.Out(), cursor.Text(s.cluster))
+	src.batch.writeTo(caller.Out(), cursor.Text(s.cluster))
 }
 
 // begin returns the cursor that an argument stands for.
@@ -158,8 +158,8 @@ func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Endin
 	return s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, changed, nil)
 }
 
-// read fills the empty batch by calling reader.Reader.Read, whose waits result it returns. It starts over if the user's permissions change
-// in the meantime. Otherwise the batch could contain changes that were made after the user lost access to their keys.
+// read fills the empty batch by calling reader.Reader.Read, and passes on its results waits and err. It starts over if the user's
+// permissions change in the meantime. Otherwise the batch could contain changes that were made after the user lost access to their keys.
 func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits bool, err error) {
 	for {
 		root, _ := s.localHead(core.RootGroup)
@@ -178,7 +178,7 @@ func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits boo
 	}
 }
 
-// restrict limits a filter to what the client's user may read now. That may have changed while the command waited.
+// restrict limits a filter to what the client's user may read now. The user's permissions may have changed while the command waited.
 func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spec, args [][]byte) error {
 	u := s.node.Access().Users.Named(c.Rights.User)
 	switch {
@@ -195,12 +195,12 @@ func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spe
 	return nil
 }
 
-// hasSameRights reports whether the client's user still has the permissions that it had in earlier.
-func (s *source) hasSameRights(earlier *fsm.Access) bool {
+// hasSameRights reports whether the client's user still has the permissions that it had in oldAccess.
+func (s *source) hasSameRights(oldAccess *fsm.Access) bool {
 	name := s.caller.Client().Rights.User
-	was, now := earlier.Users.Named(name), s.node.Access().Users.Named(name)
-	if was == now {
+	oldUser, newUser := oldAccess.Users.Named(name), s.node.Access().Users.Named(name)
+	if oldUser == newUser {
 		return true
 	}
-	return was != nil && now != nil && now.SameRights(was)
+	return oldUser != nil && newUser != nil && newUser.SameRights(oldUser)
 }

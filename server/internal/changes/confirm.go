@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// awaitAcknowledged waits until a copy has applied everything that was acknowledged, with the client's timeout and errors.
+// awaitAcknowledged waits until g has applied all acknowledged writes. It has the same timeout and errors as a read by the client.
 func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
 	problem := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) })
@@ -23,8 +23,8 @@ func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 	return nil
 }
 
-// position returns the position of a group after everything that was acknowledged, from this node's copy or from a member. It keeps trying
-// until ctx ends.
+// position returns a position in a group's feed that covers all acknowledged writes. It uses this node's copy of the group, or else asks a
+// member. It keeps trying until ctx ends.
 func (s *Service) position(ctx context.Context, group int) (p changefeed.Position, err error) {
 	for !s.isDropped(group) {
 		p, err = s.localPosition(ctx, group)
@@ -74,10 +74,11 @@ func (s *Service) confirmedHead(ctx context.Context, group int) (changefeed.Head
 	return p.Head, err
 }
 
-// probe waits for a group that is down. It ends after a while in any case, because the consumers may have left.
+// probe waits until a group that is down answers again, and then removes it from s.down. It gives up after a minute, because the consumers
+// may have left.
 func (s *Service) probe(group int) {
 	defer s.down.Delete(group)
 	ctx, cancel := context.WithTimeout(s.node.Ctx, time.Minute)
 	defer cancel()
-	_, _ = s.position(ctx, group) // the next consumer finds the result itself
+	_, _ = s.position(ctx, group) // the result is not needed: the next consumer asks again
 }

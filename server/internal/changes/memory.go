@@ -16,13 +16,13 @@ import (
 //  1. A reply reserves memory before it grows.
 //  2. A reply ends early once it uses a small share of the remaining room. So each additional stalled consumer holds less memory.
 //  3. The reservation lasts until the server's next tick. By then the reply has been sent, or counts as the memory of its client.
-//  4. A change that finds no room gets TRYAGAIN if garbage or other replies were in its way, and otherwise OOM; see explain.
+//  4. If a change does not fit, the error is TRYAGAIN if garbage or other replies took up the room, and otherwise OOM; see explain.
 type budget struct {
 	monitor  monitor
 	reserved atomic.Int64 // bytes
 	finished atomic.Int64 // the share of reserved that belongs to complete replies
 
-	mu          sync.Mutex // held during a collection; guards the rest
+	mu          sync.Mutex // held during a garbage collection; guards the fields below
 	collectedAt time.Time
 	cleanRoom   int64 // the ceiling after that collection
 }
@@ -39,7 +39,7 @@ const (
 	reserveStep   = 256 << 10 // bytes; every reply may take one step without a reservation
 	sharesOfRoom  = 16
 
-	collectEvery = 5 * time.Second // limits the garbage collections for changes that find no room
+	collectEvery = 5 * time.Second // minimum time between garbage collections for changes that do not fit
 )
 
 // memoryFor returns how many bytes a reply needs for a change or a page whose frames total the given number of bytes.
@@ -70,11 +70,11 @@ func (b *budget) ceiling() int64 {
 		return room
 	}
 	limit, needed := b.monitor.Usage()
-	return (b.monitor.LastRoom() + limit - needed) / 2 // Usage has measured again
+	return (b.monitor.LastRoom() + limit - needed) / 2 // Usage took a new measurement, so room is out of date
 }
 
-// roomWithoutGarbage is the ceiling after a recent garbage collection. The buffers of earlier replies count as needed until a collection
-// has run.
+// roomWithoutGarbage is the ceiling after a recent garbage collection. Until a collection has run, the monitor counts the buffers of
+// earlier replies as memory in use.
 func (b *budget) roomWithoutGarbage() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 // Ask is the first byte of the requests that Answer serves. They change nothing, so it does not matter if a request arrives late or twice.
 const Ask = 'D'
 
-// The second byte. A group and an offset follow.
+// The second byte of a request says what it asks for. A group number and an offset follow.
 const (
 	askFrames   = 'f' // the frames at the offset, or where the next ones are
 	askPosition = 'p' // the confirmed position
@@ -34,7 +34,7 @@ const (
 
 var errNoCopy = errors.New("this node cannot serve the change feed of the group")
 
-// Answer answers a request from another node, which is given without its first byte.
+// Answer serves a request from another node. request does not include the first byte, Ask.
 func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	r := wire.NewReader(request)
 	kind := r.Byte()
@@ -76,7 +76,8 @@ func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
 	return binary.LittleEndian.AppendUint64(nil, next), nil
 }
 
-// mayStillGet reports whether this node has yet to apply the entry at the given offset, for example because it has just started.
+// mayStillGet reports whether this node has yet to apply the entry that produces the frames at offset, for example because it has just
+// started.
 func (s *Service) mayStillGet(group int, offset uint64) bool {
 	if h, ok := s.localHead(group); ok {
 		return h.End <= offset
@@ -116,9 +117,9 @@ func (s *Service) ask(ctx context.Context, id string, kind byte, group int, offs
 	return c.AskSlow(ctx, id, request)
 }
 
-// peers returns the other nodes to ask about a group: the members of a data group, or the leader for group 0. If all is set, it includes
-// all remaining nodes. The nodes most likely to answer come first.
-func (s *Service) peers(group int, all bool) (ids []string) {
+// peers returns the other nodes to ask about a group: the members of a data group, or the leader for group 0. If includeOthers is set, all
+// remaining nodes are included too. The nodes most likely to answer come first.
+func (s *Service) peers(group int, includeOthers bool) (ids []string) {
 	var members, down []string
 	if group == core.RootGroup {
 		members = []string{s.node.Cluster().Status(group).LeaderID}
@@ -130,7 +131,7 @@ func (s *Service) peers(group int, all bool) (ids []string) {
 	slices.SortStableFunc(nodes, func(a, b core.Member) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, m := range nodes {
 		switch {
-		case m.ID == s.node.ID || !all && !slices.Contains(members, m.ID):
+		case m.ID == s.node.ID || !includeOthers && !slices.Contains(members, m.ID):
 		case m.Down:
 			down = append(down, m.ID)
 		default:
@@ -140,10 +141,10 @@ func (s *Service) peers(group int, all bool) (ids []string) {
 	return append(ids, down...)
 }
 
-// fetchFrames gets the frames at an offset from another node. If no node has them, next is the first later offset that some node has. The
-// error is reader.ErrMissing only if all nodes have answered.
-func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (frames []byte, next uint64, err error) {
-	next, err = math.MaxUint64, reader.ErrMissing
+// fetchFrames gets the frames at an offset from another node. On success, nextOffset equals offset. If no node has the frames, nextOffset
+// is the first later offset that some node has, or math.MaxUint64. The error is reader.ErrMissing only if all nodes have answered.
+func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (frames []byte, nextOffset uint64, err error) {
+	nextOffset, err = math.MaxUint64, reader.ErrMissing
 	for _, id := range s.peers(group, true) {
 		answer, failure := s.ask(ctx, id, askFrames, group, offset)
 		r := wire.NewReader(answer)
@@ -155,13 +156,13 @@ func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (fr
 		case failure != nil || at <= offset:
 			err = reader.ErrUnreachable
 		default:
-			next = min(next, at)
+			nextOffset = min(nextOffset, at)
 		}
 	}
-	return nil, next, err
+	return nil, nextOffset, err
 }
 
-// askMembers returns the first answer of a member to askPosition or askHead. After askHead, only the Head is set.
+// askMembers returns the first answer of a member to askPosition or askHead. For askHead, only the Head of the result is set.
 func (s *Service) askMembers(ctx context.Context, kind byte, group int, offset uint64) (changefeed.Position, error) {
 	for _, id := range s.peers(group, false) {
 		var p changefeed.Position

@@ -34,7 +34,7 @@ func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 		h, err = s.knownHead(group)
 	case group > m.LastGroup: // this node is lagging, and could not confirm group 0
 		err = reader.Error(errs.ChangesDown(group))
-	case group == core.RootGroup && !m.IsSpread(): // no other group could be read meanwhile, so it waits as any read does
+	case group == core.RootGroup && !m.IsSpread(): // there is no other group to read meanwhile, so wait as any read does
 		err = s.awaitAcknowledged(c, s.groups.Root)
 		h, _ = s.localHead(group)
 	default:
@@ -47,7 +47,7 @@ func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 	return h, err
 }
 
-// knownHead returns the head of a group without waiting, and ensures that this node learns of the next one soon.
+// knownHead returns the head of a group without waiting, and ensures that this node learns of the next head soon.
 func (s *source) knownHead(group int) (h changefeed.Head, err error) {
 	if s.isDropped(group) {
 		return h, reader.ErrDropped
@@ -91,7 +91,8 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 	return frames, err
 }
 
-// Page implements reader.Source. The router runs readPage in the group that owns the place, and passes the place instead of the cursor.
+// Page implements reader.Source. It has the router run readPage in the group that owns the place. In the command's arguments, the place and
+// the count replace the cursor.
 func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err error) {
 	args := slices.Clone(s.args)
 	args[cursorArg] = appendNumbers(nil, uint64(from.DB), from.Cursor, uint64(count))
@@ -120,8 +121,8 @@ func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err 
 	return p, nil
 }
 
-// A pageMemory is the share of a reservation that covers one page. A page becomes a reply by being moved, so if one node builds both, they
-// share the reservation.
+// A pageMemory is the share of a reservation that covers one page. The page's bytes are moved into the reply rather than copied, so if one
+// node builds both the page and the reply, they share the reservation.
 type pageMemory struct {
 	reply *reservation
 	bytes int64 // of the page
@@ -163,8 +164,8 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 	case !ok:
 		out.RefuseSlot()
 	default:
-		head := appendNumbers(nil, uint64(page.Group), page.Offset, uint64(page.Next.DB), page.Next.Cursor)
-		out.BulkPieces(len(head)+len(page.Frames), movedPieces(head, page.Frames))
+		header := appendNumbers(nil, uint64(page.Group), page.Offset, uint64(page.Next.DB), page.Next.Cursor)
+		out.BulkPieces(len(header)+len(page.Frames), movedPieces(header, page.Frames))
 	}
 }
 
@@ -199,10 +200,10 @@ func (s *Service) copyKeys(c *router.Client, g *groups.Copy, from changefeed.Pla
 	return page, ok, err
 }
 
-// movedPieces yields a head and then frames, which it frees as it goes, so that a large page is not in memory twice.
-func movedPieces(head, frames []byte) iter.Seq[[]byte] {
+// movedPieces yields header, and then frames in pieces. It frees the pieces as it goes, so that a large page is not in memory twice.
+func movedPieces(header, frames []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if !yield(head) {
+		if !yield(header) {
 			return
 		}
 		for piece := range slices.Chunk(frames, bigbuf.Large) {

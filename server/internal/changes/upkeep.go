@@ -15,7 +15,7 @@ import (
 // upkeep is the state of the periodic work.
 type upkeep struct {
 	trimming, filling atomic.Bool
-	nextFill          time.Time // belongs to the goroutine that fills
+	nextFill          time.Time // used only by the goroutine that runs fill
 }
 
 // fillEvery is the time between searches for gaps.
@@ -32,7 +32,8 @@ func (s *Service) Check() {
 	if len(stores) == 0 {
 		return
 	}
-	// Other writes are refused as soon as only the reserve is free. Deletes may use up some of the reserve, so their changes may too.
+	// Once only the disk's reserve is free, writes that need space are refused, but deletes still run and may use some of the reserve.
+	// Their changes must be recorded, so the feeds may use a quarter of the reserve too.
 	d.Reserved.Store(s.node.Cluster().Disk(core.RootGroup).Reserved * 3 / 4)
 	if s.node.Ready.Load() {
 		s.node.StartTask(&s.upkeep.trimming, func() { s.trim(stores) })
@@ -40,7 +41,8 @@ func (s *Service) Check() {
 	}
 }
 
-// trim deletes what is no longer kept. The feed of a group that this node has left gets no new head, and is deleted by its age alone.
+// trim deletes the files that precede the start of each feed. If this node has left a group, it gets no new head for that group, so it
+// deletes the whole feed once the last write to it is old enough.
 func (s *Service) trim(stores map[int]*store.Store) {
 	keep := time.Duration(fsm.ChangeFeedOf(s.node.Machine).KeepMillis()) * time.Millisecond
 	for group, st := range stores {
@@ -52,7 +54,7 @@ func (s *Service) trim(stores map[int]*store.Store) {
 	}
 }
 
-// fill copies the ranges that are missing from the feeds of this node's groups from other nodes. That way a feed outlives the nodes that
+// fill closes the gaps in the feeds of this node's groups with frames from other nodes. That way a feed outlives the nodes that
 // wrote it.
 func (s *Service) fill(stores map[int]*store.Store) {
 	if time.Now().Before(s.upkeep.nextFill) {
@@ -77,11 +79,11 @@ func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 		if err == nil && !st.Fill(at, frames) {
 			break
 		}
-		if err == reader.ErrMissing { // as after a recovery
+		if err == reader.ErrMissing { // no node has the frames, for example after a recovery
 			st.GiveUp(min(next, h.End))
 		}
-		now, _ := s.localHead(group)
-		at = max(next+uint64(len(frames)), now.Start)
+		latestHead, _ := s.localHead(group)
+		at = max(next+uint64(len(frames)), latestHead.Start)
 		filled = filled || err == nil
 	}
 	if filled {
@@ -89,7 +91,7 @@ func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 	}
 }
 
-// isShortOfSpace reports whether more of the feed would take space that the log and the next snapshot need.
+// isShortOfSpace reports whether storing more of the feed would take space that the log and the next snapshot need.
 func (s *Service) isShortOfSpace() bool {
 	disk := s.node.Cluster().Disk(core.RootGroup)
 	return disk.Free < disk.Reserved+chunkBytes
@@ -97,7 +99,7 @@ func (s *Service) isShortOfSpace() bool {
 
 // Usage describes the feeds of a node, in bytes.
 type Usage struct {
-	Kept    int64 // kept by the groups of which the node has a copy
+	Kept    int64 // total length of the feeds of the groups that this node has a copy of
 	Missing int64 // the share of Kept that is missing on this node
 	Disk    int64 // size of all the node's feed files
 }

@@ -52,11 +52,11 @@ func (s *Service) catchUp(group int, end uint64) {
 	if own, ok := s.localHead(group); ok && own.End < end {
 		ctx, cancel := context.WithTimeout(s.node.Ctx, peerTimeout)
 		defer cancel()
-		_ = s.node.Cluster().WaitLinearizable(ctx, group, false) // consumers find a failure when they confirm the head
+		_ = s.node.Cluster().WaitLinearizable(ctx, group, false) // consumers notice a failure themselves, when they confirm the head
 	}
 }
 
-// updateWatched notes a head, unless it is old. It reports whether consumers still need the group.
+// updateWatched stores h in w, unless w already has a later head. It reports whether consumers still need the group.
 func (s *Service) updateWatched(group int, w *watched, h changefeed.Head) (needed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,7 +19,7 @@ type Conn struct {
 	RESP          *resp.Conn // reads commands. Replies go through Write
 	Remote, Bound string     // addresses as CLIENT LIST shows them
 	Descriptor    int        // the socket's file descriptor; -1 if there is none
-	Plain         bool       // it was accepted at plain-port, or from the console
+	Plain         bool       // the connection was accepted at plain-port, or comes from the console
 	MaxReply      int64      // see listen.Endpoint
 
 	Waiting atomic.Int64 // bytes of the current write that are not sent yet
@@ -33,14 +33,13 @@ func New(c *resp.Conn) *Conn {
 	return cc
 }
 
-// address formats an address as Redis does. The client of a Unix socket has no address; the socket parameter, which is the listening
-// address, is used instead.
-func address(a, socket net.Addr) string {
+// address formats an address as Redis does. The client of a Unix socket has no address; listenAddr is used instead, unless it is nil.
+func address(a, listenAddr net.Addr) string {
 	if a.Network() != "unix" {
 		return a.String()
 	}
-	if socket != nil && (a.String() == "" || a.String() == "@") {
-		a = socket
+	if listenAddr != nil && (a.String() == "" || a.String() == "@") {
+		a = listenAddr
 	}
 	return a.String() + ":0"
 }
@@ -99,9 +98,9 @@ func (c *Conn) Received() bool {
 	return unread || ok && pumped.State().Unread
 }
 
-// HasEnded reports whether the client has closed the connection, or its sending side. It reads ahead, because the end may come after
-// commands that are still in the socket buffers. If there are more commands than ReadAhead can buffer, the kernel may still report that the
-// peer has closed.
+// HasEnded reports whether the client has closed the connection, or its sending side. It reads ahead, because the end of the input may come
+// after commands that are still in the socket buffers. If there are more commands than resp.Conn.ReadAhead can buffer, the kernel may still
+// report that the peer has closed.
 func (c *Conn) HasEnded() bool {
 	ended := c.HasLeft()
 	c.withSocket(func(fd int) { ended = ended || peerHasClosed(fd) })
@@ -116,8 +115,7 @@ func (c *Conn) HasLeft() bool {
 	return c.RESP.ReadAhead()
 }
 
-// readAheadOf is like ReadAhead, but for a connection with a pump. It also waits for what has arrived but has not been fetched by the pump
-// yet.
+// readAheadOf is like resp.Conn.ReadAhead, but for a pump.Conn. It also waits for the pump to fetch the bytes that are still in the socket.
 func (c *Conn) readAheadOf(pumped *pump.Conn) (ended bool) {
 	for ; ; time.Sleep(time.Millisecond) {
 		state := pumped.State()

@@ -3,7 +3,7 @@
 //	Conn        addresses, waiting output, and whether the client has left
 //	resp.Conn   the query buffer and its limits
 //	TLS         only at a port with TLS
-//	Pollable    a socket, or any other net.Conn behind a pump
+//	Pollable    a socket, or any other net.Conn wrapped in a pump.Conn
 //
 // Reads never block after the handshake, because one worker of the event loop serves many connections.
 package clientconn

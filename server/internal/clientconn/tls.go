@@ -28,7 +28,7 @@ func (c *TLS) Close() error {
 	return c.Conn.Close()
 }
 
-// tlsSocket is the socket below a TLS.
+// tlsSocket is the socket below a TLS connection.
 type tlsSocket struct {
 	net.Conn
 	now     bool        // reads do not block; set after the handshake

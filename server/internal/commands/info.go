@@ -14,7 +14,7 @@ const (
 	OnSession       Route = iota // by its handler, on the session
 	AsRead                       // by Machine.Read, on this node
 	AsWrite                      // by Machine.Apply, through the log
-	AsBlockingWrite              // like AsWrite, but alone, and the reply may come much later
+	AsBlockingWrite              // like AsWrite, but not batched with other commands, and the reply may come much later
 	AsBlockingRead               // by Machine.Follow if the command may block, otherwise like AsRead
 	AsScript                     // like AsRead, or like AsWrite if the script writes
 )
@@ -44,10 +44,10 @@ func (e *Info) Reads() bool {
 	return e.Route == AsRead || e.Route == AsBlockingRead
 }
 
-// MayRead reports whether a command may read data when it is applied. A script may.
+// MayRead reports whether a command may read data when it is applied, as a script can.
 func (e *Info) MayRead() bool { return e.Reads() || e.Spec.Is(command.MayReplicate) }
 
-// Writes reports whether the command goes through the log, or may.
+// Writes reports whether the command goes through the log, or may do so.
 func (e *Info) Writes() bool {
 	switch e.Route {
 	case AsWrite, AsBlockingWrite:

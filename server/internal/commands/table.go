@@ -16,21 +16,21 @@ type Table struct {
 	Specs  *command.Table
 	All    []*Info // in the table's order, subcommands after their container
 	bySpec map[*command.Spec]*Info
-	// Unlisted holds the commands that exist only in cluster mode, or is nil. They are not in Specs, because that must be the same on all
+	// Unlisted holds the commands that exist only in cluster mode, or is nil. They are not in Specs, because Specs must be the same on all
 	// nodes. So scripts and COMMAND do not know them. ACL rules find them with command.Absent.
 	Unlisted *command.Table
 }
 
-// NewTable combines the machine's commands (data) with the server's commands (own). hasHandler reports whether the server has a handler
+// NewTable combines the machine's commands with the server's commands. hasHandler reports whether the server has a handler
 // for a command. Such a command gets the route OnSession.
-func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*Table, error) {
+func NewTable(machineSpecs, serverSpecs []*command.Spec, hasHandler func(*command.Spec) bool) (*Table, error) {
 	var specs []*command.Spec
-	for _, s := range data {
+	for _, s := range machineSpecs {
 		if !s.Is(command.Internal) {
 			specs = append(specs, s)
 		}
 	}
-	for _, s := range own {
+	for _, s := range serverSpecs {
 		i := slices.IndexFunc(specs, func(other *command.Spec) bool { return other.Name == s.Name && s.Container() })
 		if i < 0 {
 			specs = append(specs, s)

@@ -34,7 +34,7 @@ func Denial(name string, args [][]byte, v acl.Decision, context, user string) st
 	return d
 }
 
-// Place returns where a command in a database runs, for the ACL check.
+// Place returns the acl.Place for checking a command that runs in database db.
 func (n *Node) Place(db int) acl.Place { return acl.Place{DB: db, Databases: n.Machine.Databases()} }
 
 // Wording returns the wording of denials that redis-version selects.

@@ -9,11 +9,11 @@ import (
 // AskLogFlush is the first byte of a request for HandleAsk. The rest of the request is a sentence, which the other node logs as an event.
 const AskLogFlush = 'E'
 
-// maxAnnouncements is how many such requests of a node may be in flight.
+// maxAnnouncements is how many AskLogFlush requests a node may have in flight.
 const maxAnnouncements = 64
 
-// AnnounceFlush logs an event about a flush on this node and on all others that answer. Only this node knows the client, because the Raft
-// log does not name it. AnnounceFlush does not block.
+// AnnounceFlush logs an event about a flush on this node and on all others that answer. Only this node knows which client sent the flush,
+// because the Raft log does not record that. AnnounceFlush does not block.
 func (n *Node) AnnounceFlush(sentence string) {
 	n.LogFlush(sentence)
 	c := n.Cluster()
@@ -29,7 +29,7 @@ func (n *Node) AnnounceFlush(sentence string) {
 			defer n.announcing.Add(-1)
 			ctx, cancel := context.WithTimeout(n.Ctx, StateTimeout)
 			defer cancel()
-			_, _ = c.Ask(ctx, RootGroup, m.ID, append([]byte{AskLogFlush}, sentence...)) // that node logs the entry in any case
+			_, _ = c.Ask(ctx, RootGroup, m.ID, append([]byte{AskLogFlush}, sentence...)) // on failure, m still logs the flush itself
 		})
 	}
 }

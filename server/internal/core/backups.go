@@ -8,18 +8,19 @@ import (
 
 // Backups is the server's interface to the node's backups. Its methods may be called from any goroutine.
 type Backups interface {
-	// Open returns a backup with everything that the cluster acknowledged before the call, and its size in bytes. The reader holds only
-	// files. The caller must close it. In a sharded cluster, the size is an upper bound.
+	// Open returns a backup with everything that the cluster acknowledged before the call, and its size in bytes. The reader holds no
+	// resources other than files. The caller must close it. In a sharded cluster, the size is an upper bound.
 	Open(ctx context.Context) (io.ReadCloser, int64, error)
 	// Status returns the current state without blocking.
 	Status() BackupStatus
-	// NoteSpread is called once a second while group 0 does not have all slots. It may wait for the disk.
+	// NoteSpread is called once a second while group 0 does not have all slots, so that the node can remove its dump.rdb, which is not a
+	// current copy of all keys. It may wait for the disk.
 	NoteSpread()
 }
 
 // BackupStatus is what INFO says about the node's backups and its archive.
 type BackupStatus struct {
-	DumpFile string // the state of dbfilename: ok, off, foreign, spread or err
+	DumpFile string // the state of the file that dbfilename names: ok, off, foreign, spread or err
 
 	BackupRunning bool
 	LastBackup    time.Time // when the newest backup in backup-dir was started; zero if none is known

@@ -14,25 +14,25 @@ import (
 // Cluster is the part of the replicated log that the server needs. Groups are numbered from 0. An error's methods tell what happened to the
 // request:
 //
-//   - NotLeader() (addr string): this node does not lead the group and nothing was proposed; addr
-//     is the leader's address for nodes, empty if no leader is known
+//   - NotLeader() (addr string): this node does not lead the group and nothing was proposed; addr is the leader's cluster address, or
+//     empty if no leader is known
 //   - QueueFull() bool: nothing was proposed, because the queue is full or leadership is being transferred
 //   - DisksFull() bool: nothing was proposed, because the disks of the nodes have no space for it
 //   - TooLarge() bool: nothing was proposed, because an item is longer than an entry may be
 //   - Unknown() bool: the items may have been applied, or may be applied later
 //
-// An error of Propose or Forward with none of these counts as unknown.
+// If an error from Propose or Forward has none of these methods, the outcome counts as unknown.
 type Cluster interface {
 	// Leads reports whether this node leads the group, as far as it knows. It is called with every batch of commands and must be cheap. A
 	// wrong result only causes a detour.
 	Leads(group int) bool
 	// Removed reports whether this node was removed from the group, as far as it knows.
 	Removed(group int) bool
-	// Propose proposes items as part of one log entry, and returns when this node has applied them, in order. local[i], if not nil, is the
-	// reply.Sink for the reply to item i; local may be shorter than items. An entry is written even if there are no items, which sets the
-	// machine's clock to the leader's. If the outcome is unknown, items and local belong to the entry permanently; otherwise the caller may
+	// Propose proposes items as part of one log entry, and returns when this node has applied them, in order. sinks[i], if not nil, is the
+	// reply.Sink for the reply to item i; sinks may be shorter than items. An entry is written even if there are no items, which sets the
+	// machine's clock to the leader's. If the outcome is unknown, the entry keeps items and sinks permanently; otherwise the caller may
 	// reuse them.
-	Propose(ctx context.Context, group int, items [][]byte, local []any) (index uint64, err error)
+	Propose(ctx context.Context, group int, items [][]byte, sinks []any) (index uint64, err error)
 	// WaitLinearizable returns when a read of this node's machine is linearizable. If strict is set, the guarantee does not depend on
 	// clocks. While there is no leader, it waits for one.
 	WaitLinearizable(ctx context.Context, group int, strict bool) error
@@ -40,10 +40,10 @@ type Cluster interface {
 	WaitApplied(ctx context.Context, group int, index uint64) error
 	// WaitFresh returns when the state of this node is at most d old.
 	WaitFresh(ctx context.Context, group int, d time.Duration) error
-	// Forward sends a frame with a number of items to HandleForward of the leader's server, and returns its answer. local is empty, or has
-	// a sink for each item. A nil answer without an error means that this node has applied the items and written the replies to local.
+	// Forward sends a frame with itemCount items to Server.HandleForward on the leader, and returns the answer. sinks is empty, or has a
+	// sink for each item. A nil answer without an error means that this node has applied the items and written the replies to sinks.
 	// index then identifies the entry with the last item. No sink is used after Forward has returned.
-	Forward(ctx context.Context, group int, frame []byte, items int, local []any) (answer []byte, index uint64, err error)
+	Forward(ctx context.Context, group int, frame []byte, itemCount int, sinks []any) (answer []byte, index uint64, err error)
 	// ForwardTo is like Forward, but sends the frame to the node with the given id. This node need not have a copy of the group.
 	ForwardTo(ctx context.Context, group int, id string, frame []byte) (answer []byte, err error)
 	// DialSession opens a connection to Server.HandleSession on the node with the given id. ctx limits only the dial.
@@ -56,7 +56,7 @@ type Cluster interface {
 	LeaderChanged(group int) <-chan struct{}
 	// RequestTransfer asks the leader of a term, which may be another node, to transfer the leadership to the voter with the given id.
 	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
-	// Ask sends a request to HandleAsk of the server on the member with the given id, and returns its answer. If that node answered with an
+	// Ask sends a request to Server.HandleAsk on the member with the given id, and returns its answer. If that node answered with an
 	// error, the error has a method Refused() bool.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
 	// ClockLag returns how far the machine's clock is behind, in ms: the time that has passed on this node since the clock last changed.
@@ -67,8 +67,8 @@ type Cluster interface {
 	KeepLog(bytes int64)
 	// LimitLog sets the approximate maximum size of the log on this node's disk, in bytes; 0 means no separate limit.
 	LimitLog(bytes int64)
-	// DisksFull reports whether this node leads the group and the disks have no space for writes that need it. It is called with every such
-	// command and must be cheap.
+	// DisksFull reports whether this node leads the group and the disks are too full for writes that need space. It is called for every
+	// such write and must be cheap.
 	DisksFull(group int) bool
 	// Disk returns how much space the group has on this node's disk.
 	Disk(group int) DiskStatus
@@ -100,8 +100,8 @@ type Cluster interface {
 	OpenGroup(ctx context.Context, o controller.GroupOptions) error
 	DropGroup(group int) error
 	StoredGroups() []int
-	// SetGroupAside is like DropGroup, but keeps the directory under another name. ReadKeptCopy describes what can be read from such a
-	// directory, and applies it to m, unless m is nil.
+	// SetGroupAside is like DropGroup, but keeps the directory under another name. ReadKeptCopy describes such a directory. Unless m is
+	// nil, it also applies everything that can be read from the directory to m.
 	SetGroupAside(group int) error
 	ReadKeptCopy(ctx context.Context, group int, m *fsm.Machine) (KeptCopy, error)
 }
@@ -145,9 +145,9 @@ type Status struct {
 	// What has been applied since the last snapshot. The bytes are the size of the entries in the log.
 	SinceEntries uint64
 	SinceBytes   int64
-	// ClockOffset is how far this node's wall clock is ahead of the other members' clocks. LogClockOffset is how far ahead the timestamps
-	// of a group that it leads are. WrongClocks names the members whose clocks are far from the others. These fields are set only for group
-	// 0.
+	// ClockOffset is how far this node's wall clock is ahead of the other members' clocks. LogClockOffset is how far the timestamps of
+	// entries are ahead of the time on which the members agree, in the groups that this node leads. WrongClocks names the members whose
+	// clocks are far from the others. These fields are set only for group 0.
 	ClockOffset, LogClockOffset time.Duration
 	WrongClocks                 string
 }
@@ -166,11 +166,11 @@ type Member struct {
 	Addr    string // address for connections from other nodes
 	Voter   bool
 	Leader  bool
-	Known   bool          // the following fields are set, to what this node knows
+	Known   bool          // this node knows the member's status, so the following fields are set
 	Applied uint64        // last entry that it has reported as applied
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
-	Ahead   int64         // how many more entries than this node it had applied at that response; negative if it had applied fewer
+	Ahead   int64         // how many entries it was ahead of this node in applying, as of that response; negative if behind
 	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not reported it yet.
 	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
@@ -186,8 +186,8 @@ type EntryAsker interface {
 	AskForEntry(group int, index uint64)
 }
 
-// A Poller is a Cluster that can ask the members of any group about their state, even if this node has no copy of the group. ids are the
-// nodes to ask, beginning with the likely leader.
+// A Poller is a Cluster that can ask the members of any group about their state, even if this node has no copy of the group. In both
+// methods, ids are the nodes to ask, beginning with the likely leader.
 type Poller interface {
 	// FindLeader returns the ID and the term of a node that claims to lead a group. id is empty if no node does.
 	FindLeader(ctx context.Context, group int, ids []string) (id string, term uint64)
@@ -199,8 +199,8 @@ type Poller interface {
 
 // A DataLimiter is a Cluster whose members tell the leader how much memory they have for the data.
 type DataLimiter interface {
-	// DataLimit returns the smallest limit of the other voters of a group that this node leads, and the voter that has it; 0 if there is
-	// none.
+	// DataLimit returns the smallest memory limit among the other voters of a group that this node leads, and the voter with that limit. It
+	// returns 0 if there is no limit.
 	DataLimit(group int) (bytes int64, voter string)
 }
 

@@ -31,7 +31,7 @@ func (n *Node) StartTask(running *atomic.Bool, f func()) bool {
 func (n *Node) Wait() { n.done.Wait() }
 
 // goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, even while Wait is returning. The machines need
-// that: they apply entries, and call the server's hooks, until the node is closed after the server.
+// that: they apply entries, and call the server's hooks, until the Raft node is closed, which happens after the server has closed.
 type goroutines struct {
 	fatal func(error) // receives their panics; see panics.Catch
 

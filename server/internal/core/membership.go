@@ -43,7 +43,7 @@ var ErrNotReady = errors.New("this node is still loading")
 // StateTimeout is how long a command that can tolerate stale data waits for the node to catch up.
 const StateTimeout = 500 * time.Millisecond
 
-// Attach gives the node its cluster. ID and Incarnation must be set.
+// Attach gives the node its cluster. ID and Incarnation must already be set.
 func (n *Node) Attach(c Cluster) { n.attached.Store(&attachment{c}) }
 
 // Cluster returns the Cluster, or nil before Attach.

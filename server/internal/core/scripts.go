@@ -12,7 +12,8 @@ import (
 // Overdue returns the oldest script if it has been running for longer than busy-reply-threshold, else nil.
 func (n *Node) Overdue() *running.Script { return n.Scripts.Overdue(n.Settings.busyLimit()) }
 
-// KillScripts stops the scripts, or the functions, that exceed busy-reply-threshold. It returns an error text for the client.
+// KillScripts stops the scripts, or the functions, that exceed busy-reply-threshold. It returns an error text for the client, or "" on
+// success.
 func (n *Node) KillScripts(functions bool) string {
 	killed, obstacle := n.Scripts.TryKill(functions, n.Settings.busyLimit())
 	switch {

@@ -79,8 +79,8 @@ func (s *Settings) ApplyReplicaWrites(value string) error {
 	return nil
 }
 
-// ApplyMaxLog passes max-log-bytes to the cluster. Before Attach there is no cluster; it later starts with the value from the file or the
-// flags.
+// ApplyMaxLog passes max-log-bytes to the cluster. Before Attach there is no cluster to tell; the cluster gets its initial value from the
+// configuration file or the flags.
 func (n *Node) ApplyMaxLog(value string) error {
 	bytes, err := strconv.ParseInt(value, 10, 64)
 	if c := n.Cluster(); c != nil {
@@ -89,7 +89,7 @@ func (n *Node) ApplyMaxLog(value string) error {
 	return err
 }
 
-// ApplyBacklog passes repl-backlog-size to the cluster. Attach passes the initial value.
+// ApplyBacklog passes repl-backlog-size to the cluster. Server.Attach passes the initial value.
 func (n *Node) ApplyBacklog(value string) error {
 	bytes, err := strconv.ParseInt(value, 10, 64)
 	if c := n.Cluster(); c != nil {
@@ -98,7 +98,7 @@ func (n *Node) ApplyBacklog(value string) error {
 	return err
 }
 
-// Milliseconds converts ms to a Duration, or returns the largest Duration if ms is larger.
+// Milliseconds converts ms to a Duration, capped at the largest number of milliseconds that a Duration can hold.
 func Milliseconds(ms int64) time.Duration {
 	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }

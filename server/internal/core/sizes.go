@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	// SmallItem is the size up to which no item needs parts, in bytes.
+	// SmallItem is the size in bytes up to which an item is never split into parts.
 	SmallItem = 1 << 20
 	// wholeItem is the usual ItemLimit. It leaves room for a 1 MiB value plus its key.
 	wholeItem = SmallItem + 64<<10
-	// LargestProposal is what the cluster must accept in one proposal, in bytes. It is the highest value of max-item-bytes, plus room for the
-	// limits that the leader adds to the items. The server checks that parameter itself, before it adds them.
+	// LargestProposal is the number of bytes that the cluster must accept in one proposal. It is the highest value of max-item-bytes, plus
+	// room for the memory limits that the leader attaches to the items. The server checks max-item-bytes itself, before it attaches those
+	// limits.
 	LargestProposal = 48<<20 + 64<<10
 	// slowBytesPerSecond is how many bytes of a large write a slow node handles per second.
 	slowBytesPerSecond = 2 << 20

@@ -64,14 +64,14 @@ func (c *Peak) Raise(used int64) {
 }
 
 // SinceReset returns how much the machine's counters have grown since startup or the last CONFIG RESETSTAT.
-func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
-	if then := c.MachineAtReset.Load(); then != nil {
-		before := CountersOf(then)
-		for i, n := range CountersOf(&now) {
+func (c *Stats) SinceReset(current fsm.Stats) fsm.Stats {
+	if atReset := c.MachineAtReset.Load(); atReset != nil {
+		before := CountersOf(atReset)
+		for i, n := range CountersOf(&current) {
 			*n -= min(*n, *before[i])
 		}
 	}
-	return now
+	return current
 }
 
 // Reset implements CONFIG RESETSTAT. machine holds the machine's current counters.

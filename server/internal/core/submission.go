@@ -8,8 +8,8 @@ import (
 // A Submission splits Cluster.Propose and Cluster.Forward into a start, which does not block, and a wait. Each start is followed by one
 // call of Wait, which returns the results of the underlying method.
 type Submission interface {
-	Propose(group int, items [][]byte, local []any)
-	Forward(group int, frame []byte, items int, local []any)
+	Propose(group int, items [][]byte, sinks []any)
+	Forward(group int, frame []byte, itemCount int, sinks []any)
 	Wait(ctx context.Context) (answer []byte, index uint64, err error)
 }
 
@@ -28,8 +28,8 @@ func (n *Node) NewSubmission(ready func()) Submission {
 	return &lateSubmission{node: n, ready: ready}
 }
 
-// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. It is needed for frames from other nodes: the
-// context identifies the request, so that it is applied only once.
+// NewBlockingSubmission returns a Submission that makes its request only in Wait, with the context passed to Wait. It is needed for frames
+// from other nodes: the context identifies the request, so that it is applied only once.
 func (n *Node) NewBlockingSubmission() Submission { return &lateSubmission{node: n} }
 
 // A lateSubmission keeps its request until Wait.
@@ -45,17 +45,17 @@ type lateSubmission struct {
 }
 
 // Propose implements Submission.
-func (s *lateSubmission) Propose(group int, items [][]byte, local []any) {
+func (s *lateSubmission) Propose(group int, items [][]byte, sinks []any) {
 	s.items = items
-	s.Forward(group, nil, 0, local)
+	s.Forward(group, nil, 0, sinks)
 }
 
 // Forward implements Submission.
-func (s *lateSubmission) Forward(group int, frame []byte, items int, local []any) {
+func (s *lateSubmission) Forward(group int, frame []byte, itemCount int, sinks []any) {
 	s.group = group
 	s.frame = frame
-	s.count = items
-	s.local = local
+	s.count = itemCount
+	s.local = sinks
 	if s.ready != nil {
 		s.ready()
 	}

@@ -15,13 +15,13 @@ type Costs struct {
 	Slots   hotspots.Slots
 }
 
-// WantsTraffic reports whether sessions must measure the request and the reply of each command, given that no request or reply is larger
-// than these sizes.
-func (c *Costs) WantsTraffic(request, reply int) bool {
-	return c.LargeRequests.Wants(int64(request)) || c.LargeReplies.Wants(int64(reply)) || c.HotKeys.On() || c.Slots.On()
+// WantsTraffic reports whether sessions must measure the request and the reply of each command, given upper bounds on their sizes in bytes.
+func (c *Costs) WantsTraffic(maxRequest, maxReply int) bool {
+	return c.LargeRequests.Wants(int64(maxRequest)) || c.LargeReplies.Wants(int64(maxReply)) || c.HotKeys.On() || c.Slots.On()
 }
 
-// HasSlotStats reports whether a value of cluster-slot-stats-enabled includes "cpu", "net" or "mem". Every value includes "".
+// HasSlotStats reports whether setting, a value of cluster-slot-stats-enabled, enables the given kind of statistics: "cpu", "net" or "mem".
+// The empty kind is always enabled.
 func HasSlotStats(setting, kind string) bool {
 	return setting == "yes" || strings.Contains(setting, kind)
 }

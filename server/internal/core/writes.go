@@ -13,7 +13,7 @@ const (
 )
 
 // ReplicaWrites returns what a node does with a write for a group that it does not lead. In a sharded cluster it forwards the write,
-// regardless of the parameter, because no node leads all groups.
+// regardless of replica-writes, because no node leads all groups.
 func (n *Node) ReplicaWrites() int32 {
 	if n.ClusterMap().IsSpread() {
 		return WritesForward

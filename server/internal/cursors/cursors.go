@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// The limits of a node.
+// The limits on the cursors of one node.
 const (
 	maxCursors = 10_000
 	maxBytes   = 256 << 20
@@ -30,7 +30,7 @@ type Store struct {
 // An Owner may use a cursor.
 type Owner struct {
 	User       string
-	Generation uint64 // the user's generation
+	Generation uint64 // distinguishes the user from a later user with the same name
 }
 
 type cursor struct {
@@ -44,8 +44,8 @@ type cursor struct {
 	expiry    *time.Timer
 }
 
-// Open answers with the first count rows of a reply to FT.AGGREGATE, and keeps the reply if it has more. The cursor expires if nobody reads
-// it for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
+// Open answers with the first count rows of a reply to FT.AGGREGATE, and opens a cursor if the reply has more rows. The cursor expires if
+// nobody reads it for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
 func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int, idleMS int64, out *output.Buffer) {
 	c := &cursor{result: parseResult(reply), owner: owner, permitted: permitted, protocol: out.Protocol(), count: count, bytes: cap(reply),
 		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
@@ -61,7 +61,7 @@ func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int
 	first.write(out, id)
 }
 
-// add returns the id of a new cursor, or 0 if there is no room. Ids are random, so that no other node has the same one.
+// add returns the id of a new cursor, or 0 if there is no room. IDs are random, so that cursors on different nodes do not share an ID.
 func (s *Store) add(c *cursor) (id int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +72,7 @@ func (s *Store) add(c *cursor) (id int64) {
 		s.byID = map[int64]*cursor{}
 	}
 	for id == 0 || s.byID[id] != nil {
-		id = rand.Int64N(1 << 53) // JavaScript has no larger integers
+		id = rand.Int64N(1 << 53) // JavaScript clients cannot represent larger integers exactly
 	}
 	s.byID[id] = c
 	s.bytes += c.bytes

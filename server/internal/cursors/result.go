@@ -11,7 +11,7 @@ import (
 // A result is an encoded reply to FT.AGGREGATE, split into its rows and the bytes before and after them. In RESP2 the reply is an array of
 // a count and the rows. In RESP3 it is a map, in which the rows are the array "results".
 type result struct {
-	before, rows, after []byte // without the head of the array
+	before, rows, after []byte // none of them includes the header of the array that holds the rows
 	left                int    // number of rows
 }
 
@@ -53,7 +53,7 @@ func (r *result) cut(count int) (page result) {
 	return page
 }
 
-// write writes the result as a page, with the cursor for the next one.
+// write writes the result as a page, followed by the cursor ID for the next page, which is 0 after the last page.
 func (r *result) write(out *output.Buffer, next int64) {
 	out.Array(2)
 	if out.RESP3() {

@@ -138,7 +138,7 @@ const (
 	CachingNo        = "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode."
 )
 
-// Denied is what protected mode tells a client from another machine.
+// Denied is the error for a client that connects from another machine in protected mode.
 const Denied = "DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. " +
 	"In this mode connections are only accepted from the loopback interface. " +
 	"If you want to connect from external computers to Redis you may adopt one of the following solutions: " +
@@ -236,7 +236,7 @@ func ExecRefused(text string) string {
 // DatabaseRules is the error for ACL rules about databases in a cluster where some nodes run an earlier version.
 const DatabaseRules = "ERR ACL rules about databases need feature level 9: upgrade all nodes first"
 
-// DeniedQueued is the reply, inside the reply to EXEC, to a command that the user may no longer run.
+// DeniedQueued is the error for a queued command that the user may no longer run. It appears inside the reply to EXEC.
 func DeniedQueued(r acl.Reason) string {
 	why := "no permission to execute the command or subcommand"
 	switch r {
@@ -259,19 +259,19 @@ func NotIntroduced(spec *command.Spec, args [][]byte) string {
 	return commandinfo.UnknownCommand(args)
 }
 
-// SlotMoving is the error for a command that was still being refused after request-timeout.
+// SlotMoving is the error for a command that no group has accepted within request-timeout.
 const SlotMoving = "TRYAGAIN The slot is moving, or no member of its group answers; the command was not executed"
 
 // The errors of a sharded cluster.
 const (
 	SpreadDatabase = "ERR Database 0 of a spread cluster cannot exchange keys with other databases"
 	SpreadMulti    = "ERR Commands on all keys of a spread cluster are not allowed inside a transaction"
-	Partial        = "UNCERTAIN the command may have been applied to only some keys: " // followed by the error of the others
+	Partial        = "UNCERTAIN the command may have been applied to only some keys: " // followed by the error for the other keys
 )
 
 // ScriptKilled is the reply to a script that was killed, but ended for another reason before it noticed the kill.
 const ScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
 
-// Installing is used instead of Loading for a read that did not run because the node is loading the leader's snapshot. The texts differ
-// because Loading may also be the reply of a command that has run; see IsOutcome.
+// Installing is used instead of Loading for a read that did not run because the node is loading the leader's snapshot. The longer text
+// distinguishes it from Loading, which may also be the reply of a command that has run.
 const Installing = Loading + " from the leader's snapshot"

@@ -9,7 +9,7 @@ import (
 // maxPages limits the number of pages per reply. With a filter that matches few keys, most pages are empty.
 const maxPages = 16
 
-// placeOf returns the place of a change's key in the order of the copy.
+// placeOf returns the place of a change's key in the order in which COPY returns keys.
 func (r *Reader) placeOf(change *changefeed.Record) changefeed.Place {
 	if r.order == nil {
 		r.order = keyspace.New(r.Seed)
@@ -18,7 +18,7 @@ func (r *Reader) placeOf(change *changefeed.Record) changefeed.Place {
 	return changefeed.Place{DB: change.DB, Cursor: ref.Cursor()}
 }
 
-// copyPages continues the copy of a consumer that has caught up.
+// copyPages emits the next pages of a COPY. The consumer must have caught up with all feeds.
 func (r *Reader) copyPages() error {
 	c := r.Cursor
 	for pages := 0; ; pages++ {
@@ -85,7 +85,7 @@ func joinInPlace(frames []byte) (changes []pageChange, ok bool) {
 		if f.First {
 			joined = f.Piece
 		} else {
-			joined = append(joined, f.Piece...) // its capacity is the rest of the page
+			joined = append(joined, f.Piece...) // does not allocate: the capacity of joined extends over the rest of the page
 		}
 		if !f.Last {
 			continue

@@ -16,8 +16,8 @@ import (
 type Cursor struct {
 	groups    []*progress // ordered by number
 	lastGroup int         // the highest group number so far; a lower-numbered group that is not in groups is finished
-	next      int         // the number of the group that is read first, so that a busy one does not keep the others waiting
-	partial   bool        // the offset of that group may be within a unit
+	next      int         // number of the group to read first, so that a busy group does not starve the others
+	partial   bool        // that group's offset may be in the middle of a unit; see ID
 	copying   bool
 	place     changefeed.Place // how far the copy has progressed
 }
@@ -73,7 +73,7 @@ func (c *Cursor) group(number int) *progress {
 	return nil
 }
 
-// hasPassed reports whether the cursor is past the marker with which a move's source gave up the slots (Gave).
+// hasPassed reports whether the cursor is past the Gave marker of a move, in the feed of the source group.
 func (c *Cursor) hasPassed(m changefeed.Move) bool {
 	if g := c.group(m.Group); g != nil {
 		return g.given >= m.Attempt
@@ -154,7 +154,7 @@ func (c *Cursor) Text(cluster string) []byte {
 	return base64.RawURLEncoding.AppendEncode(nil, binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
-// ParseCursor reads what Text has returned. The error is ErrCursor or ErrForeign.
+// ParseCursor parses a result of Cursor.Text. The error is ErrCursor or ErrForeign.
 func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 	b, err := base64.RawURLEncoding.AppendDecode(nil, text[:min(len(text), maxCursor)])
 	end := len(b) - crc32.Size
@@ -195,7 +195,7 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 	return c, nil
 }
 
-// Begin returns a cursor at the current ends of all feeds. With withCopy, it begins with a copy of the keys.
+// Begin returns a cursor at the current ends of all feeds. If withCopy is set, the consumer first gets a copy of the existing keys.
 //
 // The groups are asked one after the other. If slots move meanwhile, the cursor could be before the last changes at the source and after
 // the first changes at the target, which would be a gap. Then the error is ErrChanging, and the caller tries again.

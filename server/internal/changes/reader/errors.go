@@ -39,8 +39,8 @@ const (
 // A NoRoom is ErrMemory with the size of the change. From the size, the caller can tell whether a retry may succeed.
 type NoRoom struct {
 	Key   []byte // a copy of at most the first maxShownKey bytes; nil if the key is not known
-	Bytes int64  // of the change's frames
-	Extra int64  // bytes that the reply needs beyond what it needs for any change of this size
+	Bytes int64  // total size of the change's frames
+	Extra int64  // bytes that the reply needs for this change, on top of the usual amount for its size
 }
 
 const maxShownKey = 100

@@ -27,7 +27,7 @@ func (f *Filter) Database(db int) bool {
 	return selected && (f.Readable == nil || f.Readable.Database(db))
 }
 
-// Key reports whether the consumer gets a key. The error is ErrPattern.
+// Key reports whether the consumer gets a key. The only possible error is ErrPattern.
 func (f *Filter) Key(db int, key []byte) (bool, error) {
 	if f.DB != AllDatabases && f.DB != db {
 		return false, nil
@@ -49,7 +49,7 @@ func (f *Filter) Key(db int, key []byte) (bool, error) {
 // Spent reports whether pattern matching has used up the budget for one reply.
 func (f *Filter) Spent() bool { return f.tries > maxTries }
 
-// alike reports whether the consumer gets the same keys of two databases.
+// alike reports whether the consumer gets the same subset of keys from databases a and b.
 func (f *Filter) alike(a, b int) bool {
 	return f.DB == AllDatabases && (f.Readable == nil || f.Readable.Alike(a, b))
 }

@@ -11,8 +11,8 @@ import (
 
 // A Source gives access to the feeds of all groups.
 type Source interface {
-	// Head returns the head of a group, or ErrDropped. With confirm, it covers everything that was acknowledged before the call. Otherwise
-	// it is what the node knows, and the error may be ErrUnknown.
+	// Head returns the head of a group, or ErrDropped. If confirm is set, the head covers everything that was acknowledged before the call.
+	// Otherwise it is the latest head that this node knows, and the error may be ErrUnknown.
 	Head(group int, confirm bool) (changefeed.Head, error)
 	// Position is like Head with confirm set, but returns the group's full position.
 	Position(group int) (changefeed.Position, error)
@@ -25,7 +25,8 @@ type Source interface {
 
 // Memory limits the size of one reply.
 type Memory interface {
-	// Reserve is called before more bytes of changes are kept. The error is ErrMemory. After an error the reply ends, even within a unit.
+	// Reserve is called before more bytes of changes are added to the reply. The only possible error is ErrMemory. After an error the reply
+	// ends, even in the middle of a unit (see ID).
 	Reserve(bytes int64) error
 	// ReserveMoved is like Reserve, but for bytes that are moved instead of copied, so that they are in memory only once.
 	ReserveMoved(bytes int64) error
@@ -116,7 +117,7 @@ func (r *Reader) readGroups() (current bool, failure error) {
 		if g.stage == added {
 			continue
 		}
-		if _, err := r.end(g); isFinal(err) { // immediately, so that the changes of other groups do not hide it
+		if _, err := r.end(g); isFinal(err) { // fail now, so that other groups' changes do not hide the error
 			return false, err
 		}
 	}
@@ -150,7 +151,7 @@ func (r *Reader) readGroups() (current bool, failure error) {
 	return current, failure
 }
 
-// head returns the head of a group, the same one for the whole reply.
+// head returns the head of a group. The result is cached, so it stays the same for the whole reply.
 func (r *Reader) head(group int) (changefeed.Head, error) {
 	h, known := r.heads[group]
 	if !known {
@@ -163,8 +164,8 @@ func (r *Reader) head(group int) (changefeed.Head, error) {
 	return h.Head, h.err
 }
 
-// end returns the offset up to which a group can be read, or why the cursor is not valid there. A cursor at the end of the feed adopts the
-// history there, if it has none yet.
+// end returns the offset up to which a group can be read, or an error if the cursor cannot be used with the group's feed. A cursor at the
+// end of the feed adopts the head's history, if it has none yet.
 func (r *Reader) end(g *progress) (uint64, error) {
 	h, err := r.head(g.number)
 	switch {
@@ -174,7 +175,7 @@ func (r *Reader) end(g *progress) (uint64, error) {
 		return 0, ErrSwitchedOff
 	case g.offset < h.Start:
 		return 0, ErrTooOld
-	case h.On && g.offset < h.End: // the next record shows the history
+	case h.On && g.offset < h.End: // readUpTo compares the history, which is in the next record
 		return h.End, nil
 	case h.On && g.offset == h.End && g.continuesIn(h.History):
 		g.history = h.History
@@ -204,11 +205,11 @@ func (r *Reader) readGroup(g *progress) (done bool, err error) {
 	return done && err == nil, err
 }
 
-// readUpTo reads a group up to an offset between two units, and reports whether it reached that offset. If limited is set, it stops when
-// the reply is full.
-func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err error) {
-	c, unit := r.Cursor, g.offset
-	in := records{offset: g.offset, memory: r.Memory,
+// readUpTo reads a group up to an offset between two units, and reports whether it reached that offset. If stopWhenFull is set, it stops
+// when the reply is full.
+func (r *Reader) readUpTo(g *progress, end uint64, stopWhenFull bool) (done bool, err error) {
+	c, unitStart := r.Cursor, g.offset
+	stream := records{offset: g.offset, memory: r.Memory,
 		fetch: func(offset uint64) ([]byte, error) { return r.Source.Frames(g.number, offset) }}
 	var record changefeed.Record
 	for g.offset < end && !g.isFinished() {
@@ -216,11 +217,11 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 		if end == untilOwed && gaveAllOwed {
 			break
 		}
-		if limited && !c.partial && r.isFull() {
+		if stopWhenFull && !c.partial && r.isFull() {
 			c.next = g.number
 			return false, nil
 		}
-		if err := in.begin(&record); err != nil {
+		if err := stream.begin(&record); err != nil {
 			return false, err
 		}
 		if !g.continuesIn(record.History) {
@@ -228,40 +229,40 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 		}
 		if record.Back == 0 {
 			c.partial = false
-			unit = g.offset
+			unitStart = g.offset
 		}
 		switch {
-		case limited && record.Back == 0 && r.isFull():
+		case stopWhenFull && record.Back == 0 && r.isFull():
 			c.next = g.number + 1
 			return false, nil
-		case limited && (g.offset-unit >= unitBytes || r.Filter.Spent()):
+		case stopWhenFull && (g.offset-unitStart >= unitBytes || r.Filter.Spent()):
 			return false, nil
 		case record.Kind.IsChange():
-			if err := r.emitIfWanted(ID{Group: g.number, Offset: g.offset - record.Back}, &in, &record); err != nil {
+			if err := r.emitIfWanted(ID{Group: g.number, Offset: g.offset - record.Back}, &stream, &record); err != nil {
 				return false, err
 			}
 			c.partial, c.next = true, g.number // until the next record says otherwise
 		case !c.pass(record.Kind, record.Move):
 			return false, nil
 		}
-		r.read += in.offset - g.offset
-		g.offset = in.offset
-		g.history = in.history
+		r.read += stream.offset - g.offset
+		g.offset = stream.offset
+		g.history = stream.history
 	}
 	c.partial = false
 	return true, nil
 }
 
-// emitIfWanted emits or skips the change that in has started to read.
-func (r *Reader) emitIfWanted(id ID, in *records, change *changefeed.Record) error {
+// emitIfWanted emits or skips the change that stream has started to read.
+func (r *Reader) emitIfWanted(id ID, stream *records, change *changefeed.Record) error {
 	wanted, err := r.wants(change)
 	if err != nil {
 		return err
 	}
 	if !wanted {
-		return in.skip()
+		return stream.skip()
 	}
-	if err := in.finish(change); err != nil {
+	if err := stream.finish(change); err != nil {
 		return err
 	}
 	r.emitted++

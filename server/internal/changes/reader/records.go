@@ -6,15 +6,15 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// MovedFrom is the size in bytes beyond which a change's commands are moved instead of copied, so their memory is reserved only once. The
-// extra copies that are reserved up to this size cover the buffers that are too small for package bigbuf to free.
+// MovedFrom is the size in bytes beyond which a change's commands are moved instead of copied, so their memory is reserved only once. Up to
+// this size, memory is reserved for extra copies too. That covers the buffers that are too small for package bigbuf to free.
 const MovedFrom = 24 << 20
 
 // records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the
 // consumer wants it.
 type records struct {
-	offset  uint64             // offset of frames
-	history changefeed.History // at offset, once a record has begun
+	offset  uint64             // the offset in the feed at which the frames field begins
+	history changefeed.History // the history at offset; valid once begin has been called
 	frames  []byte
 	fetch   func(offset uint64) ([]byte, error) // returns at least one frame, or an error
 	memory  Memory
@@ -59,7 +59,7 @@ func (s *records) finish(r *changefeed.Record) error {
 		err = s.joinNext(moved)
 	}
 	if s.joined != nil {
-		r.Decode(s.joined) // begin has already validated it
+		r.Decode(s.joined) // cannot fail: begin has already validated the record
 	}
 	framing := 0
 	if err == nil && moved {
@@ -88,7 +88,7 @@ func (s *records) explain(err error, key []byte, extra int) error {
 
 // Framing returns an upper bound on the number of bytes by which commands grow when they are encoded in RESP.
 func Framing(commands changefeed.Commands) (bytes int) {
-	const perElement = 7 // for elements of less than 128 bytes or words; larger elements add less than one byte per 128
+	const perElement = 7 // enough for a length below 128; a larger element needs less than one more byte per 128 bytes
 	for in := wire.NewReader(commands); in.Len() > 0 && !in.Failed(); {
 		bytes += perElement
 		for words := in.Uvarint(); words > 0 && !in.Failed(); words-- {
@@ -132,8 +132,9 @@ func (s *records) nextPiece() ([]byte, error) {
 	return f.Piece, err
 }
 
-// nextFrame returns the next frame, parsed and as bytes. first says whether it must begin a record or continue one.
-func (s *records) nextFrame(first bool) (f changefeed.Frame, frame []byte, err error) {
+// nextFrame returns the next frame, parsed and as bytes. The frame must begin a record if wantFirst is set, and must continue a record
+// otherwise.
+func (s *records) nextFrame(wantFirst bool) (f changefeed.Frame, frame []byte, err error) {
 	if len(s.frames) == 0 {
 		s.frames, err = s.fetch(s.offset)
 		if err != nil {
@@ -141,7 +142,7 @@ func (s *records) nextFrame(first bool) (f changefeed.Frame, frame []byte, err e
 		}
 	}
 	f, size := changefeed.NextFrame(s.frames)
-	if size == 0 || f.First != first {
+	if size == 0 || f.First != wantFirst {
 		return f, nil, ErrMissing
 	}
 	frame, s.frames = s.frames[:size], s.frames[size:]

@@ -28,10 +28,10 @@ type Dir struct {
 }
 
 // OpenDir opens the stores of a cluster. It deletes those of other clusters: after a recovery, the same offsets refer to different changes.
-// The directory is created with the first file.
+// The directory is not created until the first file is written.
 func OpenDir(disk fileutil.Disk, path, cluster string, log *slog.Logger) *Dir {
 	d := &Dir{disk: disk, path: path, cluster: cluster, log: log, stores: map[int]*Store{}}
-	entries, _ := os.ReadDir(path) // a store reports errors when it is used
+	entries, _ := os.ReadDir(path) // ignore the error: a store logs its own errors when it is used
 	for _, e := range entries {
 		digits, owner, _ := strings.Cut(e.Name(), "-")
 		group, err := strconv.Atoi(digits)
@@ -51,7 +51,7 @@ func (d *Dir) hasRoom(bytes int64) bool {
 	return err != nil || total == 0 || free-bytes >= d.Reserved.Load()
 }
 
-// Of returns the store of a group, which may be a new one.
+// Of returns the store of a group, and creates the store if necessary.
 func (d *Dir) Of(group int) *Store {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -25,7 +25,7 @@ type file struct {
 	disk       fileutil.Disk
 	path       string
 	start, end uint64
-	checked    bool // this process has written or read all of it
+	checked    bool // the file is known to be intact: this process has written or read all of it
 	synced     bool
 }
 
@@ -58,8 +58,8 @@ func (f *file) append(frames []byte) error {
 	return err
 }
 
-// openForWriting creates the file and its directories if they are missing. It leaves their syncs to Store.Sync, because entries are
-// waiting to be applied.
+// openForWriting creates the file and its directories if they are missing. It leaves syncing them to Store.Sync, because a sync here would
+// delay the entries that are waiting to be applied.
 func (f *file) openForWriting() (fileutil.File, error) {
 	out, err := f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -97,7 +97,7 @@ func (f *file) differs(offset uint64, b []byte) bool {
 	}
 	defer func() { _ = in.Close() }()
 	stored := make([]byte, min(uint64(len(b)), f.end-offset))
-	n, _ := in.ReadAt(stored, int64(offset-f.start)) // read reports what cannot be read
+	n, _ := in.ReadAt(stored, int64(offset-f.start)) // ignore the error: file.read reports it later
 	return !bytes.HasPrefix(b, stored[:n])
 }
 

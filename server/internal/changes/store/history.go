@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
-// LeadsTo reports whether the files have the last record before a head, and that record is from the head's history. A record without a
-// history is accepted. The head must keep at least one record.
+// LeadsTo reports whether the files contain the last record before h.End, and that record belongs to h's history. A record without a
+// history is accepted. The feed must not be empty: h.Start must be less than h.End.
 func (s *Store) LeadsTo(h changefeed.Head) bool {
 	starts := s.startsBefore(h.End)
 	for files := 1; len(starts) > 0; files *= 2 { // a record may span many files
@@ -23,7 +23,7 @@ func (s *Store) LeadsTo(h changefeed.Head) bool {
 	return false
 }
 
-// startsBefore returns the starts of the files that have the bytes before an offset without a gap, the newest first.
+// startsBefore returns the start offsets of the contiguous files that lead up to offset, the newest first.
 func (s *Store) startsBefore(offset uint64) (starts []uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -34,8 +34,8 @@ func (s *Store) startsBefore(offset uint64) (starts []uint64) {
 	return starts
 }
 
-// historyAt reads the frames between two offsets, and returns the history after them. found is false if no record begins among them. It is
-// an error if they cannot be read, or no record ends with them.
+// historyAt reads the frames between two offsets, and returns the history after them. found is false if no record begins in that range. It
+// returns an error if the frames cannot be read, or if the last frame does not end a record.
 func (s *Store) historyAt(from, end uint64) (h changefeed.History, found bool, err error) {
 	buf := make([]byte, tailBytes)
 	var f changefeed.Frame

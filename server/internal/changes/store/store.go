@@ -1,9 +1,9 @@
 // Package store keeps the change feeds of groups in files.
 //
-// A feed is the same bytes on all nodes (package changefeed), so a Store is a set of ranges of it. It keeps no state besides its files,
-// each of which is named for its first offset. Frames that it already has are ignored, whether the machine repeats them after a restart or
-// another node sends them. Damaged data is truncated. That leaves a gap, as a snapshot from the leader does, and the caller fills gaps from
-// other nodes. So no failure of a Store stops the node.
+// A feed consists of the same bytes on all nodes (package changefeed), so a Store is a set of byte ranges of the feed. It keeps no state
+// besides its files, each of which is named for its first offset. Frames that it already has are ignored, whether the machine repeats them
+// after a restart or another node sends them. Damaged data is truncated. That leaves a gap, as a snapshot from the leader does, and the
+// caller fills gaps from other nodes. So no failure of a Store stops the node.
 package store
 
 import (
@@ -79,7 +79,7 @@ func (s *Store) warn(err error) {
 	}
 }
 
-// Append implements changefeed.Sink.
+// Append stores frames from the machine, as described at changefeed.Sink.
 func (s *Store) Append(segment, offset uint64, frames []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,8 +108,8 @@ func (s *Store) flush() {
 	}
 }
 
-// dropOtherHistory discards what the files have from the tail on, if they contradict it. That happens when the disks were rolled back, and
-// these files come from a later moment than the log that prevailed. The caller holds mu.
+// dropOtherHistory truncates the files at the start of the tail, if their contents contradict the tail. That happens when the disks were
+// rolled back, and these files are more recent than the log with which the cluster continued. The caller holds mu.
 func (s *Store) dropOtherHistory() {
 	later := s.files[max(0, s.after(s.tailAt)-1):]
 	contradicts := func(f *file) bool {
@@ -125,7 +125,7 @@ func (s *Store) dropOtherHistory() {
 	}
 }
 
-// DropFrom discards what the files have from an offset on, durably.
+// DropFrom durably discards the stored frames at and after offset.
 func (s *Store) DropFrom(offset uint64) {
 	s.truncate(offset)
 	s.Sync()
@@ -204,12 +204,13 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 	return nil
 }
 
-// cut discards what a file has from an offset on. The frames before it are intact. The caller holds mu.
-func (s *Store) cut(f *file, end uint64) {
+// cut truncates f at newEnd, an offset in the feed, and marks f as checked. So the frames before newEnd must be intact. The caller holds
+// mu.
+func (s *Store) cut(f *file, newEnd uint64) {
 	f.checked = true
-	if end < f.end && slices.Contains(s.files, f) {
-		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, s.disk.Truncate(f.path, int64(end-f.start))))
-		f.end = end
+	if newEnd < f.end && slices.Contains(s.files, f) {
+		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, s.disk.Truncate(f.path, int64(newEnd-f.start))))
+		f.end = newEnd
 		s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
 	}
 }
@@ -222,7 +223,8 @@ func (s *Store) removeIfEmpty(f *file) bool {
 }
 
 // Read returns intact frames from an offset on, or none if the store lacks them. It reads them into buf, which must have room for
-// changefeed.MaxFrame bytes unless a frame is known to end with it. An error means that the frames may exist, but cannot be read.
+// changefeed.MaxFrame bytes unless a frame is known to end exactly at the end of buf. An error means that the frames may exist, but cannot
+// be read.
 func (s *Store) Read(offset uint64, buf []byte) ([]byte, error) {
 	f, end, n := s.locate(offset, buf)
 	if f == nil {
@@ -241,7 +243,7 @@ func (s *Store) IsWithinFrame(offset uint64, buf []byte) bool {
 	if !has() {
 		return false
 	}
-	frames, err := s.Read(offset, buf) // it cuts off what is damaged
+	frames, err := s.Read(offset, buf) // Read cuts off damaged data, so call has again
 	return len(frames) == 0 && err == nil && has()
 }
 
@@ -253,7 +255,7 @@ func (s *Store) locate(offset uint64, buf []byte) (f *file, end uint64, n int) {
 		return nil, 0, copy(buf, s.tail[offset-s.tailAt:])
 	}
 	if i := s.after(offset) - 1; i >= 0 && offset < s.files[i].end {
-		if offset < s.tailAt && len(s.tail) > 0 { // dropOtherHistory has yet to compare the rest
+		if offset < s.tailAt && len(s.tail) > 0 { // dropOtherHistory has not yet compared the rest of the file with the tail
 			return s.files[i], min(s.files[i].end, s.tailAt), 0
 		}
 		return s.files[i], s.files[i].end, 0
@@ -276,13 +278,13 @@ func (s *Store) check(f *file, end uint64) error {
 	return nil
 }
 
-// Gap returns the first range at or after an offset that the store lacks. to is math.MaxUint64 if it has nothing after from.
-func (s *Store) Gap(offset uint64) (from, to uint64) {
-	from, to, unchecked := s.gap(offset)
-	for unchecked != nil && s.check(unchecked, from) == nil { // it may end within a frame
-		from, to, unchecked = s.gap(offset)
+// Gap returns the first missing range at or after offset. gapEnd is math.MaxUint64 if the store has nothing after gapStart.
+func (s *Store) Gap(offset uint64) (gapStart, gapEnd uint64) {
+	gapStart, gapEnd, unchecked := s.gap(offset)
+	for unchecked != nil && s.check(unchecked, gapStart) == nil { // an unchecked file may end within a frame
+		gapStart, gapEnd, unchecked = s.gap(offset)
 	}
-	return from, to
+	return gapStart, gapEnd
 }
 
 // GiveUp notes that no node can fill the gap before an offset. It affects only Wanted, and is forgotten at a restart.
@@ -301,34 +303,34 @@ func (s *Store) Lacks(start, end uint64) (bytes int64) {
 	return bytes
 }
 
-// gap is like Gap, but does not read any file. It also returns the file that ends at from, if that was never checked.
-func (s *Store) gap(offset uint64) (from, to uint64, unchecked *file) {
+// gap is like Gap, but does not read any file. It also returns the file that ends at gapStart, if that file was never checked.
+func (s *Store) gap(offset uint64) (gapStart, gapEnd uint64, unchecked *file) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for from = offset; ; {
-		i := s.after(from)
+	for gapStart = offset; ; {
+		i := s.after(gapStart)
 		switch {
-		case s.tailAt <= from && from < s.tailEnd():
-			from, unchecked = s.tailEnd(), nil
-		case i > 0 && from < s.files[i-1].end:
-			from, unchecked = s.files[i-1].end, nil
+		case s.tailAt <= gapStart && gapStart < s.tailEnd():
+			gapStart, unchecked = s.tailEnd(), nil
+		case i > 0 && gapStart < s.files[i-1].end:
+			gapStart, unchecked = s.files[i-1].end, nil
 			if !s.files[i-1].checked {
 				unchecked = s.files[i-1]
 			}
 		default:
-			to = ^uint64(0)
+			gapEnd = ^uint64(0)
 			if i < len(s.files) {
-				to = s.files[i].start
+				gapEnd = s.files[i].start
 			}
-			if from < s.tailAt && len(s.tail) > 0 {
-				to = min(to, s.tailAt)
+			if gapStart < s.tailAt && len(s.tail) > 0 {
+				gapEnd = min(gapEnd, s.tailAt)
 			}
-			return from, to, unchecked
+			return gapStart, gapEnd, unchecked
 		}
 	}
 }
 
-// Sync implements changefeed.Sink. Others can use the store while it waits for the disk.
+// Sync makes the frames durable; see changefeed.Sink. Other goroutines can use the store while it waits for the disk.
 func (s *Store) Sync() {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
@@ -376,7 +378,7 @@ func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 		s.warn(s.files[0].remove())
 		s.files = s.files[1:]
 		if len(s.files) == 0 {
-			_ = s.disk.Remove(s.dir) // the directory may contain other files
+			_ = s.disk.Remove(s.dir) // fails harmlessly if the directory contains other files
 		}
 	}
 	s.mu.Unlock()
