@@ -2,7 +2,7 @@
 //
 // The leader of group 0 calls Plan whenever the cluster map or the nodes change, and carries out the Decision. Plan is a pure function: it
 // has no clock and no memory, so a new leader continues where its predecessor stopped. Each call takes the steps that are safe now. If
-// nothing else changes, the calls reach a map for which Plan decides nothing.
+// nothing else changes, repeated calls eventually lead to a map for which Plan has nothing left to do.
 //
 // A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is merely
 // down keeps its groups and its slots.
@@ -67,8 +67,8 @@ func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 type Options struct {
 	// AutoBalance allows moves that nobody has asked for. It corresponds to the autoBalance argument of the function Plan.
 	AutoBalance bool
-	// PauseMoves stops a rebalance, a drain or a gather from planning moves. These operations retry failed moves, so the caller should set
-	// it for a while after a failure.
+	// PauseMoves stops a rebalance, a drain or a gather (which moves all slots back to group 0) from planning moves. These operations retry
+	// failed moves, so the caller should set PauseMoves for a while after a failure.
 	PauseMoves bool
 }
 
@@ -110,8 +110,8 @@ func WantsHome(m *clustermap.Map, node Node) bool {
 }
 
 // CanTake reports whether slots may move into the group with the given number. Group 0 can always take slots. A data group can if it is
-// neither new, sealed nor abandoned, all its members are voters, and it has enough of them. It needs GroupSize members or, in a smaller
-// cluster, as many as the number of usable nodes that have a home group or Role.ReplicaOf.
+// neither new, sealed nor abandoned, all its members are voters, and it has enough members. Enough means GroupSize or, in a smaller
+// cluster, one member for each usable node that has a home group or has Role.ReplicaOf set.
 func CanTake(m *clustermap.Map, group int) bool {
 	g := m.Group(group)
 	if g == nil || group == 0 {
@@ -178,7 +178,7 @@ func (p *planner) do(steps ...clustermap.Step) {
 	}
 }
 
-// groups returns the data groups as they are now. Later steps do not change them.
+// groups returns the data groups after the steps so far. Later steps do not change the returned groups.
 func (p *planner) groups() []*clustermap.Group {
 	groups := make([]*clustermap.Group, len(p.m.Groups)-1)
 	for i := range groups {

@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// forgotten is the reason given for a failure without slots, which stands for "no failure". No step removes a failure from the map, so
-// Request overwrites it with this one.
+// forgotten is the reason of a placeholder failure that has no slots and stands for "no failure". No step can remove a failure from the
+// map, so Request clears a failure by overwriting it with the placeholder.
 const forgotten = "none since the last request"
 
 // Request returns the steps of an operator's request, followed by the steps that end whatever the request supersedes:

@@ -19,8 +19,8 @@ func (p *planner) planVoters() (promote, demote []string) {
 		return nil
 	}
 	if len(voters) < MaxVoters {
-		if more := withBestCandidate(voters); more != nil {
-			promote = more[len(voters):]
+		if extended := withBestCandidate(voters); extended != nil {
+			promote = extended[len(voters):]
 		}
 		return promote, nil
 	}
@@ -37,7 +37,8 @@ func (p *planner) planVoters() (promote, demote []string) {
 	return nil, demote
 }
 
-// votersCost says how bad a set of voters is: how many are down, how many are draining, and how many share hosts.
+// votersCost returns the cost of a set of voters, in order of importance: the number of voters that are down, the number that are not
+// usable (for example, draining), and the number of pairs that share a host.
 func (p *planner) votersCost(voters []string) []int {
 	return []int{len(voters) - count(voters, p.up), len(voters) - count(voters, p.usable), p.sharedHosts(voters)}
 }

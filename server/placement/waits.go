@@ -9,21 +9,21 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// A Wait is something that has to happen before the plans of a map can proceed.
+// A Wait is something that has to happen before the work that is planned in a cluster map can proceed.
 type Wait struct {
-	// Group is the number of the data group that waits, or 0 if the cluster as a whole does.
+	// Group is the number of the data group that waits, or 0 if the cluster as a whole is waiting.
 	Group int
 	// Text is a sentence for operators. It says what they can do, if anything is needed.
 	Text string
 }
 
 // Waits returns what the unfinished work in a map is waiting for, with at most one Wait per group. Moves that can proceed are left out.
-// nodes are all members of group 0. name returns the name by which operators know a node.
-func Waits(m *clustermap.Map, nodes []Node, name func(id string) string) (waits []Wait) {
+// nodes are all members of group 0. nodeName returns the name by which operators know a node.
+func Waits(m *clustermap.Map, nodes []Node, nodeName func(id string) string) (waits []Wait) {
 	if !m.IsSpread() {
 		return nil
 	}
-	w := waiting{newPlanner(m, nodes), name}
+	w := waiting{newPlanner(m, nodes), nodeName}
 	if text := w.ofCluster(); text != "" {
 		waits = append(waits, Wait{Text: text})
 	}
@@ -35,7 +35,7 @@ func Waits(m *clustermap.Map, nodes []Node, name func(id string) string) (waits 
 	return waits
 }
 
-// waiting explains the rules of a planner, and takes no steps.
+// waiting uses the rules of a planner to explain why work cannot proceed. It adds no steps to the plan.
 type waiting struct {
 	*planner
 	name func(id string) string
@@ -77,7 +77,7 @@ func (w waiting) ofGroup(g *clustermap.Group) string {
 	return cmp.Or(w.ofMembers(g), w.ofSlots(g))
 }
 
-// ofMembers returns what the members of a group with a majority wait for, or "".
+// ofMembers returns what a change to a group's members is waiting for, or "". It assumes that a majority of the group's voters is up.
 func (w waiting) ofMembers(g *clustermap.Group) string {
 	if joining := filter(g.Members, func(id string) bool { return !isVoter(g, id) }); len(joining) > 0 {
 		id := cheapest(joining, func(id string) []int { return []int{prefer(!w.up(id))} })
@@ -96,7 +96,7 @@ func (w waiting) ofMembers(g *clustermap.Group) string {
 	return ""
 }
 
-// ofSlots returns what a group's slots are waiting for, or "". It assumes that the members wait for nothing.
+// ofSlots returns what a group's slots are waiting for, or "". Its result applies only if ofMembers returns "".
 func (w waiting) ofSlots(g *clustermap.Group) string {
 	_, ready := w.targets()
 	switch {

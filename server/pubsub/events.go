@@ -7,21 +7,21 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Observer returns a function that turns keyspace events into messages, or nil if f selects no events. The function passes the messages to
-// publish while wanted returns true.
-func Observer(f fsm.EventFilter, wanted func() bool, publish func(fsm.Publication)) fsm.Observer {
-	if f.Classes == "" || !f.ByKey && !f.ByEvent {
+// Observer returns a function that turns keyspace events into messages, or nil if filter selects no events. For each selected event, the
+// function calls publish with the messages, unless hasSubscribers returns false.
+func Observer(filter fsm.EventFilter, hasSubscribers func() bool, publish func(fsm.Publication)) fsm.Observer {
+	if filter.Classes == "" || !filter.ByKey && !filter.ByEvent {
 		return nil
 	}
 	return func(class fsm.EventClass, event string, db int, key []byte) {
-		if !wanted() || !f.Has(class) {
+		if !hasSubscribers() || !filter.Has(class) {
 			return
 		}
 		name := []byte(event)
-		if f.ByKey {
+		if filter.ByKey {
 			publish(fsm.Publication{Event: true, Channel: eventChannel("__keyspace@", db, key), Message: name})
 		}
-		if f.ByEvent {
+		if filter.ByEvent {
 			publish(fsm.Publication{Event: true, Channel: eventChannel("__keyevent@", db, name), Message: key})
 		}
 	}

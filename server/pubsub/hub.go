@@ -18,7 +18,7 @@ const (
 	patternCost         = 5           // units of push.Budget for each pattern, in addition to the bytes that are compared
 	unsubscribesPerLock = 256         // subscriptions to end per acquisition of the Hub's lock
 	namesPerLock        = 4096        // names to list per acquisition of the Hub's lock
-	maxCompared         = 400_000_000 // bytes that Matching compares: one or two seconds
+	maxCompared         = 400_000_000 // limit on the bytes that Matching compares; that many take one or two seconds
 )
 
 // Hub holds the subscriptions of a node and delivers messages.
@@ -34,7 +34,7 @@ type Hub struct {
 	mu       sync.Mutex
 	topics   [Kinds]map[string]*topic
 	patterns list.List    // of *topic, in the order of their first subscriptions
-	cutOff   [Kinds]entry // the last entry whose messages did not reach all subscribers of a kind
+	cutOff   [Kinds]entry // for each kind, the last entry that disconnected its subscribers; see cutOffKind
 }
 
 // topic is a channel, pattern or shard channel that has subscribers.
@@ -44,7 +44,7 @@ type topic struct {
 	element *list.Element // in Hub.patterns
 }
 
-// An entry identifies an entry in the log of one group. Each group has its own budget.
+// An entry identifies an entry in the log of one group. Each group has its own budget, so the budget identifies the group.
 type entry struct {
 	budget *push.Budget
 	index  uint64
@@ -89,9 +89,9 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	h.changed(kind, name, 1)
 }
 
-// changed adds change to the number of subscriptions, and calls OnChange. change is negative if subscriptions have ended.
-func (h *Hub) changed(kind Kind, name string, change int64) {
-	h.len.Add(change)
+// changed adds delta to the number of subscriptions, and calls OnChange. delta is negative if subscriptions have ended.
+func (h *Hub) changed(kind Kind, name string, delta int64) {
+	h.len.Add(delta)
 	if h.OnChange != nil {
 		h.OnChange(kind, name)
 	}
@@ -163,7 +163,7 @@ func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 }
 
 // Publish delivers a message and returns the number of receivers. A client counts once for each of its subscriptions that match.
-// Publish is called with the lock of the machine that the budget belongs to.
+// The caller holds the lock of the machine that the budget belongs to.
 func (h *Hub) Publish(p fsm.Publication, budget *push.Budget) (receivers int) {
 	return h.PublishTo(Everyone, p, budget)
 }
@@ -210,9 +210,9 @@ func (h *Hub) publishToPatterns(audience Audience, p fsm.Publication, budget *pu
 	return receivers
 }
 
-// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. word is the message type, such as
-// "pmessage". The last two elements are the channel and the payload. The caller holds the Hub's lock.
-func (h *Hub) send(audience Audience, budget *push.Budget, kind Kind, t *topic, word string, elements ...[]byte) (receivers int) {
+// send delivers a message to the subscribers of a topic, which may be nil, and returns the number of receivers. msgType is the first word
+// of the message, such as "pmessage". The last two elements are the channel and the payload. The caller holds the Hub's lock.
+func (h *Hub) send(audience Audience, budget *push.Budget, kind Kind, t *topic, msgType string, elements ...[]byte) (receivers int) {
 	if t == nil || h.isCutOff(budget, kind) {
 		return 0
 	}
@@ -226,7 +226,7 @@ func (h *Hub) send(audience Audience, budget *push.Budget, kind Kind, t *topic, 
 	m := push.NewSizedMessage(size, func(w *resp.Writer) {
 		budget.Spend(size / push.BytesEncoded)
 		w.Push(1 + len(elements))
-		w.Text(word)
+		w.Text(msgType)
 		for _, element := range elements {
 			w.Bulk(element)
 		}
@@ -297,7 +297,7 @@ func (h *Hub) Names(kind Kind) []string {
 }
 
 // Matching returns the names that match a pattern, in alphabetical order and without duplicates. A nil pattern matches everything. Matching
-// modifies names. ok is false if the comparison takes too long.
+// modifies the names slice in place. ok is false if the comparison takes too long.
 func Matching(names []string, pattern []byte) (matching []string, ok bool) {
 	slices.Sort(names)
 	names = slices.Compact(names)

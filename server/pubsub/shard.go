@@ -5,8 +5,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// EndShardChannels ends the subscriptions of clients in cluster mode to the shard channels for which match returns true. Each client gets
-// the confirmation of SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take a long time.
+// EndShardChannels unsubscribes the clients in cluster mode from each shard channel for which match returns true. Each client gets an
+// SUNSUBSCRIBE confirmation, as it does in Redis Cluster when a slot has moved. The call may take a long time.
 func (h *Hub) EndShardChannels(match func(name string) bool) {
 	for _, name := range h.Names(ShardChannel) {
 		if !match(name) {

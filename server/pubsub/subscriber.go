@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// Kind is what a name in a subscription means. The kinds have separate namespaces: a message to a channel does not reach the subscribers of
-// the shard channel of the same name.
+// Kind says whether a subscription names a channel, a pattern or a shard channel. The kinds have separate namespaces: a message to a
+// channel does not reach the subscribers of the shard channel of the same name.
 type Kind byte
 
 // The kinds.
@@ -90,8 +90,8 @@ func (s *Subscriber) Total(kind Kind) int64 {
 // Size returns the approximate memory of the subscriptions in bytes.
 func (s *Subscriber) Size() int64 { return s.bytes.Load() }
 
-// Subscribed reports whether the client is in subscriber mode. In that mode a RESP2 client can use few other commands, and the limit
-// "pubsub" of client-output-buffer-limit applies.
+// Subscribed reports whether the client is in subscriber mode. In that mode a RESP2 client can use only a few commands, and the "pubsub"
+// class of client-output-buffer-limit applies.
 func (s *Subscriber) Subscribed() bool { return s.mode.Load() }
 
 // UpdateMode starts subscriber mode if there are subscriptions, and ends it if there are none.
@@ -113,7 +113,7 @@ func (s *Subscriber) Names(kind Kind) []string {
 	return names
 }
 
-// Any reports whether match returns true for one of the names of a kind. It stops at the first one.
+// Any reports whether match returns true for one of the names of a kind. It stops at the first match.
 func (s *Subscriber) Any(kind Kind, match func(name string) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -21,7 +21,7 @@ type Budget struct {
 	spent    atomic.Int64
 }
 
-// DefaultLimit is a limit of about two seconds. 500 messages to 10,000 subscribers take all of it.
+// DefaultLimit is a limit of about two seconds. Sending 500 messages to 10,000 subscribers uses all of it.
 const DefaultLimit = 200_000_000
 
 // The costs of notifying clients.
@@ -31,8 +31,8 @@ const (
 	BytesCompared = 64 // bytes compared per unit
 )
 
-// Share is a percentage of the budget that one kind of notification can use up. It keeps one client's patterns from making other clients
-// miss the messages of their channels.
+// Share is the percentage of the budget at which one kind of notification stops. The spending of all kinds counts toward it. Shares keep
+// one client's patterns from making other clients miss the messages of their channels.
 type Share int
 
 // The shares.

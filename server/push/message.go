@@ -7,10 +7,11 @@ import "github.com/redraftdb/redraft/server/resp"
 type Message struct {
 	encode  func(w *resp.Writer)
 	encoded [2][]byte // in RESP2 and RESP3; nil until needed
-	size    int       // a lower bound on their lengths
+	size    int       // a lower bound on the length of either encoding
 }
 
-// NewMessage returns a message that encode writes. encode is called at most once per protocol version, by Bytes.
+// NewMessage returns a message whose bytes are written by the function encode. encode is called at most once per protocol version, by
+// Bytes.
 func NewMessage(encode func(w *resp.Writer)) *Message { return &Message{encode: encode} }
 
 // minLargeSize is the size at which a message counts as large.
@@ -21,7 +22,8 @@ func NewSizedMessage(size int, encode func(w *resp.Writer)) *Message {
 	return &Message{encode: encode, size: size}
 }
 
-// IsLarge reports whether the outboxes share the message instead of copying it. It is then encoded only if a client has room for it.
+// IsLarge reports whether the outboxes share the message instead of copying it. Outbox.Push encodes a large message only if the client has
+// room for it.
 func (m *Message) IsLarge() bool { return m.size >= minLargeSize }
 
 // Bytes returns the encoded message. The caller must not change it.

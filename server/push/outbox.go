@@ -11,7 +11,7 @@ import (
 
 // Client is the connection that an Outbox belongs to. The Outbox calls all methods except Write with its mutex locked.
 type Client interface {
-	// Write sends bytes. The Outbox ignores errors: after an error, the client must be disconnected.
+	// Write sends bytes. The Outbox ignores errors when it sends messages, so Write itself must disconnect the client after an error.
 	Write(b []byte) (int, error)
 	// Closed reports whether the client will not get any more messages.
 	Closed() bool
@@ -28,11 +28,11 @@ type Client interface {
 // the messages itself:
 //
 //  1. Hold, before it executes commands.
-//  2. Take, when a reply is made: the pending messages go before it. A reply that is made with the machine's lock held needs Take under
+//  2. Take, when a reply is made: the pending messages go before it. If the reply is made with the machine's lock held, call Take under
 //     that same lock.
 //  3. Release, after the replies have been sent. Later messages follow them.
 //
-// At other times a goroutine sends the messages. It exists only while there are messages to send.
+// At other times the Outbox sends the messages on its own goroutine, which exists only while there are messages to send.
 //
 // A session that waits, for example in BLPOP, has called Release. Then the goroutine that makes the reply calls Fence.
 type Outbox struct {
@@ -101,9 +101,9 @@ func (o *Outbox) PushBytes(b []byte) {
 // isClosed reports whether messages must be discarded. The caller holds the mutex.
 func (o *Outbox) isClosed() bool { return o.closed || o.client.Closed() }
 
-// admits reports whether n more bytes may wait. Otherwise it cuts the client off. The caller holds the mutex.
+// admits reports whether there is room for n more bytes. If there is not, it cuts the client off. The caller holds the mutex.
 func (o *Outbox) admits(n int) bool {
-	o.active.Store(true) // a client to which another client redirects its invalidations did not call Enable
+	o.active.Store(true) // Enable is not called for a client that only receives another client's redirected invalidations
 	if !o.client.Overflows(n) {
 		return true
 	}
@@ -193,12 +193,12 @@ func (o *Outbox) take() []byte {
 	return b
 }
 
-// SetProtocol sets the version of the protocol for later messages. If take is set, it returns the messages in the old version, as Take
-// does.
-func (o *Outbox) SetProtocol(version int, take bool) (pending []byte) {
+// SetProtocol sets the version of the protocol for later messages. If takePending is set, it first removes and returns the pending
+// messages, as Take does. They are encoded in the old version.
+func (o *Outbox) SetProtocol(version int, takePending bool) (pending []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if take {
+	if takePending {
 		pending = o.take()
 	}
 	o.resp3 = version == 3
@@ -228,7 +228,7 @@ func (o *Outbox) Fence() {
 	o.before = int(o.size.Load())
 }
 
-// Release lets messages be sent as they come.
+// Release ends Hold or Fence: messages are again sent as they arrive.
 func (o *Outbox) Release() {
 	if !o.active.Load() {
 		return

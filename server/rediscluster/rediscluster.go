@@ -5,7 +5,7 @@
 // a node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which
 // a slot has no master.
 //
-// In a sharded cluster, the groups of the Map are not Raft groups. topology.Shards builds them, so that each node is in only one.
+// In a sharded cluster, the groups of the Map are not Raft groups. topology.Shards builds them, so that each node is in only one group.
 package rediscluster
 
 import (
@@ -43,7 +43,8 @@ func replicas(g topology.Group) []topology.Node {
 
 const online = "online"
 
-// health returns a node's "health" field for CLUSTER SHARDS. A node is loading if it has answered, and has applied nothing yet.
+// health returns a node's "health" field for CLUSTER SHARDS. A node is loading if it has reported its status, but has not applied any entry
+// yet.
 func health(n topology.Node) string {
 	switch {
 	case n.Down:
@@ -62,7 +63,8 @@ func countSlots(g topology.Group) (count int) {
 	return count
 }
 
-// hasFailed reports whether a node is the master of lost slots, and is down or has no other slots.
+// hasFailed reports whether a node is the master of a group that has unavailable slots (topology.Group.Lost), and either the node is down
+// or all of the group's slots are unavailable.
 func hasFailed(g topology.Group, n topology.Node) bool {
 	leadsLostSlots := n.ID == g.Leader && g.Lost > 0
 	return leadsLostSlots && (n.Down || g.Lost == countSlots(g))
@@ -141,7 +143,8 @@ func writeShardNode(out reply.Sink, n topology.Node, role string) {
 	textField(out, "health", health(n))
 }
 
-// WriteLinks writes the reply to CLUSTER LINKS. A link has no send buffer, so both sizes are the bytes that are queued.
+// WriteLinks writes the reply to CLUSTER LINKS. A link has no send buffer, so send-buffer-allocated and send-buffer-used both show the
+// queued bytes.
 func WriteLinks(out reply.Sink, links []topology.Link) {
 	out.Array(len(links))
 	for _, l := range links {
@@ -238,9 +241,9 @@ func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	return strings.Join(list, ",")
 }
 
-// Info returns the text of CLUSTER INFO. ok says whether cluster_state is ok. The nodes send no messages on a Redis cluster bus, so those
-// counters are 0.
-func Info(m topology.Map, ok bool) string {
+// Info returns the text of CLUSTER INFO. stateOK says whether cluster_state is "ok". The nodes send no messages on a Redis cluster bus, so
+// the message counters are 0.
+func Info(m topology.Map, stateOK bool) string {
 	var assigned, suspected, failed, size int
 	var epoch, ownEpoch uint64
 	known := map[string]bool{}
@@ -261,7 +264,7 @@ func Info(m topology.Map, ok bool) string {
 		}
 	}
 	state := "fail"
-	if ok {
+	if stateOK {
 		state = "ok"
 	}
 	return fmt.Sprintf("cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:%d\r\n"+

@@ -34,21 +34,21 @@ type trackedStream struct {
 	leader string // first member of the route when the stream was chosen
 }
 
-// serves reports whether the stream works, and the group still has the leader for which it was chosen.
+// serves reports whether the stream works, and the group still has the same leader as when the stream was chosen.
 func (t trackedStream) serves(r Route) bool {
 	return t.works() && len(r.Members) > 0 && t.leader == r.Members[0]
 }
 
-// NewClient returns the Client for a session. When the session ends, it must call Unwatch and Untrack.
+// NewClient returns the Client for a session. When the session ends, the caller must call Unwatch and Untrack.
 func (p *Pool) NewClient() *Client { return &Client{pool: p} }
 
-// Acquire returns a stream for one request, which ends with Release. It returns an error if no member can be reached.
+// Acquire returns a stream for one request. The caller ends the request with Release. Acquire returns an error if no member can be reached.
 //
 // A client that watches keys gets the same stream for their group, so that its reads are never older than the state in which it watched the
 // keys.
 //
-// A client that tracks keys always gets the same stream for a group, until the stream breaks or the group has a new leader. In that case
-// the old member may be cut off from the group, and may not learn of further changes.
+// A client that tracks keys always gets the same stream for a group, until the stream breaks or the group has a new leader. A new leader
+// matters because the stream's member may be cut off from the group, and would then miss further changes.
 func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
 	s := c.watched
 	if s == nil || c.watchedIn != r.Group || len(r.Members) == 0 || !s.works() {
@@ -103,8 +103,8 @@ func (c *Client) Release(group int, s *Stream) {
 	}
 }
 
-// giveUp returns a stream to the Pool if no client has ever tracked on it. If the client has stopped tracking, giveUp closes the stream, so
-// that no late invalidation reaches another client. If the client still tracks, it keeps the stream.
+// giveUp returns a stream to the Pool if no client has ever tracked keys on it. If the client has stopped tracking, giveUp closes the
+// stream, so that no late invalidation reaches another client. If the client is still tracking keys, the client keeps the stream.
 func (c *Client) giveUp(s *Stream) {
 	tracksNow, everTracked := s.tracking()
 	switch {
@@ -121,7 +121,8 @@ func (c *Client) Watch(group int, s *Stream) { c.watched, c.watchedIn = s, group
 // Watched returns the stream that was passed to Watch, or nil. It may have broken.
 func (c *Client) Watched() *Stream { return c.watched }
 
-// Unwatch releases the stream passed to Watch, on which no request may be open. The member forgets the keys with the next request.
+// Unwatch releases the stream passed to Watch, which must not have an open request. The member forgets the watched keys when the next
+// request arrives on that stream.
 func (c *Client) Unwatch() {
 	s := c.watched
 	c.watched = nil
@@ -131,10 +132,10 @@ func (c *Client) Unwatch() {
 }
 
 // Track turns tracking on for the client, unless it is already on. From then on, invalidate receives the keys that members report, or nil
-// if any key may have changed. It is called on any goroutine, and must neither block nor call this package.
+// if any key may have changed. invalidate may be called on any goroutine, and must neither block nor call this package.
 //
 // A client in broadcast mode must also send its prefixes to each group. Track calls sendPrefixes to do that. After that, all keys
-// are invalidated whenever a group gets another stream.
+// are invalidated whenever the client switches to another stream for a group.
 func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, sendPrefixes func()) {
 	c.mu.Lock()
 	if c.invalidate == nil {
@@ -176,7 +177,7 @@ func (c *Client) Subscribe(ctx context.Context, r Route, h Header) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t, ok := c.tracked[r.Group]; ok && t.serves(r) { // the session got there first
+	if t, ok := c.tracked[r.Group]; ok && t.serves(r) { // the session has chosen a stream in the meantime
 		s.Close()
 		return
 	}
@@ -226,7 +227,8 @@ func (s *Stream) await(ctx context.Context) Part {
 	}
 }
 
-// Retain closes the streams on which the client tracks keys, except those for the groups of routes. Closing one invalidates all keys.
+// Retain closes the streams on which the client tracks keys, except those for the groups listed in routes. Closing a stream invalidates all
+// keys.
 func (c *Client) Retain(routes []Route) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 // MaxCommands is the maximum size of the commands of a request, in bytes. It leaves room for the header in a frame.
 const MaxCommands = maxFrame + 1 - 1<<20 // 2 GiB minus 1 MiB
 
-// Commands are the commands of a request, each as its arguments. They are encoded while they are sent, so that a large one is not copied.
+// Commands are the commands of a request, each a list of arguments. They are encoded while they are sent, so that a large command is not
+// copied.
 type Commands [][][]byte
 
 // Size returns the length of the commands in RESP.

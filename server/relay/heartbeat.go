@@ -26,7 +26,8 @@ func sendHeartbeat(conn net.Conn) bool {
 }
 
 // awaitHeartbeat reports whether a heartbeat or its answer arrives within the given number of intervals. It waits for each interval
-// separately, so if this process is stopped for a while, that counts as one interval, and the other node is not blamed.
+// separately, so if this process is stopped for a while, the pause counts as only one interval, and the other node is not wrongly
+// considered dead.
 func awaitHeartbeat(conn net.Conn, interval time.Duration, intervals int) bool {
 	var b [1]byte
 	for range intervals {

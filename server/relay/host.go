@@ -37,7 +37,8 @@ type Host struct {
 	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
 	Snapshots OpenFunc
 
-	// Patience is how long an origin waits for a silent member. It waits at least a second. The value must be the same on all nodes.
+	// Patience is how long an origin waits for a silent member. Values below a second count as one second. The value must be the same on
+	// all nodes.
 	Patience time.Duration
 
 	interval time.Duration // heartbeat interval; 0 means that it is derived from Patience
@@ -53,9 +54,9 @@ type origin struct {
 	token uint64
 }
 
-// Serve serves a connection until it ends, and closes it. from is the ID of the node that opened it. For a stream it calls start, and runs
-// the session. If start returns nil, the stream is declined.
-func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
+// Serve serves a connection until it ends, and closes it. originID is the ID of the node that opened the connection. For a stream, Serve
+// calls newSession and runs the session. If newSession returns nil, the stream is declined.
+func (h *Host) Serve(originID string, conn net.Conn, newSession func(*Conn) Session) {
 	defer func() { _ = conn.Close() }()
 	h.streams.Add(1)
 	uncount := sync.OnceFunc(func() { h.streams.Add(-1) })
@@ -68,7 +69,7 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	if err := conn.SetReadDeadline(time.Time{}); err != nil {
 		return
 	}
-	o := origin{from, binary.BigEndian.Uint64(b[2:])}
+	o := origin{originID, binary.BigEndian.Uint64(b[2:])}
 	if b[1] != kindStream {
 		uncount()
 	}
@@ -76,7 +77,7 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	case kindHeartbeat:
 		h.answerHeartbeats(o, conn)
 	case kindStream:
-		h.serveStream(o, conn, start)
+		h.serveStream(o, conn, newSession)
 	case kindSnapshot:
 		if h.Snapshots != nil {
 			serveSnapshot(conn, int(o.token), h.Snapshots)
@@ -85,7 +86,8 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 }
 
 // Drain waits until the origins have closed their streams, for a second at most. A member that is stopping calls Drain after ending its
-// sessions, and before closing the connections. An origin that loses its connection before the closing notice cannot retry its request.
+// sessions, and before closing the connections. The wait matters because an origin cannot retry its request if it loses the connection
+// before it has read the closing notice.
 func (h *Host) Drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closingTimeout)
 	defer cancel()
@@ -119,13 +121,13 @@ func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 	}
 }
 
-func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
+func (h *Host) serveStream(o origin, conn net.Conn, newSession func(*Conn) Session) {
 	c := &Conn{Conn: conn, requests: make(chan Request, 1), proceed: make(chan struct{}, 1), closing: make(chan struct{})}
 	var session Session
 	added := h.add(o, c)
 	if added {
 		defer h.remove(o, c)
-		session = start(c)
+		session = newSession(c)
 	}
 	var reader sync.WaitGroup
 	reader.Go(panics.Guard(h.Fatal, func() { c.read(session) }))
@@ -190,7 +192,7 @@ func (c *Conn) Begin() bool {
 }
 
 // Confirm asks the origin whether a write of the current request is still wanted, and waits for the answer. It returns false if the stream
-// ends instead. notify sends a notice. The request must have Header.Confirms.
+// ends instead. Confirm sends its question by calling notify. Header.Confirms must be set in the request.
 func (c *Conn) Confirm(notify func(notice []byte)) bool {
 	notify([]byte(noticeConfirm))
 	select {
@@ -201,7 +203,7 @@ func (c *Conn) Confirm(notify func(notice []byte)) bool {
 	}
 }
 
-// End records that the answer to the request has been written, with its result.
+// End records that the whole answer to the request, including its Result, has been written.
 func (c *Conn) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -281,7 +283,7 @@ func (c *Conn) dispatch(session Session, kind byte, body []byte) bool {
 	select {
 	case c.requests <- request:
 		return true
-	default: // the last request has not been answered
+	default: // the session has not taken the previous request yet
 		return false
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A connection starts with the version, its kind, and a token. The token identifies the heartbeat connection: either this connection, or
-// the one that it belongs to.
+// A connection starts with the version, its kind, and a token. For kindHeartbeat the token identifies the connection itself, and for
+// kindStream the heartbeat connection that the stream belongs to. For kindSnapshot it is the number of the group.
 const (
 	version       = 1
 	kindHeartbeat = 1
@@ -51,7 +51,7 @@ func readFrame(r io.Reader) (kind byte, body []byte, err error) {
 	return head[0], body, err
 }
 
-// A Header says for which client the commands of a request run.
+// A Header describes the client on whose behalf the commands of a request run.
 type Header struct {
 	Group, DB int
 	// User and Generation identify the ACL user. The origin knew of all changes to users up to ACLIndex in the log of group 0.
@@ -159,8 +159,8 @@ type Result struct {
 	Delayed bool
 	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have it.
 	Local, Replicas int64
-	// RepeatWith is the command, in RESP, to use when retrying a command that was refused after it had waited. It is empty if the command
-	// is unchanged.
+	// RepeatWith is the command, in RESP, to use when retrying a blocking read that was refused after it had waited. It is empty if the
+	// original command can be retried as it is.
 	RepeatWith []byte
 	// Times are the execution times of the commands in ns, in the order in which they finished.
 	Times []int64

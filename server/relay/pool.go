@@ -14,9 +14,9 @@ import (
 
 const (
 	maxIdle     = 256              // idle streams to one member
-	idleTimeout = 30 * time.Second // idle time after which a stream is closed, and then a heartbeat connection without streams
+	idleTimeout = 30 * time.Second // how long an idle stream, or an unused heartbeat connection without streams, stays open
 	dialTimeout = 2 * time.Second
-	redialPause = 250 * time.Millisecond // between attempts to reach a member that has failed
+	redialPause = 250 * time.Millisecond // pause between attempts to reach a member that has failed
 	declineTime = time.Second            // after a member declines a request, other members are preferred for this long
 )
 
@@ -50,7 +50,7 @@ type memberGroup struct {
 type peer struct {
 	id      string
 	token   uint64
-	ready   chan struct{}   // closed when the member has answered the first heartbeat, or has failed to
+	ready   chan struct{}   // closed when the member has answered the first heartbeat, or the peer has ended before that
 	ctx     context.Context // ends with the peer
 	cancel  context.CancelFunc
 	up      bool
@@ -76,7 +76,7 @@ func (p *Pool) Close() {
 	p.done.Wait()
 }
 
-// get returns a stream to the first of members that can be reached. Members that have failed or declined recently come last.
+// get returns a stream to the first reachable node in members. Members that have failed or declined recently come last.
 func (p *Pool) get(ctx context.Context, group int, members []string) (*Stream, error) {
 	var doubtful []string
 	for _, id := range members {

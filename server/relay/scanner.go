@@ -1,6 +1,6 @@
 package relay
 
-// A scanner finds the ends of RESP values in bytes that arrive in pieces. It keeps none of them, so a value may have any size.
+// A scanner finds the ends of RESP values in bytes that arrive in pieces. It does not keep the bytes, so a value may have any size.
 type scanner struct {
 	open     int64 // values still missing from the current top-level value; 0 between top-level values
 	skip     int64 // bytes still missing from a string, including its line ending
@@ -9,13 +9,14 @@ type scanner struct {
 	negative bool
 }
 
-// maxNumber is larger than every length in a reply. Larger numbers, as in integer replies, are not needed.
+// maxNumber is larger than every length in a reply. Larger numbers occur, for example in integer replies, but the scanner does not need
+// their values.
 const maxNumber = 1 << 40
 
 // between reports whether the next byte begins a top-level value.
 func (s *scanner) between() bool { return s.open == 0 }
 
-// scan consumes b up to the end of the current top-level value. It returns the number of bytes, and whether the value has ended.
+// scan consumes b up to the end of the current top-level value. It returns the number of bytes consumed, and whether the value has ended.
 func (s *scanner) scan(b []byte) (n int, ended bool) {
 	s.open = max(s.open, 1)
 	for n < len(b) && s.open > 0 {

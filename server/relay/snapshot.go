@@ -15,8 +15,8 @@ import (
 const (
 	// maxPiece is the maximum number of bytes in an answer.
 	maxPiece = 1 << 20
-	// snapshotTimeout limits the wait for the first answer, before which the member takes the snapshot. pieceTimeout limits the wait for
-	// later answers.
+	// snapshotTimeout limits the wait for the first answer, which the member sends only after it has taken the snapshot. pieceTimeout
+	// limits the wait for later answers.
 	snapshotTimeout = 30 * time.Minute
 	pieceTimeout    = time.Minute
 )
@@ -54,22 +54,22 @@ func serveSnapshot(conn net.Conn, group int, open OpenFunc) {
 		var n int
 		n, err = io.ReadFull(file, buf[:want])
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = nil // the origin finds out from the checksum whether the snapshot is complete
+			err = nil // not an error here: the origin detects a truncated snapshot by its checksum
 		}
 		data = buf[:n]
 	}
 }
 
-// sendAnswer sends data or the text of problem, and reports whether the connection can still be used.
-func sendAnswer(conn net.Conn, data []byte, problem error) bool {
+// sendAnswer sends data or, if answerErr is not nil, the text of that error. It reports whether the connection can still be used.
+func sendAnswer(conn net.Conn, data []byte, answerErr error) bool {
 	kind := byte(answerData)
-	if problem != nil {
-		kind, data = answerError, fmt.Appendf(nil, "%.1000s", problem)
+	if answerErr != nil {
+		kind, data = answerError, fmt.Appendf(nil, "%.1000s", answerErr)
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(pieceTimeout)) // if it fails, so does the write
 	answer := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(data))), data}
 	_, err := answer.WriteTo(conn)
-	return err == nil && problem == nil
+	return err == nil && answerErr == nil
 }
 
 // OpenSnapshot asks the member at the other end of a new connection for a snapshot of a group. It returns a reader for the snapshot, and

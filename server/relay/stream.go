@@ -14,8 +14,8 @@ const (
 	readSize    = 16 << 10  // size of a buffer into which replies are read
 	minRead     = 1 << 10   // free bytes that the buffer needs for another read
 	maxQueued   = 256 << 10 // bytes of unconsumed replies at which a stream stops reading
-	maxCopied   = 64 << 10  // bytes of commands that are copied, to be written together with their header
-	maxHeldKeys = 1024      // invalidated keys that are held until the replies are taken; any more become a single invalidation of all keys
+	maxCopied   = 64 << 10  // commands of up to this many bytes are copied, so that they share a write with their header
+	maxHeldKeys = 1024      // limit on the invalidated keys held until release; beyond it, all keys are invalidated instead
 )
 
 // PartKind says what a Part is.
@@ -50,10 +50,10 @@ type Stream struct {
 	idleSince time.Time // protected by the mutex of the Pool
 
 	mu      sync.Mutex
-	hasRoom sync.Cond // signaled when queued has dropped, or err is set
+	hasRoom sync.Cond // signaled when queued has dropped to 0, or err is set
 	parts   []Part
 	taken   int   // number of parts that Next has returned
-	queued  int   // bytes of the parts that it has not returned
+	queued  int   // bytes of the parts that Next has not returned
 	open    bool  // a request was sent, and Next has not returned its result
 	retired bool  // no further requests will be sent
 	err     error // why the stream has ended; nil while it works
@@ -99,7 +99,7 @@ func (s *Stream) send(h *Header, size int, writeCommands func()) {
 	if cap(s.frame.buf) > readSize {
 		s.frame.buf = nil
 	}
-	if failed { // the member runs only complete requests
+	if failed { // the request was not sent in full, so the member cannot have run any of it
 		s.fail(ErrNotRun)
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -166,7 +166,8 @@ func (s *Stream) works() bool {
 	return s.err == nil
 }
 
-// fail ends the stream, unless it has already ended. The member forgets what it tracks, so all keys are invalidated.
+// fail ends the stream, unless it has already ended. The member then forgets the keys that it tracks for the client, so all keys are
+// invalidated.
 func (s *Stream) fail(err error) {
 	s.mu.Lock()
 	first := s.err == nil
@@ -256,14 +257,14 @@ func (s *Stream) release() {
 
 // read reads replies and notices until the stream ends.
 func (s *Stream) read() {
-	var in incoming
+	var state incoming
 	var buf []byte
 	for s.awaitRoom() {
 		if len(buf) < minRead {
 			buf = make([]byte, readSize) // existing Parts refer to the old buffer
 		}
 		n, err := s.conn.Read(buf)
-		failure := s.receive(&in, buf[:n])
+		failure := s.receive(&state, buf[:n])
 		if failure != nil {
 			s.fail(failure)
 		} else if err != nil {
@@ -290,19 +291,19 @@ type incoming struct {
 	notice   []byte // its bytes so far
 }
 
-// receive handles bytes from the member. It returns the error with which the stream ends, if they cause it to end.
-func (s *Stream) receive(in *incoming, b []byte) error {
+// receive handles bytes from the member. It returns an error if the stream must end.
+func (s *Stream) receive(state *incoming, b []byte) error {
 	defer s.signal()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(b) > 0 && s.err == nil {
-		if in.between() {
-			in.isNotice = b[0] == '>'
+		if state.between() {
+			state.isNotice = b[0] == '>'
 		}
-		n, ended := in.scan(b)
+		n, ended := state.scan(b)
 		switch {
-		case in.isNotice:
-			in.notice = append(in.notice, b[:n]...)
+		case state.isNotice:
+			state.notice = append(state.notice, b[:n]...)
 		case !s.open:
 			return ErrLost
 		default:
@@ -311,11 +312,11 @@ func (s *Stream) receive(in *incoming, b []byte) error {
 			s.holding = true
 		}
 		b = b[n:]
-		if in.isNotice && ended {
-			if err := s.handleNotice(in.notice); err != nil {
+		if state.isNotice && ended {
+			if err := s.handleNotice(state.notice); err != nil {
 				return err
 			}
-			in.notice = nil // not reused, because invalidated keys still refer to it
+			state.notice = nil // not reused, because invalidated keys still refer to it
 		}
 	}
 	return nil

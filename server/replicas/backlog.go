@@ -39,7 +39,7 @@ func (c *cursor) moveTo(offset int64) {
 	c.offset = offset
 }
 
-// bytes returns what follows the cursor in one block. It is empty at the end of the stream.
+// bytes returns the bytes from the cursor to the end of its block. The result is empty at the end of the stream.
 func (c *cursor) bytes() []byte {
 	c.moveTo(c.offset) // a block may have been added
 	return c.block.data[c.offset-c.block.offset:]
@@ -66,16 +66,16 @@ func (l *backlog) position() Position {
 // start returns the offset of the oldest byte that a replica may ask for. The stream must be on.
 func (l *backlog) start() int64 { return max(l.first.offset, l.last.end()-l.size) }
 
-// restart discards all bytes, and continues at another position.
-func (l *backlog) restart(at Position) {
-	*l = backlog{id: at.ID, size: l.size}
+// restart discards all bytes, and continues the stream at pos.
+func (l *backlog) restart(pos Position) {
+	*l = backlog{id: pos.ID, size: l.size}
 	if l.on() {
-		l.first = &block{offset: at.Offset, data: make([]byte, 0, blockBytes)}
+		l.first = &block{offset: pos.Offset, data: make([]byte, 0, blockBytes)}
 		l.last = l.first
 	}
 }
 
-// append copies the bytes of the entry at index to the end. The stream must be on.
+// append copies data, the bytes of the entry at index, to the end of the backlog. The stream must be on.
 func (l *backlog) append(index uint64, data []byte) {
 	for len(data) > 0 {
 		if len(l.last.data) == blockBytes {
@@ -109,7 +109,7 @@ func (l *backlog) find(offset int64) cursor {
 }
 
 // offsetAfter returns the offset of the stream after the entry at index. The result is exact if no later entry has added bytes.
-// Otherwise it is the start of a block. The stream must be on.
+// Otherwise it is rounded down to the start of a block, but is never lower than the start of the oldest block. The stream must be on.
 func (l *backlog) offsetAfter(index uint64) int64 {
 	if index >= l.index {
 		return l.last.end()

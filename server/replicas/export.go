@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// failurePause is the time between a failed export and the next one. Replicas ask again every second, and each attempt may fill the disk up
-// to its reserve.
+// failurePause is the time between a failed export and the next one. Replicas ask again every second, and each attempt may fill the disk
+// until only Node.ReservedBytes are free.
 const failurePause = 5 * time.Second
 
 // errAbandoned ends an export that nobody waits for anymore.
@@ -33,9 +33,9 @@ const OwnShard = Nothing + 1
 
 // Node is what a Hub needs from its node: the data, and the ids that replicas see.
 type Node interface {
-	// Export waits until the data can be frozen, or ctx ends. Then it calls the function before, freezes the data, calls the function use,
-	// and releases the data. It returns the error of use, or the error that kept it from calling use.
-	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
+	// Export waits until the data can be frozen, or ctx ends. Then it calls beforeFreeze, freezes the data, calls useSnapshot, and releases
+	// the data. It returns the error from useSnapshot, or the error that kept it from calling useSnapshot.
+	Export(ctx context.Context, content Content, beforeFreeze func(), useSnapshot func(Snapshot) error) error
 	// IDMapper returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
 	// that function with its mutex locked.
 	IDMapper() func(id string) string
@@ -46,14 +46,14 @@ type Node interface {
 // Snapshot is the frozen data of a Node.
 type Snapshot struct {
 	Position Position                // in the stream; Hub.Append has been called for all bytes before it
-	DB       int                     // the database that the stream has selected there; negative if it will select one
+	DB       int                     // the database selected at Position; negative if the stream will send a SELECT first
 	Write    func(w io.Writer) error // writes the data as an RDB file
 }
 
-// An export is a snapshot in a temporary file, which the replicas that asked at the same time share.
+// An export is a snapshot in a temporary file. Replicas that asked at the same time share one export.
 type export struct {
 	content Content
-	users   atomic.Int32 // the replicas that are using it, and Run while it writes. The last one closes the file
+	users   atomic.Int32 // counts the replicas that use the export, plus Run while it writes. The last user closes the file
 
 	frozen   chan struct{} // closed when the next three fields are final
 	taken    bool          // the data has been frozen
@@ -101,7 +101,7 @@ func (h *Hub) Run(ctx context.Context) {
 // needsExport reports whether the replica waits for an export that has not begun. The caller holds the mutex.
 func (r *Replica) needsExport() bool { return r.state == Waiting && r.export == nil }
 
-// nextExport returns what the next export contains, and how long it is until then. found is false if no replica needs one.
+// nextExport returns what the next export contains, and how long to wait before starting it. found is false if no replica needs an export.
 //
 // Only replicas that sent PSYNC wait for more replicas to share their export. A client that sends SYNC is a tool, and usually comes alone.
 func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, found bool) {
@@ -128,8 +128,8 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 
 // joinExport lets a new replica share the export that is being written, or otherwise wakes Run. The caller holds the mutex.
 //
-// Such an export is older than the request. So only a replica that catches up with the stream afterwards, and has sent PSYNC, can use it.
-// The new replica copies the cursor of another replica of the export.
+// That export holds data from before the request, so a replica can share it only if the replica has sent PSYNC and catches up with the
+// stream afterwards. The new replica copies the cursor of another replica that uses the export.
 func (h *Hub) joinExport(r *Replica) {
 	e := h.writing
 	i := slices.IndexFunc(h.replicas, func(other *Replica) bool { return e != nil && other.export == e && other.cursor.valid() })
@@ -186,7 +186,8 @@ func (h *Hub) assignExport(e *export) {
 	}
 }
 
-// begin moves the cursors of an export's replicas to where the data was frozen.
+// begin moves the cursors of an export's replicas to the position at which the data was frozen, and disconnects the replicas that cannot
+// continue the stream from there.
 func (h *Hub) begin(e *export, s Snapshot) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

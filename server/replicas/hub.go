@@ -71,17 +71,17 @@ func (h *Hub) Configure(s Settings) {
 	signal(h.wake)
 }
 
-// Append copies the bytes that the entry at index added to the stream. from is the position at which they begin. It does not wait for
+// Append copies the bytes that the entry at index added to the stream. start is the position at which they begin. Append does not wait for
 // replicas.
 //
-// If from is not the end of the backlog, the backlog restarts at that position, and the replicas that were reading it are disconnected. So
-// a call without data announces a new position. An empty from.ID switches the backlog off.
-func (h *Hub) Append(index uint64, from Position, data []byte) {
+// If start is not the end of the backlog, the backlog restarts at that position, and the replicas that were reading it are disconnected. So
+// a call without data announces a new position. An empty start.ID switches the backlog off.
+func (h *Hub) Append(index uint64, start Position, data []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if from != h.backlog.position() {
+	if start != h.backlog.position() {
 		h.dropIf(errRestarted, func(r *Replica) bool { return r.cursor.valid() })
-		h.backlog.restart(from)
+		h.backlog.restart(start)
 	}
 	if !h.backlog.on() || len(data) == 0 {
 		return
@@ -149,11 +149,11 @@ func (h *Hub) Check(now time.Time) {
 	h.dropIf(errTimeout, func(r *Replica) bool { return r.silence(now) > h.settings.Timeout })
 }
 
-// Disconnect disconnects all replicas that want the stream. why is for the log.
-func (h *Hub) Disconnect(why error) {
+// Disconnect disconnects all replicas that want the stream, and logs reason as the cause.
+func (h *Hub) Disconnect(reason error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.dropIf(why, (*Replica).wantsStream)
+	h.dropIf(reason, (*Replica).wantsStream)
 }
 
 // HasStreamReplicas reports whether there is a replica that wants the stream.
@@ -166,14 +166,14 @@ func (h *Hub) HasStreamReplicas() bool {
 // Wait waits until the goroutines of the replicas have ended. All replicas must have been closed.
 func (h *Hub) Wait() { h.done.Wait() }
 
-// dropIf removes the replicas that meet a condition, and disconnects them. why is the reason to log, or nil if nothing went wrong. The
+// dropIf removes the replicas that meet a condition, and disconnects them. reason is the error to log, or nil if nothing went wrong. The
 // caller holds the mutex.
-func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
+func (h *Hub) dropIf(reason error, condition func(r *Replica) bool) {
 	h.replicas = slices.DeleteFunc(h.replicas, func(r *Replica) bool {
 		if !condition(r) {
 			return false
 		}
-		r.why = why
+		r.why = reason
 		r.cursor = cursor{}
 		close(r.gone)
 		r.conn.Disconnect()

@@ -33,7 +33,7 @@ type Conn interface {
 type Request struct {
 	Host, Port   string  // where the replica listens
 	Content      Content // what its snapshot contains
-	OnlySnapshot bool    // it does not want the stream: REPLCONF rdb-only
+	OnlySnapshot bool    // the replica does not want the stream: REPLCONF rdb-only
 	PSYNC2       bool    // it understands an id after +CONTINUE: REPLCONF capa psync2
 	Urgent       bool    // its export begins without Settings.Delay
 
@@ -55,7 +55,7 @@ type Replica struct {
 	// The mutex of the Hub guards these.
 	state        State
 	export       *export   // set from when the replica gets an export until it has been sent
-	cursor       cursor    // the next byte of the stream for it; valid from the start of its export on
+	cursor       cursor    // the next stream byte to send; invalid until the replica's export begins, if it needs one
 	acknowledged int64     // the highest offset that the replica has acknowledged
 	heard        time.Time // when it last accepted a chunk of its export, or acknowledged an offset
 	overSoft     time.Time // when the replica reached the soft limit; zero if it is below the limit
@@ -156,7 +156,9 @@ func (r *Replica) synchronize(publicID func(id string) string) error {
 	}
 	r.releaseExport()
 	r.advance(Online)
-	if !r.request.PSYNC && e.db >= 0 { // such a client does not count bytes, and may not read the database from the snapshot
+	// A client that sent SYNC might not read the selected database from the snapshot. It does not count offsets, so it is safe to send
+	// it an extra SELECT.
+	if !r.request.PSYNC && e.db >= 0 {
 		db := strconv.Itoa(e.db)
 		if err := r.write(fmt.Appendf(nil, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%s\r\n", len(db), db)); err != nil {
 			return err
@@ -293,7 +295,7 @@ func (r *Replica) releaseExport() {
 func (r *Replica) end(err error) {
 	r.Close()
 	r.releaseExport()
-	switch { // r.why does not change after Close
+	switch { // r.why does not change after Close, so it can be read without the mutex
 	case r.why != nil:
 		r.hub.log.Warn("a replica was disconnected", "replica", r.addr(), "reason", r.why)
 	case err != nil:

@@ -19,8 +19,8 @@ func (s State) String() string { return [...]string{"wait_bgsave", "send_bulk", 
 type Counters struct {
 	Full           int64 // requests that needed a snapshot
 	Partial        int64 // requests that were served from the backlog
-	PartialRefused int64 // requests for an offset that needed a snapshot
-	Exports        int64 // snapshots that were written for them
+	PartialRefused int64 // requests that asked to continue at an offset, but needed a snapshot
+	Exports        int64 // snapshots that were written for replicas
 }
 
 // Status describes a Hub at one moment.
@@ -62,8 +62,8 @@ func (h *Hub) Status(now time.Time) Status {
 	return st
 }
 
-// OffsetAfter returns the offset of a node that has applied the entry at index, or 0 while the stream is off. If later entries have
-// added bytes, the result is rounded down to a block of 32 KiB, and is not lower than the start of the oldest block.
+// OffsetAfter returns the replication offset of a node that has applied the entry at index, or 0 while the stream is off. If later entries
+// have added bytes, the result is rounded down to a block of 32 KiB, and is not lower than the start of the oldest block.
 func (h *Hub) OffsetAfter(index uint64) int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

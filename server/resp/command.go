@@ -44,8 +44,8 @@ func DecodeCommand(b []byte) (args [][]byte) {
 	return args
 }
 
-// cutHeader removes the first line from b, and returns its number. The number is -1 if the line is of another kind, or if the number is
-// negative or larger than len(rest).
+// cutHeader parses the first line of b as a header such as "*3" or "$5", and returns the number in it and the bytes after it. n is -1 if
+// the line does not start with the byte kind, or if the number is negative or larger than len(rest).
 func cutHeader(b []byte, kind byte) (n int, rest []byte) {
 	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
 	digits, ok := bytes.CutPrefix(line, []byte{kind})

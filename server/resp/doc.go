@@ -6,6 +6,6 @@
 //	handler → Writer → bytes → Conn.Write → socket
 //
 // The Conn checks the input before it is parsed: its syntax, Redis' limits, and the stricter limits that apply until a client has
-// authenticated. Commands returns only complete commands, in the exact form that the parser of redcon expects, and as many at a time as
-// have arrived. The arguments refer to the connection's buffer, so a command is not copied on its way to its handler.
+// authenticated. Commands returns only complete commands, in the exact form that the redcon library's parser expects, and as many at a time
+// as have arrived. The arguments refer to the connection's buffer, so a command is not copied on its way to its handler.
 package resp

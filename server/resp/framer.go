@@ -38,7 +38,7 @@ const (
 	foundCommand              // a complete command, in RESP
 	foundInline               // a complete line that is an inline command
 	foundEmpty                // a command without arguments, to be ignored
-	needAuth                  // a command too large for a client that has not authenticated. Retry once commands before it are executed
+	needAuth                  // a command too large for an unauthenticated client. Retry after the earlier commands, which may include AUTH
 	foundError                // invalid input; there is no way to continue
 )
 
@@ -49,7 +49,7 @@ const (
 // Redis does not check the bytes that it skips: the byte after a header's CR, and the two after an argument. The framer accepts any bytes
 // there, and overwrites them with the correct CR LF, because the parser that runs next is stricter.
 //
-// A NUL in a line hides the rest of the line from Redis, which waits for the end of the line until the line is too long. The
+// Redis stops searching for the end of a line at a NUL byte, so it keeps waiting for more input until the line is too long. The
 // framer does the same.
 type framer struct {
 	from  int // start of the last complete command or line, which ends at start
@@ -159,14 +159,15 @@ func (f *framer) readBulk(b []byte, limits *Limits, authenticated bool) event {
 	return foundCommand
 }
 
-// findHeader finds the end of the current header. With foundCommand it returns the offset of the CR; the byte after it is in b.
-func (f *framer) findHeader(b []byte, tooLong string) (cr int, event event) {
+// findHeader finds the end of the current header. If the header is complete, it returns the offset of the CR and foundCommand, and b also
+// contains the byte after the CR. tooLongErr is the error text for a header that exceeds maxLine.
+func (f *framer) findHeader(b []byte, tooLongErr string) (cr int, event event) {
 	for i := f.pos; i < len(b) && !f.hidden; i++ {
 		switch b[i] {
 		case '\r':
 			f.pos = i
 			if i-f.line > maxLine {
-				return 0, f.fail(tooLong)
+				return 0, f.fail(tooLongErr)
 			}
 			if i+1 == len(b) {
 				return 0, needMore
@@ -178,7 +179,7 @@ func (f *framer) findHeader(b []byte, tooLong string) (cr int, event event) {
 	}
 	f.pos = len(b)
 	if len(b)-f.line > maxLine {
-		return 0, f.fail(tooLong)
+		return 0, f.fail(tooLongErr)
 	}
 	return 0, needMore
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// This file serves clients that send a very large amount of data before they read. It reads up to the limits, and discards input beyond
-// them until the client can read the error.
+// This file handles clients that send a very large amount of data before they read any replies. The Conn buffers their input up to the
+// limits, and discards the excess, so that the client can finish sending and then read the error.
 
 // ReadPipeline is like ReadAhead, but for use while a write is blocked on a client that is not reading, probably because it sends its whole
-// pipeline first. Each call reads up to 64 MiB more, and reports whether Limits.MaxQuery is reached. The write does not time out while the
-// client sends. It does nothing for a client that has not authenticated.
+// pipeline first. Each call reads up to 64 MiB more, and reports whether Limits.MaxQuery is reached. The blocked write does not time out
+// while the client keeps sending. ReadPipeline does nothing for a client that has not authenticated.
 func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
@@ -34,7 +34,8 @@ func (c *Conn) DropPipeline() {
 	c.Discard()
 }
 
-// refuseInput is called instead of a read beyond Limits.MaxQuery. The error has to wait until the earlier commands have been answered.
+// refuseInput is called instead of reading once the input has exceeded Limits.MaxQuery. While commands are still in use it returns nil,
+// because the error must not be sent until they have been answered.
 func (c *Conn) refuseInput() error {
 	if c.lent {
 		return nil
@@ -45,11 +46,11 @@ func (c *Conn) refuseInput() error {
 	return c.refuse()
 }
 
-// overflow ends the input because of Limits.MaxQuery. what describes the contents of the query buffer.
-func (c *Conn) overflow(what string) {
+// overflow ends the input because of Limits.MaxQuery. contents describes what is in the query buffer, for the error text.
+func (c *Conn) overflow(contents string) {
 	f := &c.framer
 	f.fail("the query buffer limit was reached")
-	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.unread(), what, c.options.Limits.Load().MaxQuery)
+	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.unread(), contents, c.options.Limits.Load().MaxQuery)
 	kept := f.start + min(c.unread(), maxErrorQuery)
 	bigbuf.Free(c.buf[kept:])
 	c.buf = c.buf[:kept]

@@ -13,7 +13,7 @@ import (
 // underlying connection has only blocking reads, as in tests.
 func (c *Conn) Receive() (more bool, err error) {
 	n, full, err := c.receive()
-	return n > 0 && (full || c.direct == nil), err // with TLS, the rest of a record may have been read from the socket
+	return n > 0 && (full || c.direct == nil), err // with TLS, more input may be buffered even after a short read
 }
 
 // ReadAhead reads what has arrived while the commands that Commands has returned are still in use. It reports whether the client has
@@ -87,8 +87,9 @@ func (c *Conn) Offsets() (next, end int64) {
 	return received - int64(c.unread()), received
 }
 
-// receive reads from the socket once. It returns the number of bytes, and whether they fill the buffer. If nothing has arrived, there is no
-// error. If an error comes with bytes, only the next call returns it.
+// receive reads from the socket once. It returns the number of bytes read. full is true if they fill the space offered to the read, or if
+// the read returned an error. It is not an error if nothing has arrived. If a read returns both bytes and an error, the error is held back
+// until the next call.
 func (c *Conn) receive() (n int, full bool, err error) {
 	if c.readErr != nil {
 		return 0, false, c.readErr
@@ -136,11 +137,11 @@ func (c *Conn) Tidy() {
 	}
 }
 
-// fitSize adapts the buffer size after a read of n bytes into space free bytes. The size doubles after a read that fills the buffer, and
-// halves after 16 small reads.
-func (c *Conn) fitSize(n, space int) {
+// fitSize adapts the buffer size after a read of n bytes that had room for freeBytes. The size doubles after a read that fills that room,
+// up to maxBuffer and only for an authenticated client. It halves after 16 small reads in a row.
+func (c *Conn) fitSize(n, freeBytes int) {
 	switch {
-	case n == space:
+	case n == freeBytes:
 		c.smallReads = 0
 		if c.size < maxBuffer && c.authenticated.Load() {
 			c.size *= 2
@@ -155,8 +156,9 @@ func (c *Conn) fitSize(n, space int) {
 	}
 }
 
-// makeRoom makes room for at least one more byte. It moves what has not been returned yet to the start of the buffer, and grows the buffer
-// if it is still full. It allocates a new buffer if this one is much larger than needed, or if it is full and ReadAhead must not change it.
+// makeRoom makes room for at least one more byte. It moves the bytes that Commands has not returned to the start of the buffer, and grows
+// the buffer if it is still full. It allocates a new buffer if the current buffer is much larger than needed, or if it is full and must not
+// change because its commands are still in use.
 func (c *Conn) makeRoom(size int) {
 	live := c.unread()
 	alreadyCompact := live > 0 && c.framer.start == 0
@@ -188,7 +190,8 @@ func (c *Conn) makeRoom(size int) {
 // trustFactor limits how far an announced length can grow the buffer: to this multiple of the bytes that have arrived.
 const trustFactor = 16
 
-// grownSize returns the next size of a full buffer: twice its size, or enough for a long argument once a fair share of it has arrived.
+// grownSize returns the next size of a full buffer: twice its size, or enough for a long argument once enough of the command has arrived
+// (see trustFactor).
 func (c *Conn) grownSize() int {
 	live := c.unread()
 	size := 2 * live

@@ -34,9 +34,9 @@ func (c *Conn) countSent(n int) {
 	}
 }
 
-// Write implements net.Conn. The client must accept every writeChunk bytes within Limits.WriteTimeout: it may take its time for a
-// long reply, but if it stops reading, the connection is closed and the error is a *CloseError. After invalid input from the
-// client Write discards p and reports success.
+// Write implements net.Conn. The client must accept each chunk of writeChunk bytes within Limits.WriteTimeout. It may take its time over a
+// long reply, but if it stops reading, the connection is closed and the error is a *CloseError. After invalid input from the client Write
+// discards p and reports success.
 func (c *Conn) Write(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil

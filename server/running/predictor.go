@@ -10,17 +10,18 @@ import (
 // immediately. A wrong prediction only costs time. Any goroutine may use it. The zero value is ready to use.
 type Predictor struct {
 	mu    sync.Mutex
-	known map[string]int  // by the name in EVAL or EVALSHA: how often it wrote, minus how often it did not
-	wrote map[string]bool // whether it has ever written
+	known map[string]int  // a score for each script name: +1 for a run that wrote, -1 for a run that did not; see also Writes
+	wrote map[string]bool // the scripts that have written at least once
 }
 
 const (
-	maxKnown         = 1024 // number of scripts that are remembered
+	maxKnown         = 1024 // number of remembered scripts at which Record forgets all of them
 	writeThreshold   = 4    // value of Predictor.known at which a script is expected to write
-	retryAsReadAfter = 64   // how many times a script is proposed directly before it is tried as a read again
+	retryAsReadAfter = 64   // about how many times a script is proposed directly before it is tried as a read again
 )
 
-// Writes reports whether the script with this name in EVAL, EVALSHA or FCALL is expected to write.
+// Writes reports whether the script with this name in EVAL, EVALSHA or FCALL is expected to write. Each true result raises the script's
+// score, and at retryAsReadAfter above writeThreshold the score drops below the threshold, so that the script is tried as a read again.
 func (p *Predictor) Writes(name string) bool {
 	name = stats.Truncate(name)
 	p.mu.Lock()

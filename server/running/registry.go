@@ -77,7 +77,7 @@ func (r *Registry) Function() (words []string, began time.Time) {
 	return words, first.began
 }
 
-// Overdue returns the script that has been running the longest if it exceeds the limit, else nil. A limit of 0 means no limit. It takes no
+// Overdue returns the oldest running script if it has run for at least limit, and nil otherwise. A limit of 0 means no limit. It takes no
 // lock: the server calls it before each command.
 func (r *Registry) Overdue(limit time.Duration) *Script {
 	oldest := r.oldest.Load()
@@ -87,17 +87,17 @@ func (r *Registry) Overdue(limit time.Duration) *Script {
 	return oldest
 }
 
-// Kill stops the scripts that have run for longer than limit, or the functions if functions is true. It spares those that are part of a log
-// entry.
+// Kill stops the scripts that have run for at least limit. If functions is true, it stops only functions, and otherwise only EVAL scripts.
+// It spares those that are part of a log entry.
 func (r *Registry) Kill(functions bool, limit time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.kill(functions, limit)
 }
 
-// TryKill calls Kill if that would end what makes the node busy, and reports whether it did. Otherwise it returns the obstacle: an overdue
-// script that is part of a log entry, or else the oldest overdue script, which is then of the other kind. obstacle is nil if no script is
-// overdue. A limit of 0 means no limit.
+// TryKill calls Kill if that would stop the script that makes the node busy, and reports whether it did. Otherwise it returns the obstacle:
+// an overdue script that is part of a log entry, or else the oldest overdue script, which is then of the wrong kind (a function instead of
+// an EVAL script, or the reverse). obstacle is nil if no script is overdue. A limit of 0 means no limit.
 //
 // TryKill and End are mutually exclusive. So after End, the result of Script.Killed is final.
 func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, obstacle *Script) {

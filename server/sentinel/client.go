@@ -25,7 +25,7 @@ type client struct {
 	mu            waitlock.Mutex // held while commands are executed or events are written; guards the following fields
 	out           resp.Writer
 	authenticated bool
-	sentPassword  bool // unlike authenticated, it is false for a client that connected while there was no password
+	sentPassword  bool // unlike authenticated, false for a client that got in only because no password was required
 	user          User // nil for the default user
 	name          string
 	library       library
@@ -34,7 +34,8 @@ type client struct {
 	quit          bool
 }
 
-// blockingConn hides the type of a connection, so that reads block. resp.Conn reads a plain socket without blocking, for the event loop.
+// blockingConn hides the concrete type of a connection from resp.Conn, so that reads block. If resp.Conn recognizes a socket, it reads
+// without blocking, as the event loop requires.
 type blockingConn struct{ net.Conn }
 
 func newClient(s *Server, conn net.Conn, id int64) *client {
@@ -48,7 +49,7 @@ func (c *client) run() {
 	context.AfterFunc(c.ctx, func() { _ = c.socket.Close() })
 	defer func() {
 		c.disconnect()
-		_ = c.socket.Close() // before Server.Close returns
+		_ = c.socket.Close() // context.AfterFunc is asynchronous, and the socket must be closed before Server.Close returns
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.unsubscribeAll()
@@ -76,10 +77,10 @@ func (c *client) run() {
 
 // accept does the TLS handshake and applies protected mode. It reports whether the client may send commands.
 func (c *client) accept() bool {
-	if secure, ok := c.socket.(interface{ HandshakeContext(context.Context) error }); ok {
+	if tlsConn, ok := c.socket.(interface{ HandshakeContext(context.Context) error }); ok {
 		ctx, cancel := context.WithTimeout(c.ctx, networkTimeout)
 		defer cancel()
-		if err := secure.HandshakeContext(ctx); err != nil {
+		if err := tlsConn.HandshakeContext(ctx); err != nil {
 			c.srv.options.Log.Debug("a TLS handshake at the Sentinel port failed", "addr", c.socket.RemoteAddr().String(), "error", err)
 			return false
 		}
@@ -126,7 +127,7 @@ func (c *client) execute(args [][]byte) {
 		c.out.Error(commandinfo.UnknownCommand(args))
 	case found == command.UnknownSub:
 		c.out.Error(commandinfo.UnknownSubcommand(spec.Name, args[1]))
-	case found == command.MissingSub || !spec.Accepts(len(args)) || len(args) > maxArguments: // resp.Conn does not limit inline commands
+	case found == command.MissingSub || !spec.Accepts(len(args)) || len(args) > maxArguments: // inline commands bypass Limits.MaxArgs
 		c.out.Error(errArity(spec.FullName()))
 	case !spec.Is(command.NoAuth) && c.needsPassword():
 		c.out.Error(errNoAuth)

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// library is the client library, as CLIENT SETINFO named it.
+// library holds the name and version of the client library, as set by CLIENT SETINFO.
 type library struct{ name, version string }
 
 func clientCommands() []*command.Spec {
@@ -36,7 +36,7 @@ func clientID(c *client, _ [][]byte) { c.out.Int(c.id) }
 
 func clientInfo(c *client, _ [][]byte) { c.out.Verbatim("txt", c.describe(c.userName())+"\n") }
 
-// describe returns the line of CLIENT INFO, without its line ending, for the client as the given user.
+// describe returns the line of CLIENT INFO, without its line ending. It shows user as the name of the client's user.
 func (c *client) describe(user string) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, len(c.subscriptions.channels), len(c.subscriptions.patterns),
@@ -56,7 +56,7 @@ func clientSetinfo(c *client, args [][]byte) {
 
 func clientSetname(c *client, args [][]byte) { c.replyErrorOrOK(setName(&c.name, args[2])) }
 
-// setName stores a name. It returns an error text if the name would break the format of CLIENT INFO.
+// setName stores name in field. It returns an error text instead if the name is too long, or would break the format of CLIENT INFO.
 func setName(field *string, name []byte) string {
 	switch {
 	case len(name) > maxNameBytes:
@@ -68,10 +68,10 @@ func setName(field *string, name []byte) string {
 	return ""
 }
 
-// replyErrorOrOK replies with the error problem, or with OK if problem is empty.
-func (c *client) replyErrorOrOK(problem string) {
-	if problem != "" {
-		c.out.Error(problem)
+// replyErrorOrOK replies with the error errText, or with OK if errText is empty.
+func (c *client) replyErrorOrOK(errText string) {
+	if errText != "" {
+		c.out.Error(errText)
 		return
 	}
 	c.out.Status("OK")

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// defaultUser is the user of Access.Password. It has no rules.
+// defaultUser is the user that authenticates with Access.Password. No ACL rules apply to it.
 const defaultUser = "default"
 
 func connectionCommands() []*command.Spec {
@@ -133,7 +133,8 @@ func helloCommand(c *client, args [][]byte) {
 	c.out.Array(0)
 }
 
-// applyHelloOptions executes AUTH and SETNAME of HELLO. It returns an error text if they fail, or the client is not authenticated.
+// applyHelloOptions applies the AUTH and SETNAME options of HELLO. It returns an error text if they fail, or the client is not
+// authenticated.
 func (c *client) applyHelloOptions(options [][]byte) string {
 	name := []byte(c.name)
 	for len(options) > 0 {

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// handshakeCommands returns the subcommands of CLIENT that libraries send on every connection, even to a Sentinel. They are about keys,
-// eviction and redirections. This port has none of these, so the commands only check their syntax.
+// handshakeCommands returns the subcommands of CLIENT that libraries send on every connection, even to a Sentinel. They concern keys,
+// eviction and redirections. The Sentinel port has none of these, so the commands only check their syntax.
 func handshakeCommands() []*command.Spec {
 	const onOff = "enabled=<ON | OFF>"
 	return []*command.Spec{

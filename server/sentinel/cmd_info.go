@@ -49,7 +49,7 @@ func infoCommand(c *client, args [][]byte) {
 		}
 		sections = append(sections, text.String())
 	}
-	c.out.Text(strings.Join(sections, "\r\n")) // not a verbatim string, as in Redis Sentinel 7.0
+	c.out.Text(strings.Join(sections, "\r\n")) // like Redis Sentinel 7.0, send a bulk string instead of a verbatim string
 }
 
 func serverInfo(s *Server, f *fields) {

@@ -37,8 +37,9 @@ func (s *subscriptions) count() int { return len(s.channels) + len(s.patterns) }
 // inSubscriberMode reports whether the client has subscriptions and uses RESP2, in which a client cannot tell most replies from messages.
 func (c *client) inSubscriberMode() bool { return c.subscriptions.count() > 0 && !c.out.RESP3() }
 
-// subscribe adds names to the channels or the patterns. word names the command in the replies.
-func (c *client) subscribe(word string, list *[]string, names [][]byte) {
+// subscribe adds names to list, which holds either the client's channels or its patterns. cmdName is the name of the command, for the
+// replies.
+func (c *client) subscribe(cmdName string, list *[]string, names [][]byte) {
 	var added []string
 	for _, name := range names {
 		if len(name) > maxNameBytes {
@@ -62,12 +63,12 @@ func (c *client) subscribe(word string, list *[]string, names [][]byte) {
 		if !slices.Contains(*list, string(name)) {
 			*list = append(*list, string(name))
 		}
-		c.confirm(word, string(name))
+		c.confirm(cmdName, string(name))
 	}
 }
 
-// unsubscribe removes names from the channels or the patterns. Without names it removes all of them.
-func (c *client) unsubscribe(word string, list *[]string, names [][]byte) {
+// unsubscribe removes names from list, which holds either the client's channels or its patterns. If names is empty, it empties list.
+func (c *client) unsubscribe(cmdName string, list *[]string, names [][]byte) {
 	if len(names) == 0 {
 		for _, name := range *list {
 			names = append(names, []byte(name))
@@ -75,11 +76,11 @@ func (c *client) unsubscribe(word string, list *[]string, names [][]byte) {
 	}
 	for _, name := range names {
 		*list = slices.DeleteFunc(*list, func(other string) bool { return other == string(name) })
-		c.confirm(word, string(name))
+		c.confirm(cmdName, string(name))
 	}
 	if len(names) == 0 {
 		c.out.Push(3)
-		c.out.Text(word)
+		c.out.Text(cmdName)
 		c.out.Null()
 		c.out.Int(int64(c.subscriptions.count()))
 	}
@@ -97,9 +98,9 @@ func (c *client) unsubscribeAll() {
 }
 
 // confirm writes the reply for one channel or pattern.
-func (c *client) confirm(word, name string) {
+func (c *client) confirm(cmdName, name string) {
 	c.out.Push(3)
-	c.out.Text(word)
+	c.out.Text(cmdName)
 	c.out.Text(name)
 	c.out.Int(int64(c.subscriptions.count()))
 }
@@ -120,7 +121,7 @@ func (c *client) deliver(f *feed) {
 	}
 }
 
-// mayListen reports whether the client's user still allows all its subscriptions.
+// mayListen reports whether the client's user still has permission for all of the client's subscriptions.
 func (c *client) mayListen() bool {
 	allows := func(names []string, arePatterns bool) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return !c.user.MayListen(name, arePatterns) })

@@ -8,19 +8,19 @@ import (
 
 const (
 	askTimeout    = time.Second           // time to wait for an answer, in addition to the time for which the request may be open
-	pauseDown     = time.Second           // between requests to a node that is down
-	pauseStarting = 20 * time.Millisecond // between requests to a node that does not answer, but sends requests itself
+	pauseDown     = time.Second           // pause between requests to a node that is down
+	pauseStarting = 20 * time.Millisecond // pause between requests to a node that does not answer, but sends requests itself
 )
 
 var errNoCopy = errors.New("an answer continues others that this node does not have")
 
-// Answer answers a request from another node, whose ID is passed as from. ctx ends when that node stops waiting for the answer.
-func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte, error) {
+// Answer answers a request from the node with the ID senderID. ctx ends when that node stops waiting for the answer.
+func (e *Exchange) Answer(ctx context.Context, senderID string, body []byte) ([]byte, error) {
 	var q request
 	if err := q.decode(body); err != nil {
 		return nil, err
 	}
-	p, err := e.awaitPeer(ctx, from) // it may have become a member a moment ago
+	p, err := e.awaitPeer(ctx, senderID) // the sender may have become a member a moment ago
 	if err != nil {
 		return nil, err
 	}
@@ -39,17 +39,17 @@ func (e *Exchange) Answer(ctx context.Context, from string, body []byte) ([]byte
 // ask keeps a request open on another node, until ctx ends.
 func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 	q := request{open: openTime}
-	var next *subscriptions // collects a full listing that spans several answers, and replaces p.heard once it is complete
+	var listing *subscriptions // collects a full listing that spans several answers, and replaces p.heard once it is complete
 	for failed := false; ctx.Err() == nil; {
 		a, err := e.send(ctx, c, p.id, q)
 		if err == nil {
-			next, err = p.hear(a, next)
+			listing, err = p.hear(a, listing)
 		}
 		switch {
 		case err == nil:
 			failed = false
 			q = request{run: a.run, last: a.number, open: openTime}
-		case !failed: // perhaps only the connection has broken
+		case !failed: // perhaps only the connection has broken, so retry once, and ask for an immediate answer
 			failed = true
 			q.open = 0
 		default:
@@ -59,7 +59,7 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 			}
 			p.told.down()
 			q = request{}
-			next = nil
+			listing = nil
 			p.pause(ctx)
 		}
 	}
@@ -77,13 +77,13 @@ func (e *Exchange) send(ctx context.Context, c Cluster, id string, q request) (*
 	return a, a.decode(body)
 }
 
-// hear updates the copy of the node's subscriptions with an answer. next is the full listing that is being collected, or nil. hear returns
-// that listing while it is still incomplete, and nil otherwise.
-func (p *peer) hear(a *answer, next *subscriptions) (*subscriptions, error) {
+// hear updates the copy of the node's subscriptions with an answer. listing is the full listing of topics that is being collected, or nil.
+// hear returns the listing while it is still incomplete, and nil otherwise.
+func (p *peer) hear(a *answer, listing *subscriptions) (*subscriptions, error) {
 	if a.first {
-		next = newSubscriptions()
+		listing = newSubscriptions()
 	}
-	if next == nil {
+	if listing == nil {
 		s := p.heard.Load()
 		if s == nil {
 			return nil, errNoCopy
@@ -91,11 +91,11 @@ func (p *peer) hear(a *answer, next *subscriptions) (*subscriptions, error) {
 		s.set(a.topics)
 		return nil, nil
 	}
-	next.set(a.topics)
+	listing.set(a.topics)
 	if a.more {
-		return next, nil
+		return listing, nil
 	}
-	p.heard.Store(next)
+	p.heard.Store(listing)
 	return nil, nil
 }
 

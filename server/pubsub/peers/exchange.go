@@ -1,16 +1,16 @@
 // Package peers lets the nodes of a cluster tell each other how many subscribers their channels have. The replies to PUBLISH and
 // PUBSUB contain these numbers. The messages themselves go through the log (package pubsub).
 //
-// Each node has a copy of the subscriptions of every other node: the topics, each with its number of subscribers. To keep a copy up to
-// date, a node always has a request open on the other node:
+// Each node has a copy of the subscriptions of every other node: the topics (channels, patterns and shard channels), each with its number
+// of subscribers. To keep a copy up to date, a node always has a request open on the other node:
 //
 //  1. The request names the last answer that the asking node has received, and so acknowledges it.
 //  2. The other node answers as soon as topics have changed since that answer. The answer has these topics and their current numbers. If
 //     the request does not name the last answer, because a node restarted or an answer was lost, the answers start over with all topics.
-//  3. A client learns that its subscription has begun, or ended, when every connected node has acknowledged it (Exchange.AwaitAcknowledged).
+//  3. A client's subscribe or unsubscribe is confirmed once every connected node has acknowledged it (Exchange.AwaitAcknowledged).
 //     So whoever publishes after that gets the right number, from any node.
-//  4. A node that does not acknowledge a change in time is no longer waited for until its next request. A node to which two requests in a
-//     row fail is down, and its copy is dropped.
+//  4. A node that does not acknowledge a change in time is no longer waited for until its next request. If two requests to a node fail in a
+//     row, the node counts as down, and the copy of its subscriptions is dropped.
 //
 // A node that runs an earlier version does not understand these requests. It is treated as down.
 package peers
@@ -46,10 +46,10 @@ type Exchange struct {
 
 	hub     *pubsub.Hub
 	log     *slog.Logger
-	run     uint64                  // a random number that distinguishes the runs of this node
+	run     uint64                  // a random number that changes whenever this node restarts
 	peers   atomic.Pointer[[]*peer] // the other nodes; only Run changes the list
-	listed  chan struct{}           // closed when Run has listed them for the first time
-	refresh chan struct{}           // capacity 1; makes Run list them again immediately
+	listed  chan struct{}           // closed when Run has filled in peers for the first time
+	refresh chan struct{}           // capacity 1; makes Run update peers immediately
 }
 
 // peer is another node.
@@ -57,7 +57,7 @@ type peer struct {
 	id    string
 	end   context.CancelFunc            // stops the goroutine that asks the node
 	told  *teller                       // tells the node about this node's subscriptions
-	heard atomic.Pointer[subscriptions] // what it has told this node; nil while it is down
+	heard atomic.Pointer[subscriptions] // the copy of the node's subscriptions; nil while the node is down
 	up    chan struct{}                 // capacity 1; signals that the node has sent a request
 }
 
@@ -77,12 +77,12 @@ func New(hub *pubsub.Hub, log *slog.Logger) *Exchange {
 func (e *Exchange) Run(ctx context.Context, c Cluster) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	defer panics.Catch(e.Fatal, nil) // before the wait, which lasts until ctx ends
+	defer panics.Catch(e.Fatal, nil) // runs before asking.Wait, which blocks until ctx ends
 	for first := true; ; first = false {
 		for _, p := range e.list(c.Others()) {
-			own, end := context.WithCancel(ctx)
-			p.end = end
-			asking.Go(panics.Guard(e.Fatal, func() { e.ask(own, c, p) }))
+			askCtx, cancel := context.WithCancel(ctx)
+			p.end = cancel
+			asking.Go(panics.Guard(e.Fatal, func() { e.ask(askCtx, c, p) }))
 		}
 		if first {
 			close(e.listed)
@@ -143,8 +143,9 @@ func (e *Exchange) awaitPeer(ctx context.Context, id string) (*peer, error) {
 	}
 }
 
-// AwaitAcknowledged waits until the other nodes know the current subscriptions of this one. When the deadline of ctx has passed, it
-// returns, and the nodes that have not acknowledged them are no longer waited for until their next request. Run must have been called.
+// AwaitAcknowledged waits until the other nodes know the current subscriptions of this node, or until ctx ends. If the deadline of ctx
+// passes, it gives up on the nodes that have not acknowledged the subscriptions: later calls do not wait for such a node until it sends its
+// next request. Run must have been called.
 func (e *Exchange) AwaitAcknowledged(ctx context.Context) {
 	select {
 	case <-e.listed:
@@ -155,15 +156,16 @@ func (e *Exchange) AwaitAcknowledged(ctx context.Context) {
 	}
 }
 
-// Receivers returns how many clients of the other nodes receive a message. It leaves out the nodes whose IDs are in except. It is called
-// with the lock of the machine that the budget belongs to. If comparing the channel with all patterns takes too long, the count is too low.
-func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, except []string) (n int) {
+// Receivers returns how many clients of the other nodes receive a message. It leaves out the nodes whose IDs are in skipIDs. The caller
+// holds the lock of the machine that the budget belongs to. If comparing the channel with all patterns takes too long, the count is too
+// low.
+func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, skipIDs []string) (n int) {
 	kind := pubsub.Channel
 	if m.Shard {
 		kind = pubsub.ShardChannel
 	}
 	for _, p := range *e.peers.Load() {
-		if s := p.heard.Load(); s != nil && s.topics.Load() > 0 && !slices.Contains(except, p.id) {
+		if s := p.heard.Load(); s != nil && s.topics.Load() > 0 && !slices.Contains(skipIDs, p.id) {
 			n += s.subscribers(kind, m.Channel)
 			if !m.Shard {
 				n += s.matching(m.Channel, budget)

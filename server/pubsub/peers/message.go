@@ -30,14 +30,14 @@ func (q *request) append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(q.open.Milliseconds()))
 }
 
-// decode parses a request. It ignores what a later version may add.
+// decode parses a request. It ignores trailing bytes, which a later version may add.
 func (q *request) decode(b []byte) error {
 	r := wire.NewReader(b)
-	known := r.Byte() == version
+	knownVersion := r.Byte() == version
 	q.run = r.Uvarint()
 	q.last = r.Uvarint()
 	q.open = time.Duration(min(r.Uvarint(), math.MaxInt32)) * time.Millisecond
-	if r.Failed() || !known {
+	if r.Failed() || !knownVersion {
 		return errMessage
 	}
 	return nil
@@ -47,7 +47,7 @@ func (q *request) decode(b []byte) error {
 type answer struct {
 	run    uint64 // Exchange.run of the answering node
 	number uint64
-	first  bool // discard everything from earlier answers
+	first  bool // this answer starts a full listing, which replaces all earlier answers
 	more   bool // further answers follow immediately
 	topics []count
 }
@@ -84,17 +84,17 @@ func (a *answer) append(dst []byte) []byte {
 	return dst
 }
 
-// decode parses an answer. It ignores what a later version may add.
+// decode parses an answer. It ignores trailing bytes, which a later version may add.
 func (a *answer) decode(b []byte) error {
 	r := wire.NewReader(b)
-	known := r.Byte() == version
+	knownVersion := r.Byte() == version
 	a.run = r.Uvarint()
 	a.number = r.Uvarint()
 	flags := r.Byte()
 	a.first = flags&flagFirst != 0
 	a.more = flags&flagMore != 0
 	n := r.Uvarint()
-	if !known || n > uint64(r.Len()) {
+	if !knownVersion || n > uint64(r.Len()) {
 		return errMessage
 	}
 	for range n {

@@ -38,17 +38,17 @@ func (s *subscriptions) set(topics []count) {
 	defer s.mu.Unlock()
 	for _, c := range topics {
 		names := s.numbers[c.kind]
-		_, known := names[c.name]
+		_, exists := names[c.name]
 		size := topicBytes + len(c.name)
 		switch {
-		case c.subscribers == 0 && known:
+		case c.subscribers == 0 && exists:
 			delete(names, c.name)
 			s.bytes -= size
 			s.topics.Add(-1)
 		case c.subscribers == 0:
-		case known:
+		case exists:
 			names[c.name] = c.subscribers
-		case s.bytes+size > maxCopyBytes: // not counted
+		case s.bytes+size > maxCopyBytes: // the copy is full, so the topic is not counted
 		default:
 			names[c.name] = c.subscribers
 			s.bytes += size
@@ -64,7 +64,7 @@ func (s *subscriptions) subscribers(kind pubsub.Kind, name []byte) int {
 	return s.numbers[kind][string(name)]
 }
 
-// matching returns how many subscriptions to patterns match a channel. It stops when the budget for that is used up.
+// matching returns how many subscriptions to patterns match a channel. It stops early if the push.CountShare of the budget runs out.
 func (s *subscriptions) matching(channel []byte, budget *push.Budget) (n int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -12,11 +12,11 @@ import (
 const (
 	openTime     = 10 * time.Second // how long a request stays open if nothing changes
 	answerBytes  = 32 << 10         // bytes of topics in an answer; the last topic may exceed it
-	maxChanged   = 100_000          // changed topics that are kept for a node; with more, it is told all topics
+	maxChanged   = 100_000          // changed topics that are kept for a node; beyond that, it gets a full listing
 	maxNameBytes = 64 << 10         // longer names are not sent, and not counted on other nodes
 )
 
-// errAskAgain ends a request that a newer one has replaced, or after which the answers have to start over.
+// errAskAgain ends a request if a newer request has replaced it, or if the answers have to start over with a full listing.
 var errAskAgain = errors.New("the request has to be repeated")
 
 // topic is a channel, pattern or shard channel.
@@ -34,10 +34,10 @@ type teller struct {
 	answers   uint64             // number of the last answer
 	last      uint64             // equal to answers, or 0 if the next request must be answered with all topics
 	changes   uint64             // counts the changes of subscriptions
-	told      uint64             // the changes that the last answer and those before it contain
-	known     uint64             // the changes that the node has acknowledged
-	silent    bool               // it did not acknowledge changes in time, or is down
-	replaced  chan struct{}      // closed by a newer request; nil if none is open
+	told      uint64             // the value of changes up to which the answers so far are complete
+	known     uint64             // the value of changes up to which the node has acknowledged the answers
+	silent    bool               // the node did not acknowledge changes in time, or is down
+	replaced  chan struct{}      // closed when a newer request replaces the open request; nil if no request is open
 	news      chan struct{}      // capacity 1; signals that there are topics to send
 	progress  chan struct{}      // closed, and replaced, when known or silent changes
 }
@@ -83,7 +83,8 @@ func (t *teller) giveUp() {
 	t.advance()
 }
 
-// down is called when requests to the node fail. The node may still be able to send requests itself.
+// down is called when requests to the node fail. It gives up on the node unless the node has a request open, which shows that it can still
+// reach this node.
 func (t *teller) down() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -137,7 +138,8 @@ func (t *teller) answer(ctx context.Context, q request, hub *pubsub.Hub) (*answe
 	return a, err
 }
 
-// begin acknowledges the last answer if the request names it. Otherwise it lists all topics.
+// begin registers q as the open request, and returns a channel that is closed if a newer request replaces q. If q names the last answer,
+// that answer counts as acknowledged. Otherwise begin starts a full listing of the topics.
 func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -172,7 +174,7 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 	return replaced
 }
 
-// end ends a request.
+// end unregisters the request for which begin returned replaced, unless a newer request has taken its place.
 func (t *teller) end(replaced chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

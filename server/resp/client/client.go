@@ -42,9 +42,9 @@ type Dialer interface {
 // New returns a Conn that uses an open connection.
 func New(conn net.Conn) *Conn { return &Conn{conn, bufio.NewReader(conn)} }
 
-// Dial connects to a node, with TLS if secure is not nil. A nil dialer uses TCP. The deadline of ctx, or a one-minute deadline if ctx has
-// none, applies to the whole life of the connection.
-func Dial(ctx context.Context, dialer Dialer, addr string, secure *tls.Config) (*Conn, error) {
+// Dial connects to a node, with TLS if tlsConfig is not nil. A nil dialer uses TCP. The deadline of ctx, or a one-minute deadline if ctx
+// has none, applies to the whole life of the connection.
+func Dial(ctx context.Context, dialer Dialer, addr string, tlsConfig *tls.Config) (*Conn, error) {
 	if dialer == nil {
 		dialer = new(net.Dialer)
 	}
@@ -57,14 +57,14 @@ func Dial(ctx context.Context, dialer Dialer, addr string, secure *tls.Config) (
 		deadline = time.Now().Add(time.Minute)
 	}
 	_ = conn.SetDeadline(deadline)
-	if secure == nil {
+	if tlsConfig == nil {
 		return New(conn), nil
 	}
-	if secure.ServerName == "" {
-		secure = secure.Clone()
-		secure.ServerName, _, _ = net.SplitHostPort(addr) // the dialer has accepted addr
+	if tlsConfig.ServerName == "" {
+		tlsConfig = tlsConfig.Clone()
+		tlsConfig.ServerName, _, _ = net.SplitHostPort(addr) // ignore the error: the dialer has accepted addr
 	}
-	encrypted := tls.Client(conn, secure)
+	encrypted := tls.Client(conn, tlsConfig)
 	if err := encrypted.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
 		return nil, err
@@ -105,7 +105,7 @@ func (c *Conn) Send(words ...string) error {
 	return err
 }
 
-// Receive returns the next reply, or a message from a channel.
+// Receive returns the next reply, or the next pub/sub message.
 func (c *Conn) Receive() (any, error) { return c.read(0) }
 
 // read reads a reply. depth is the number of arrays around it.
@@ -153,7 +153,7 @@ func (c *Conn) read(depth int) (any, error) {
 	return nil, ErrProtocol
 }
 
-// Field returns a value from a map in its RESP2 form, name, value, name, value …, or nil.
+// Field returns the value for name in the map reply m, or nil if there is none. In RESP2 a map is an array of alternating names and values.
 func Field(m any, name string) any {
 	pairs, _ := m.([]any)
 	for i := 0; i+1 < len(pairs); i += 2 {
