@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
-// Endpoint is a place at which the configuration wants a listener.
+// An Endpoint is an address that the configuration tells the server to listen on.
 type Endpoint struct {
 	Network  string // as for net.Listen
 	Address  string
@@ -45,9 +45,10 @@ func Endpoints(c *config.Config) []Endpoint {
 	return list
 }
 
-// OnPort returns an endpoint without TLS for each address of bind, at the port in the parameter name. It returns none if that port is 0.
-func OnPort(c *config.Config, name string) []Endpoint {
-	port := c.Get(name)
+// OnPort returns an endpoint without TLS for each address of bind, at the port that the configuration parameter portParam specifies. It
+// returns nil if that port is 0.
+func OnPort(c *config.Config, portParam string) []Endpoint {
+	port := c.Get(portParam)
 	if port == "0" {
 		return nil
 	}

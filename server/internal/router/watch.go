@@ -18,7 +18,7 @@ type watchState struct {
 	active bool
 	slot   int                         // as returned by Client.slotOf
 	group  int                         // the group that owned the slot at the time of WATCH
-	copy   atomic.Pointer[groups.Copy] // the copy that watches the keys; nil if another node watches them
+	copy   atomic.Pointer[groups.Copy] // this node's copy of that group, if it watches the keys; else nil
 	keys   watch.Watcher
 	named  atomic.Int64 // how many keys WATCH has named
 	missed bool         // some keys are not watched, so EXEC returns null
@@ -49,7 +49,7 @@ func (c *Client) WatchedKeys() int64 {
 	return c.watch.named.Load()
 }
 
-// Watch executes WATCH, which e describes. It returns an error text, or "".
+// Watch executes a WATCH command in database db; e is the command's info. It returns an error text, or "".
 func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	w, call := &c.watch, taskCall(e, db, unknownSlot, args, WatchKeys)
 	call.traits |= watches
@@ -57,7 +57,7 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	if slot == command.SeveralSlots && c.node.ClusterMap().IsSpread() {
 		return errs.CrossSlot
 	}
-	if w.active { // more keys join the earlier ones
+	if w.active { // watch the new keys in the same place as the earlier ones
 		result := c.atWatcher(call)
 		w.named.Add(int64(len(args) - 1))
 		w.slot = slot
@@ -75,7 +75,8 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	return problem
 }
 
-// atWatcher runs a call where the client's keys are watched. The call is Refused if they are no longer watched, or if their slot has moved.
+// atWatcher runs a call on the node that watches the client's keys. The call is Refused if the keys are no longer watched, or if their slot
+// has moved.
 func (c *Client) atWatcher(call Call) *Call {
 	w, owner := &c.watch, core.RootGroup
 	if m := c.node.ClusterMap(); m.IsSpread() && w.slot != otherDatabases {
@@ -106,7 +107,8 @@ func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	g.Machine.Watch(&w.keys, call.DB, call.Args[1:])
 	w.active = true
 	w.copy.Store(g)
-	// A copy that does not own the slot would not notice changes to the keys, and might own the slot again by the time of EXEC.
+	// Refuse now if the group does not own the slot. Its copy would not notice changes to the keys, and EXEC could not tell, because the
+	// group might own the slot again by then.
 	if slot := c.slotOf(call); first && slot >= 0 && slot != otherDatabases && !g.Owns(slot) {
 		c.Unwatch()
 		out.RefuseSlot()
@@ -115,8 +117,9 @@ func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	out.Status("OK")
 }
 
-// AwaitWatch waits until keys can be watched in a copy. It waits for whatever a read would wait for and, at every consistency level, for
-// the client's own writes, which would otherwise count as changes by other clients. It returns an error text if that takes too long.
+// AwaitWatch waits until keys can be watched in the copy g. It waits for whatever a read would wait for. At every consistency level it also
+// waits for the client's own writes, which would otherwise count as changes by other clients. It returns an error text if that takes too
+// long.
 func (c *Client) AwaitWatch(g *groups.Copy) string {
 	if c.node.Cluster() == nil {
 		return ""

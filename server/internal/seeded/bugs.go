@@ -4,11 +4,13 @@ package seeded
 
 // The values of Bug.
 const (
-	// LastKeys: the keys that changed between the last round and Freeze are not sent.
+	// LastKeys: a slot move does not send the keys that changed between its last round of copying and the Freeze step.
 	LastKeys = "last-keys"
-	// Retake: a leader that finds slots in the given stage takes them back, and asks neither the map nor the target.
+	// Retake: a leader that finds a slot move in the stage ownership.Given takes the slots back, without consulting the cluster map or the
+	// target group.
 	Retake = "retake-unasked"
-	// Drop: a leader that finds slots in the given stage assumes that the target has them, and deletes their keys.
+	// Drop: a leader that finds a slot move in the stage ownership.Given assumes that the target group has the slots, and deletes their
+	// keys.
 	Drop = "drop-unasked"
 	// RepeatUncertain: the router retries a write whose outcome is unknown.
 	RepeatUncertain = "repeat-uncertain"

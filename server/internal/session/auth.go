@@ -13,7 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// authentication tracks whether the client has proved that it is the user in router.Rights.
+// authentication tracks whether the client has proved that it is the user in router.Rights. In the comments below, Ready is the moment when
+// the node has caught up with its cluster after starting (core.Node.Ready).
 type authentication struct {
 	node         *core.Node
 	conn         *clientconn.Conn
@@ -28,14 +29,15 @@ type authentication struct {
 	// forMeet holds the credentials of the last login, but only if the node was then in cluster mode and had no peers. Only such a node can
 	// join another cluster through CLUSTER MEET.
 	forMeet credentials.Login
-	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
+	// changesUsers is set while the session changes ACL users. Host.AccessChanged then skips the session, so that a client that deletes its
+	// own user still gets the reply.
 	changesUsers atomic.Bool
 }
 
 // forgetUser switches the session back to the default user, as before AUTH. The session then counts as authenticated as long as that user
 // needs no password.
 func (a *authentication) forgetUser() {
-	starting := !a.node.Ready.Load() // must be read before the users; see login
+	starting := !a.node.Ready.Load() // read Ready before reading the users; see login
 	u := a.node.Access().Users.Named(acl.Default)
 	a.setUser(u, u.NeedsNoAuth())
 	a.provisional = starting
@@ -59,8 +61,8 @@ func (a *authentication) setUser(u *acl.User, authenticated bool) {
 // login authenticates the session if user and password are correct, and reports whether they are.
 //
 // Until the node has caught up, its users may be outdated or missing. So login keeps the password until then, and isAuthenticated checks it
-// again for every command, up to the first one after Ready. Whether the node has caught up must be determined before the password is
-// checked.
+// again for every command, up to and including the first command after Ready. Ready must be read before the password is checked, or a check
+// against outdated users could count as final.
 func (a *authentication) login(user, password []byte) bool {
 	starting := !a.node.Ready.Load()
 	u := a.node.Access().Users.Named(string(user))
@@ -127,15 +129,15 @@ func (a *authentication) currentUser() *acl.User {
 	return a.client.Rights.Rules
 }
 
-// awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called before the
-// client gets the error, since the user may have just been granted the permission through another node.
+// awaitNewerAccess waits for the node to catch up (waiter.awaitState), and reports whether the ACL users have changed since the command was
+// refused. It is called before the client gets the error, since the user may have just been granted the permission through another node.
 func (a *authentication) awaitNewerAccess() bool {
 	a.waiter.awaitState()
 	return a.node.Access() != a.client.Rights.Access
 }
 
-// awaitUsers waits briefly until the node knows whether a new connection needs a password. If no password is needed, it authenticates the
-// connection.
+// awaitUsers waits briefly until the node knows whether a new connection needs a password. It waits for Ready only during the first
+// startWait of the node's uptime. If no password is needed, it authenticates the connection.
 func (a *authentication) awaitUsers(startWait time.Duration) {
 	remaining := startWait - time.Since(a.node.Stats.Started)
 	if remaining > 0 && !a.node.Ready.Load() {
@@ -153,7 +155,7 @@ func (a *authentication) awaitUsers(startWait time.Duration) {
 	}
 }
 
-// awaitPassword waits until the node can check a password. It returns an error text if that is not possible yet.
+// awaitPassword waits until the node can check a password. It returns an error text if the node still cannot check it.
 //
 // A node that is not ready may have an old password. If the client's password does not match, the node first catches up. Without a leader
 // it does not wait, and checks against the password that it has.

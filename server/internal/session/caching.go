@@ -7,7 +7,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// caching decides which of a client's reads are remembered for client-side caching. Its options are in router.Client.Tracks.
+// caching decides which of a client's reads are remembered for client-side caching. The client's tracking options are in
+// router.Client.Tracks.
 type caching struct {
 	node   *core.Node
 	rules  Rules
@@ -37,8 +38,8 @@ func (c *caching) endCommand(e *commands.Info) {
 }
 
 // remembered reports, for each command of a transaction, whether the keys that it reads are remembered. CLIENT CACHING applies to the
-// commands after it. CLIENT TRACKING should too, but it runs only after all the data has been read. So the keys that later commands read
-// are not remembered, and invalidateUntracked invalidates them instead. Without tracking the result is nil.
+// commands after it. CLIENT TRACKING should too, but it runs only after all the data commands of the transaction. So the keys that are read
+// by commands queued after it are not remembered, and invalidateUntracked invalidates them instead. Without tracking the result is nil.
 func (c *caching) remembered(t *transaction) []bool {
 	if c.client.Tracks == nil {
 		return nil
@@ -70,7 +71,7 @@ func (c *caching) invalidateUntracked(t *transaction) {
 			continue
 		}
 		if q.Spec.Script != 0 && c.node.Machine.Dialect().Scripts.TracksCalls {
-			c.node.Tracking.InvalidateKeys(c.client.Tracks, nil) // it may have read any key
+			c.node.Tracking.InvalidateKeys(c.client.Tracks, nil) // a script may have read any key, so invalidate all keys
 			return
 		}
 		if keys, err := q.Spec.AppendKeys(nil, q.args); err == nil && len(keys) > 0 {

@@ -23,7 +23,7 @@ type Resource interface {
 	Release()
 }
 
-// Client returns the caller's settings, rights and deadline. It also runs commands on data.
+// Client returns the caller's settings, rights and deadline. The router.Client also runs commands on data.
 func (c Caller) Client() *router.Client { return c.s.client }
 
 // Out returns the buffer underlying the Handler's reply.Sink. The buffer also accepts encoded replies.
@@ -88,8 +88,8 @@ func (c Caller) HandOver() {
 	c.s.life.closing = true
 }
 
-// HandOff passes this worker's other clients to another worker. A Handler calls it before long work that does not use the Client's
-// Deadline.
+// HandOff lets another worker of the event loop serve the other clients. A Handler calls it before it does anything slow. That is not
+// necessary before a wait on the Client's Deadline, which hands off by itself.
 func (c Caller) HandOff() { c.s.turnLock.handOff() }
 
 // AwaitCluster waits until the node is ready, and checks the caller against the cluster's users. A Handler that may run before the node is
@@ -107,8 +107,8 @@ func (c Caller) AwaitLeader(number int, limit time.Duration) string {
 // AwaitOwnWrites waits until this node has applied the caller's writes in group 0.
 func (c Caller) AwaitOwnWrites() string { return c.s.client.AwaitOwnWrites(c.s.host.groups.Root) }
 
-// AwaitReadIndex waits until this node has applied everything that the leader had applied at the time of the call. Otherwise a
-// command could be rejected because of a state that has already changed elsewhere.
+// AwaitReadIndex waits until this node has applied everything that the leader had applied at the time of the call. Otherwise a command
+// could be rejected on the basis of outdated state.
 func (c Caller) AwaitReadIndex() string {
 	s := c.s
 	if problem := s.auth.awaitCluster(); problem != "" {
@@ -117,7 +117,7 @@ func (c Caller) AwaitReadIndex() string {
 	return s.client.AwaitLevel(s.host.groups.Root, consistency.Level{Kind: consistency.Linearizable}, s.node.Settings.RequestTimeout())
 }
 
-// ProposeItem proposes an internal item to group 0, and returns its reply or an error text.
+// ProposeItem proposes an internal log item to group 0, and returns the item's reply or an error text.
 func (c Caller) ProposeItem(item []byte) (reply []byte, problem string) {
 	s := c.s
 	if problem := s.client.Untimed(s.auth.awaitCluster); problem != "" {
@@ -138,7 +138,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	defer s.auth.changesUsers.Store(false)
 	answer, problem := c.ProposeItem(item)
 	if problem == "" {
-		_ = s.client.AwaitOwnWrites(s.host.groups.Root) // on an error, the session ends once this node has applied the change
+		_ = s.client.AwaitOwnWrites(s.host.groups.Root) // if this fails, Host.AccessChanged acts when the change is applied
 	}
 	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
 	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
@@ -153,7 +153,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 }
 
-// RunAtSlot runs the Task of the current command in the group that owns slot, and returns the reply.
+// RunAtSlot runs the current command's router.Task (Hooks.InCopy) in the group that owns slot, and returns the reply.
 func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	s := c.s
 	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {

@@ -158,11 +158,12 @@ func validName(name []byte) bool {
 	return true
 }
 
-// login authenticates the session, or adds the failure to ACL LOG. verb is the command that carried the password.
-func (s *session) login(user, password, verb []byte) bool {
+// login authenticates the session, or adds the failure to ACL LOG. It reports whether it succeeded. commandName is the name of the command
+// that carried the password.
+func (s *session) login(user, password, commandName []byte) bool {
 	ok := s.auth.login(user, password)
 	if !ok {
-		s.denied(stats.Denial{Reason: "auth", Object: string(verb), User: string(user)})
+		s.denied(stats.Denial{Reason: "auth", Object: string(commandName), User: string(user)})
 	}
 	return ok
 }

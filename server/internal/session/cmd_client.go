@@ -70,9 +70,9 @@ func clientHelp() *command.Spec {
 	return spec
 }
 
-// filterUsage describes each option of a clientFilter. types are the values of TYPE.
-func filterUsage(types string) []string {
-	options := []string{"TYPE <" + types + ">", "ID client-id [client-id ...]", "USER username", "ADDR ip:port", "LADDR ip:port",
+// filterUsage describes each option of a clientFilter. typeValues lists the values that the TYPE option accepts.
+func filterUsage(typeValues string) []string {
+	options := []string{"TYPE <" + typeValues + ">", "ID client-id [client-id ...]", "USER username", "ADDR ip:port", "LADDR ip:port",
 		"IP ip", "NAME name", "FLAGS flags", "LIB-NAME libname", "LIB-VER libver", "DB db:integer", "CAPA capa"}
 	var plain, negated []string
 	for _, o := range options {
@@ -148,7 +148,7 @@ func clientNoTouch(s *session, args [][]byte, out reply.Sink) {
 	s.setOnOff(args[2], out, func(p *profile, on bool) { p.noTouch = on })
 }
 
-// setOnOff parses ON or OFF, applies it to the profile with set, and replies.
+// setOnOff parses word as ON or OFF, calls set to store the result in the profile, and replies.
 func (s *session) setOnOff(word []byte, out reply.Sink, set func(p *profile, on bool)) {
 	on := command.IsWord(word, "ON")
 	if !on && !command.IsWord(word, "OFF") {
@@ -159,7 +159,7 @@ func (s *session) setOnOff(word []byte, out reply.Sink, set func(p *profile, on 
 	out.Status("OK")
 }
 
-// clientReply is the only handler that may leave a command without a reply.
+// clientReply implements CLIENT REPLY. Of its three modes, only ON gets a reply.
 func clientReply(s *session, args [][]byte, out reply.Sink) {
 	replies, ok := s.replyMode.set(string(args[2]))
 	switch {
@@ -196,8 +196,8 @@ func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink
 	out.Verbatim("txt", string(b))
 }
 
-// clientKill closes connections. The old form, whose only argument is an address, has
-// different replies.
+// clientKill closes connections, and replies with their number. The old form, whose only argument is an address, replies with OK or an
+// error instead.
 func clientKill(s *session, args [][]byte, out reply.Sink) {
 	s.waiter.awaitState() // so that the user names are up to date
 	f, problem := parseClientKill(s, args[2:])
@@ -207,7 +207,7 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 	}
 	killed := 0
 	for _, other := range f.sessions() {
-		if other.life.killed.Load() || other == s && s.life.closing { // an ID may be repeated
+		if other.life.killed.Load() || other == s && s.life.closing { // the filter may list an ID twice; count it once
 			continue
 		}
 		killed++
@@ -257,8 +257,8 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. If this node is leaving the group, it replies 0, because
-// leaving ends the wait anyway.
+// proposeUnblock proposes the log item for CLIENT UNBLOCK, and writes the reply. If this node is leaving the group, the reply is 0, because
+// leaving ends the blocked client's wait anyway.
 func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
 	if g.Enter() != nil {
 		defer g.Exit()

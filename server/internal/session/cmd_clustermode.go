@@ -39,7 +39,7 @@ func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) st
 	}
 }
 
-// refuseCopy refuses COPY to another database. If an option is invalid, the command replies with that error itself.
+// refuseCopy refuses COPY to another database. If an option is invalid, it returns "", so that COPY itself reports the error.
 func refuseCopy(m *fsm.Machine, args [][]byte) (problem string) {
 	for i := 3; i < len(args); i++ {
 		if command.IsWord(args[i], "REPLACE") {

@@ -42,7 +42,7 @@ func ConnectionCommands() []*command.Spec {
 }
 
 func pingCommand(s *session, args [][]byte, out reply.Sink) {
-	subscriber := s.subs.subscriber.Subscribed() && !out.RESP3() // such a client expects only arrays
+	subscriber := s.subs.subscriber.Subscribed() && !out.RESP3() // a RESP2 subscriber expects only arrays
 	switch {
 	case len(args) > 2:
 		out.Error(errs.Arity("ping"))

@@ -38,11 +38,11 @@ func (s *session) endMonitor() {
 	}
 }
 
-// monitorClient is a session as a core.Monitor.
+// monitorClient adapts a session to core.Monitor.
 type monitorClient struct{ s *session }
 
 // Show implements core.Monitor.
 func (m monitorClient) Show(line []byte) { m.s.outbox.PushBytes(line) }
 
-// Disconnect implements core.Monitor. It ends the session in the background, because that may take long.
+// Disconnect implements core.Monitor. It ends the session in the background, because that may take a long time.
 func (m monitorClient) Disconnect() { m.s.node.Go(m.s.kill) }

@@ -40,7 +40,8 @@ func multiCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// multiJoins queues the reply to MULTI after the pending request, so that the transaction can join that request.
+// multiJoins is the Hooks.joins of MULTI. It begins the transaction without running the pending request, so that the transaction can join
+// that request. The reply to MULTI is queued after the request's replies.
 func multiJoins(s *session, e *commands.Info, args [][]byte) bool {
 	if s.multi.open || s.batch.request.Last() == nil || !s.batch.mixed || !s.mixes(s.caching.remembers()) {
 		return false
@@ -52,7 +53,8 @@ func multiJoins(s *session, e *commands.Info, args [][]byte) bool {
 	return true
 }
 
-// execJoins adds a transaction to the pending request, if it has only commands on data and no keys are watched.
+// execJoins is the Hooks.joins of EXEC. It adds the transaction to the pending request if the transaction has only commands on data and no
+// keys are watched.
 func execJoins(s *session, e *commands.Info, args [][]byte) bool {
 	if !s.multi.open || s.multi.broken || s.client.Watches() || !s.mixes(s.caching.remembers()) {
 		return false

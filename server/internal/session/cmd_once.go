@@ -17,8 +17,8 @@ const (
 	maxTokenBytes = 256
 )
 
-// OnceCommand declares RAFT ONCE. A session runs the wrapped command like any other, and attaches a token to its call. So the handler
-// itself runs only inside a transaction.
+// OnceCommand declares RAFT ONCE. A session runs the wrapped command like any other, and attaches a token to its call. So the handler runs
+// only for a RAFT ONCE that is queued in a transaction, where it wraps no command.
 func OnceCommand() *command.Spec {
 	return &command.Spec{Name: "once", Usage: "token [command [arg [arg ...]]]", Spread: command.Spread{Wraps: tokenAt + 1},
 		Summary:    "Apply a write, or the current transaction, at most once per token; a retry gets the first reply",
@@ -32,14 +32,14 @@ type token struct {
 	name []byte
 }
 
-// attachTo attaches the token, if there is one, to a session's call.
+// attachTo attaches the token, if there is one, to a call of session s.
 func (t token) attachTo(s *session, call *router.Call) {
 	if t.by != nil {
 		call.UseToken(t.by, t.name, &s.client.Rights)
 	}
 }
 
-// token returns the token of a transaction.
+// token returns the token of a transaction, which has one if its first command is RAFT ONCE.
 func (t *transaction) token() token {
 	if len(t.queue) == 0 || t.queue[0].Spec.Spread.Wraps == 0 {
 		return token{}
@@ -47,7 +47,7 @@ func (t *transaction) token() token {
 	return token{t.queue[0].Info, t.queue[0].args[tokenAt]}
 }
 
-// tokenRefusal returns the error for EXEC if the transaction has a token but is not allowed to, or "".
+// tokenRefusal returns the error for EXEC if the transaction has a token but contains no write, or "" otherwise.
 func (t *transaction) tokenRefusal() string {
 	if t.token().by != nil && !slices.ContainsFunc(t.queue, func(q queued) bool { return q.Writes() }) {
 		return errs.OnceOnlyReads
@@ -72,8 +72,8 @@ func (s *session) abortPartial(t *transaction) (aborted bool) {
 	return false
 }
 
-// tokenGate checks a command that is queued in a transaction with a token. It refuses commands that may take several steps, and commands
-// whose replies cannot be replicated.
+// tokenGate checks a command that is queued in a transaction with a token. It refuses commands that may take several steps, commands other
+// than SELECT that run outside the log, and commands whose replies differ between nodes.
 func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	if router.DeletesDocuments(e, s.multi.db, args) {
 		return errs.OnceDocuments
@@ -85,21 +85,21 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	return ""
 }
 
-// admitOnce is the variant of admit for RAFT ONCE, whose command info is passed as once. It returns the wrapped command. Inside a
-// transaction it returns RAFT ONCE itself.
-func (s *session) admitOnce(once *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, problem string) {
-	problem = s.checkOnce(once, sent)
+// admitOnce is the variant of admit for RAFT ONCE. onceInfo and onceArgs describe RAFT ONCE as a whole. admitOnce returns the wrapped
+// command. Inside a transaction it returns RAFT ONCE itself.
+func (s *session) admitOnce(onceInfo *commands.Info, onceArgs [][]byte) (e *commands.Info, args [][]byte, t token, problem string) {
+	problem = s.checkOnce(onceInfo, onceArgs)
 	if problem != "" || s.multi.open {
-		return once, sent, token{}, problem
+		return onceInfo, onceArgs, token{}, problem
 	}
-	args = s.node.Renames().Translate(sent[once.Spec.Spread.Wraps:])
+	args = s.node.Renames().Translate(onceArgs[onceInfo.Spec.Spread.Wraps:])
 	if args == nil {
-		return nil, nil, token{}, commandinfo.UnknownCommand(sent[once.Spec.Spread.Wraps:])
+		return nil, nil, token{}, commandinfo.UnknownCommand(onceArgs[onceInfo.Spec.Spread.Wraps:])
 	}
 	e, problem = s.finder.find(args)
 	if problem != "" {
 		// If the token is itself a command name, the client has probably left out the token, or put it in the wrong place.
-		_, found := s.node.Commands.Specs.Lookup(sent[tokenAt:])
+		_, found := s.node.Commands.Specs.Lookup(onceArgs[tokenAt:])
 		if found == command.Found && problem == commandinfo.UnknownCommand(args) {
 			problem += errs.OnceOrderHint
 		}
@@ -110,12 +110,12 @@ func (s *session) admitOnce(once *commands.Info, sent [][]byte) (e *commands.Inf
 		problem = router.TokenRefusal(e, s.db, args)
 	}
 	if problem != "" {
-		return once, sent, token{}, problem
+		return onceInfo, onceArgs, token{}, problem
 	}
 	s.batch.inOnce = true
 	problem = s.passGates(e, args)
 	s.batch.inOnce = false
-	return e, args, token{once, sent[tokenAt]}, problem
+	return e, args, token{onceInfo, onceArgs[tokenAt]}, problem
 }
 
 // checkOnce returns the error for RAFT ONCE itself, or "".

@@ -125,7 +125,7 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 }
 
 // confirm confirms the start or end of a subscription; name is nil if there was no subscription to end. The confirmation goes through the
-// outbox, which keeps it in order with messages. Within EXEC it is an ordinary reply.
+// outbox, which keeps it in order with messages. Within EXEC it is an ordinary reply, unless replies are turned off.
 func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 	w := &s.out.Writer
 	if !s.batch.inExec || s.replyMode.silent {
@@ -144,7 +144,7 @@ func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 }
 
 // subscribedNames returns the names of the given kind that have subscribers on any node. A name may appear several times. A client in
-// cluster mode adds up the answers of all nodes, so it gets only this node's names.
+// cluster mode asks every node and combines the replies itself, so it gets only this node's names.
 func (s *session) subscribedNames(kind pubsub.Kind) []string {
 	names := s.node.Hub.Names(kind)
 	if s.client.Options.Clustered {

@@ -38,16 +38,16 @@ type trackingRequest struct {
 	prefixes []string
 }
 
-// parseTracking parses the arguments of CLIENT TRACKING. current is the client's current state, or nil if tracking is off. connected
-// reports whether there is a client with this ID. parseTracking returns an error text if the arguments are invalid.
-func parseTracking(args [][]byte, current *tracking.Client, connected func(id uint64) bool) (r trackingRequest, problem string) {
+// parseTracking parses the arguments of CLIENT TRACKING. current is the client's tracking state, or nil if tracking is off. isConnected
+// reports whether a client with the given ID exists. parseTracking returns an error text if the arguments are invalid.
+func parseTracking(args [][]byte, current *tracking.Client, isConnected func(id uint64) bool) (r trackingRequest, problem string) {
 	for i := 1; i < len(args); i++ {
 		hasValue := len(args) > i+1
 		option := strings.ToLower(string(args[i]))
 		switch {
 		case option == "redirect" && hasValue:
 			i++
-			problem = r.redirectTo(args[i], connected)
+			problem = r.redirectTo(args[i], isConnected)
 			if problem != "" {
 				return r, problem
 			}
@@ -76,7 +76,7 @@ func parseTracking(args [][]byte, current *tracking.Client, connected func(id ui
 	return r, errs.Syntax
 }
 
-func (r *trackingRequest) redirectTo(arg []byte, connected func(id uint64) bool) string {
+func (r *trackingRequest) redirectTo(arg []byte, isConnected func(id uint64) bool) string {
 	if r.Redirect != 0 {
 		return errs.RedirectTwice
 	}
@@ -84,7 +84,7 @@ func (r *trackingRequest) redirectTo(arg []byte, connected func(id uint64) bool)
 	switch {
 	case err != nil:
 		return errs.NotInteger
-	case id <= 0 || !connected(uint64(id)):
+	case id <= 0 || !isConnected(uint64(id)):
 		return errs.RedirectNobody
 	}
 	r.Redirect = uint64(id)

@@ -28,8 +28,8 @@ func WaitCommands() []*command.Spec {
 	}
 }
 
-// waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a majority.
-// For any further replicas, the node relies on the progress that they report.
+// waitCommand replies with the number of replicas that have the connection's last write on disk. An acknowledged write is already on a
+// majority. For any further replicas, the node relies on the progress that they report.
 func waitCommand(s *session, args [][]byte, out reply.Sink) {
 	want, ok := fsm.ParseInt(args[1])
 	if !ok {
@@ -53,7 +53,8 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 	out.Int(replicas)
 }
 
-// waitaofCommand returns whether this node has the connection's last write in its log on disk, and how many replicas have it.
+// waitaofCommand replies with two numbers: 1 or 0 for whether this node has the connection's last write in its log on disk, and the number
+// of replicas that have that write.
 func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 	wantLocal, ok := fsm.ParseInt(args[1])
 	if !ok || wantLocal < 0 || wantLocal > 1 {
@@ -93,14 +94,15 @@ func waitLimit(arg []byte) (time.Duration, string) {
 	return core.Milliseconds(ms), problem
 }
 
-// awaitReplicas waits until enough nodes have the connection's last write.
-func (s *session) awaitReplicas(limit time.Duration, enough func() bool) groups.Ending {
-	if enough() || s.batch.inExec {
+// awaitReplicas waits until hasEnough reports that enough nodes have the connection's last write, or until limit has passed. Within EXEC it
+// does not wait.
+func (s *session) awaitReplicas(limit time.Duration, hasEnough func() bool) groups.Ending {
+	if hasEnough() || s.batch.inExec {
 		return groups.EndDone
 	}
 	s.client.AskForCopies()
 	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
 		s.client.AskForCopies()
-		return enough()
+		return hasEnough()
 	})
 }

@@ -1,7 +1,7 @@
-// Package session serves the connections of Redis clients. A Host holds all the sessions of a node. Start reading at session.turn.
+// Package session serves the connections of Redis clients. A Host holds all the sessions of a node. Start reading at driver.turn.
 //
-// The workers of an event loop serve the connections in turns (package eventloop). During a turn the worker owns the session. It executes a
-// batch, which is the set of commands that arrived together:
+// The workers of an event loop serve the connections in turns (package eventloop). During a turn the worker owns the session, and executes
+// a batch, which is the set of commands that arrived together:
 //
 //  1. Each command is looked up (lookup.go), and must pass the gates (gates.go): arity, rights, the state of the node, and so on.
 //  2. After MULTI, it is queued (multi.go).
@@ -11,8 +11,8 @@
 //  5. The replies are sent together (writer.go).
 //
 // Connection commands, such as AUTH, CLIENT and SUBSCRIBE, are in the files cmd_*.go. Other packages declare a command with a Handler, and
-// with Hooks if the generic code has to treat it specially. They see the client only as a Caller.
+// with Hooks if the generic code has to treat it specially. Those packages see the client only as a Caller.
 //
-// The packages below see a session through small adapters: routed for the router, receiver for pushed messages, monitorClient for
+// Lower-level packages see a session through small adapters: routed for the router, receiver for pushed messages, monitorClient for
 // MONITOR, and replicaConn for the replication stream.
 package session

@@ -14,7 +14,8 @@ import (
 )
 
 // A clientFilter selects sessions by the options of CLIENT LIST and CLIENT KILL. A session must meet the conditions of all options. If an
-// option is repeated, the last one counts, except that lists of IDs are combined.
+// option is repeated, the last one counts, except that the IDs of repeated NOT-ID options are combined, as are those of repeated ID options
+// in CLIENT LIST.
 type clientFilter struct {
 	caller     *session
 	kills      bool                 // the filter is for CLIENT KILL
@@ -76,7 +77,7 @@ func isFilterOption(option string) bool {
 func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, problem string) {
 	ids, rest := leadingIntegers(args)
 	switch {
-	case !negated && !f.kills: // Redis accepts any number here, and returns a different error
+	case !negated && !f.kills: // CLIENT LIST ID: as in Redis, any integer is valid, and the error text differs from CLIENT KILL
 		if len(ids) == 0 || len(rest) > 0 && !isFilterOption(strings.ToLower(string(rest[0]))) {
 			return nil, errs.ClientID
 		}
@@ -89,13 +90,13 @@ func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, pro
 		for _, id := range ids {
 			f.notIDs[id] = true
 		}
-	default: // Redis kills only by the last ID option
+	default: // CLIENT KILL ID: as in Redis, only the last ID option counts
 		f.ids = ids
 	}
 	return rest, ""
 }
 
-// leadingIntegers splits args before the first one that is not an integer.
+// leadingIntegers splits args before the first argument that is not an integer.
 func leadingIntegers(args [][]byte) (numbers []int64, rest [][]byte) {
 	for _, a := range args {
 		n, ok := fsm.ParseInt(a)
@@ -188,21 +189,22 @@ func (s *session) remoteIP() string {
 	return ""
 }
 
-// byText selects the sessions whose attribute is set, and equal to the value.
+// byText selects the sessions whose attribute is not empty and equals the option's value.
 func byText(attribute func(*session) string) parseCondition {
 	return func(_ *session, _, value string) (condition, string) {
 		return func(s *session) bool { return value != "" && attribute(s) == value }, ""
 	}
 }
 
-// byLetters selects the sessions whose attribute has all letters of the value. The letters must be among known.
-func byLetters(known string, attribute func(*session) string) parseCondition {
+// byLetters selects the sessions whose attribute contains every letter of the option's value. The value may contain only letters from
+// validLetters.
+func byLetters(validLetters string, attribute func(*session) string) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
-		if strings.Trim(value, known) != "" { // Trim leaves nothing only if every letter is in the set
+		if strings.Trim(value, validLetters) != "" { // Trim leaves nothing only if every letter is in the set
 			return nil, errs.FilterLetters(option, value)
 		}
 		wanted := "" // each letter once, because the value may be long
-		for _, letter := range known {
+		for _, letter := range validLetters {
 			if strings.ContainsRune(value, letter) {
 				wanted += string(letter)
 			}
@@ -211,7 +213,7 @@ func byLetters(known string, attribute func(*session) string) parseCondition {
 	}
 }
 
-// bySeconds selects the sessions for which a duration, in seconds, is at least the value.
+// bySeconds selects the sessions whose age or idle time, as returned by seconds, is at least the option's value.
 func bySeconds(seconds func(*status, time.Time) int64) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
 		minSeconds, ok := fsm.ParseInt([]byte(value))
@@ -249,12 +251,12 @@ func byUser(caller *session, _, name string) (condition, string) {
 
 func byDB(caller *session, option, value string) (condition, string) {
 	db, ok := fsm.ParseInt([]byte(value))
-	last := int64(caller.node.Machine.Databases() - 1)
+	maxDB := int64(caller.node.Machine.Databases() - 1)
 	switch {
 	case !ok || db < math.MinInt32 || db > math.MaxInt32:
 		return nil, fmt.Sprintf(errs.FilterInteger, strings.ToUpper(option))
-	case db < 0 || db > last:
-		return nil, fmt.Sprintf(errs.FilterDB, strings.ToUpper(option), last)
+	case db < 0 || db > maxDB:
+		return nil, fmt.Sprintf(errs.FilterDB, strings.ToUpper(option), maxDB)
 	}
 	return func(s *session) bool { return int64(s.status.profile().db) == db }, ""
 }

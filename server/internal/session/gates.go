@@ -56,13 +56,13 @@ func arityGate(s *session, e *commands.Info, args [][]byte) string {
 	if s.node.Machine.Accepts(e.Spec, len(args)) || e.Spec.Container() {
 		return ""
 	}
-	if !s.node.Ready.Load() && e.Spec.Accepts(len(args)) { // the machine may not have the current level yet
+	if !s.node.Ready.Load() && e.Spec.Accepts(len(args)) { // the machine may not have the current feature level yet
 		return s.node.Start.Explain(errs.Loading)
 	}
 	return errs.Arity(e.Name)
 }
 
-// debugGate refuses protected commands, such as DEBUG, for clients that enable-debug-command does not allow.
+// debugGate refuses protected commands, such as DEBUG, unless enable-debug-command allows them for this client.
 func debugGate(s *session, e *commands.Info, _ [][]byte) string {
 	if !e.Spec.Is(command.Protected) {
 		return ""
@@ -143,7 +143,7 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
 		return ""
 	}
-	if s.multi.token().by != nil { // a retry needs no extra room
+	if s.multi.token().by != nil { // the transaction may be a retry, which needs no extra room
 		return tokenGate(s, e, args)
 	}
 	node, root := s.node, s.host.groups.Root
@@ -169,8 +169,8 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	return ""
 }
 
-// followerQueueGate is the variant of queueGate for a follower. It catches up before it refuses a command, because the leader may have room
-// again.
+// followerQueueGate is the variant of queueGate for a follower. It catches up before it refuses a command, because memory may have been
+// freed in entries that it has not applied yet.
 func followerQueueGate(s *session) string {
 	root := s.host.groups.Root
 	if !s.node.Machine.Dialect().Scripts.FollowersAsMasters || !root.TakesWrites() || !s.host.groups.LacksRoomFor(0) {
@@ -190,7 +190,8 @@ func followerQueueGate(s *session) string {
 }
 
 // sourceGate refuses writes while the cluster replicates from a migration source, and refuses reads while the cluster has only some of the
-// data. The machine refuses them too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
+// data. The state machine refuses these commands too, but the gate keeps the writes out of the log, and makes a transaction fail as a
+// whole.
 //
 // A follower may not have applied the end of the migration yet. It catches up first, so that every node accepts writes after a cut-over.
 func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
@@ -206,7 +207,7 @@ func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
 	return s.multi.refusedBy(s.node.Machine.Source(), e)
 }
 
-// refusedBy returns the error for a command in the given migration state, or an empty string.
+// refusedBy returns the error for a command in the migration state source, or an empty string. For EXEC it checks the queued commands too.
 func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
 	if source.Following() && e.Spec.Is(command.RunQueue) {
 		for _, q := range t.queue {
@@ -218,7 +219,7 @@ func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
 	return source.Refuses(e.Spec)
 }
 
-// monitorGate refuses commands on data from monitors and replicas, because pauses do not apply to them.
+// monitorGate refuses commands on data from monitors and replicas, because CLIENT PAUSE does not apply to those clients.
 func monitorGate(s *session, e *commands.Info, _ [][]byte) string {
 	if !s.subs.monitoring && !s.replica.isReplica() {
 		return ""
@@ -229,8 +230,8 @@ func monitorGate(s *session, e *commands.Info, _ [][]byte) string {
 	return ""
 }
 
-// startGate returns LOADING for commands that Redis refuses while loading, until core.Node.Attach has been called. From then until Ready,
-// commands that need more than the data on this node's disk have to wait.
+// startGate returns LOADING for commands that Redis refuses while loading, until core.Node.Attach has been called. From then until the node
+// has caught up (core.Node.Ready), commands that need more than the data on this node's disk have to wait.
 func startGate(s *session, e *commands.Info, args [][]byte) string {
 	ready := s.node.Ready.Load()
 	if ready && !s.auth.provisional {
@@ -262,7 +263,7 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 }
 
 // mayOutlastStart reports whether a command could keep running after Ready, even if its client turned out to need a password. That is the
-// case if messages follow the command, if it waits for data, or if it runs queued commands that may wait.
+// case if the command starts a stream of messages, if it waits for data, or if it runs queued commands that have handlers, which may wait.
 func (s *session) mayOutlastStart(e *commands.Info, args [][]byte) bool {
 	waitsForData := e.Route == commands.AsBlockingRead && router.WantsToWait(args)
 	hasHandler := func(q queued) bool { return q.Route == commands.OnSession }

@@ -23,7 +23,7 @@ type KeptConn struct {
 	plain    bool
 	profile  profile
 	login    credentials.Login // the credentials that the client authenticated with, if known
-	password []byte            // the password that the client was entitled to know, or nil
+	password []byte            // requirepass, if the client was entitled to read it; otherwise nil
 	replies  []byte            // replies not sent yet. Only the session that sent MEET has any
 }
 
@@ -82,7 +82,7 @@ func (s *session) keep() bool {
 	}
 	u := s.node.Access().Users.Named(acl.Default)
 	if s.auth.authenticated && s.client.Rights.User == acl.Default && u.Unrestricted() {
-		password, _ := s.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have revealed it
+		password, _ := s.node.Machine.Setting(fsm.ParamRequirePass) // this client could have read it with CONFIG GET
 		c.password = []byte(password)
 	}
 	k := &s.host.keeper
@@ -98,7 +98,7 @@ func (s *session) keep() bool {
 	return true
 }
 
-// hasState reports whether the session has state that the next server would not know.
+// hasState reports whether the session has state that cannot be passed on to the next server.
 func (s *session) hasState() bool {
 	return s.multi.open || s.client.Watches() || s.quiet() || s.replica.isReplica() || s.client.Tracks != nil || s.replyMode.silent ||
 		s.replyMode.skip > 0 || s.db != 0 || s.auth.provisional || s.client.Options.Level != consistency.Level{}

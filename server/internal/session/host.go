@@ -19,8 +19,8 @@ import (
 // handshakeTimeout is how long the whole TLS handshake of a client may take.
 const handshakeTimeout = 10 * time.Second
 
-// startWait is how long after startup new connections wait for Ready. Most startups are shorter, so clients notice only a delay. After that
-// time the node answers, so that operators can see why it is not ready.
+// startWait is the period after startup during which new connections wait for the node to become ready. Most startups are shorter, so
+// clients notice only a delay. After that period the node answers even if it is not ready, so that operators can see why it is not ready.
 const startWait = 3 * time.Second
 
 // A Host holds the sessions of a node, and the state that they share. Any goroutine may call its methods, unless they say otherwise.
@@ -37,7 +37,7 @@ type Host struct {
 	loop    *eventloop.Loop // serves the connections
 
 	sessions  registry
-	blocked   atomic.Int64 // number of sessions that wait
+	blocked   atomic.Int64 // see Blocked
 	replyIdle atomic.Int64 // see SetReplyIdle
 	now       atomic.Int64 // the coarse clock, in ms since the epoch
 	paused    pause        // CLIENT PAUSE
@@ -78,7 +78,7 @@ func (h *Host) Serve(conn *clientconn.Conn) { h.start(conn, nil) }
 func (h *Host) start(conn *clientconn.Conn, resumed *KeptConn) {
 	s := h.sessions.add(func(id uint64) *session { return newSession(h, id, conn) })
 	s.life.resumed = resumed
-	if h.node.Ctx.Err() != nil || h.halted.Load() { // Disconnect or Halt may have listed the sessions just before
+	if h.node.Ctx.Err() != nil || h.halted.Load() { // Disconnect or Halt may have just missed this session
 		s.kill()
 	}
 	h.node.Go(s.run)
@@ -121,7 +121,7 @@ func (h *Host) ClientAddr(id uint64) string {
 	return ""
 }
 
-// Receiver returns the receiver of a session, or nil if there is no session with this ID.
+// Receiver returns the session with this ID as a recipient of invalidation messages, or nil if there is no such session.
 func (h *Host) Receiver(id uint64) tracking.Session {
 	if s := h.sessions.get(id); s != nil {
 		return receiver{s}

@@ -17,7 +17,7 @@ type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
 	drains   bool        // discard the remaining input before closing the connection; only the session uses it
 	meets    bool        // this session sent CLUSTER MEET, so it ends and the node joins another cluster; see handover.go
-	ended    atomic.Bool // execute no further commands: the client that changed the user may already have its reply
+	ended    atomic.Bool // start no further commands, even before kill runs; see for example Host.AccessChanged
 	killed   atomic.Bool // kill was called or will be; the session no longer counts as connected
 	killOnce sync.Once
 	answered atomic.Int64 // when the last batch was answered during shutdown, in ns since the server was created
@@ -65,7 +65,7 @@ func (s *session) kill() {
 }
 
 // hangUp sends the pending replies and closes the connection. The current command gets no reply, and no further commands start. Only the
-// session may call it.
+// goroutine that owns the session may call it.
 func (s *session) hangUp() {
 	s.flush()
 	s.life.closing = true
@@ -113,15 +113,15 @@ func (s *session) panicked(err error) {
 	s.end()
 }
 
-// endIfQuiet ends the session if its client is not waiting for a reply and has been quiet for long enough. began is when the shutdown
+// endIfQuiet ends the session if its client is not waiting for a reply and has been silent for quietTime. stopBegan is when the shutdown
 // began. It reports whether the session has ended.
-func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
+func (s *session) endIfQuiet(stopBegan time.Time, quietTime time.Duration) bool {
 	b := s.client.Blocked.Load()
 	if b != nil && b.Relayed {
 		b.Finish(groups.EndLost)
 		return false
 	}
-	if b != nil && b.Origin == nil { // it waits on this node only
+	if b != nil && b.Origin == nil { // the command waits only on this node, not in the replicated state
 		s.kill()
 		return true
 	}
@@ -132,7 +132,7 @@ func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
 		return false
 	}
 	answered := s.node.Stats.Started.Add(time.Duration(s.life.answered.Load()))
-	if min(time.Since(began), time.Since(answered)) < quiet && !s.host.hurrying.Load() {
+	if min(time.Since(stopBegan), time.Since(answered)) < quietTime && !s.host.hurrying.Load() {
 		return false
 	}
 	idle := false
@@ -157,11 +157,11 @@ func (s *session) batchAnswered() {
 	}
 }
 
-// EndQuiet ends the sessions whose clients are not waiting for a reply and have been silent for the duration quiet. began is when the
+// EndQuiet ends the sessions whose clients are not waiting for a reply and have been silent for quietTime. stopBegan is when the
 // server began to stop. It returns the number of sessions that remain.
-func (h *Host) EndQuiet(began time.Time, quiet time.Duration) (left int) {
+func (h *Host) EndQuiet(stopBegan time.Time, quietTime time.Duration) (left int) {
 	for _, s := range h.sessions.all() {
-		if !s.endIfQuiet(began, quiet) {
+		if !s.endIfQuiet(stopBegan, quietTime) {
 			left++
 		}
 	}

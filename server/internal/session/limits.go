@@ -16,8 +16,8 @@ import (
 // A client is disconnected if it is idle for too long (timeout), does not read its replies (client-output-buffer-limit), or is among the
 // largest clients while all clients together use too much memory (maxmemory-clients). Clients beyond maxclients are rejected.
 
-// EnforceLimits ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also
-// records the sizes of their buffers and the memory of all clients. clockAge is the longest time between calls of SetClock.
+// EnforceLimits ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also records
+// the largest buffer sizes and the total memory of all clients. clockAge is the longest time between calls of SetClock.
 func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 	idleLimit := h.node.Config.Int("timeout") * 1000
 	maxClockAge := clockAge.Milliseconds() // status.active comes from the coarse clock, so it may be this much too early
@@ -50,7 +50,7 @@ func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 	if limit > 0 && total > limit {
 		total -= h.evictClients(sizes, total-limit)
 	}
-	h.node.Stats.ClientMemory.Store(max(0, total-h.node.Stats.Uploaded.Load())) // a large command counts once, as in Redis
+	h.node.Stats.ClientMemory.Store(max(0, total-h.node.Stats.Uploaded.Load())) // as in Redis, count a large command once
 	h.node.Stats.Buffers.Sample(now, largest)
 }
 
@@ -106,7 +106,7 @@ func (l *outputLimit) overdue(now time.Time) bool {
 	return l.exceedsSoft(limit, waiting, now) || l.overLimit(waiting)
 }
 
-// exceedsSoft reports whether the waiting output, in bytes, has been at the soft limit for too long. Only Host.EnforceLimits calls it.
+// exceedsSoft reports whether the waiting output, in bytes, has been at or above the soft limit for too long. Only overdue calls it.
 func (l *outputLimit) exceedsSoft(limit config.OutputLimit, waiting int64, now time.Time) bool {
 	switch {
 	case limit.Soft == 0 || waiting < limit.Soft:

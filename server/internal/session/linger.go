@@ -2,7 +2,8 @@ package session
 
 import "time"
 
-// linger is a short wait before a shared connection's next batch, so that more commands make it into the batch's proposal.
+// linger is a short wait before the next batch of a shared connection, so that more commands make it into the batch's proposal. A
+// connection is shared if several callers in the client use it concurrently.
 //
 // Without it, the callers that share a busy connection split into two cohorts: one cohort's commands are in flight while the other's wait,
 // so each command takes two commits. Package proposal has a similar delay across connections, for the same reason.
@@ -16,7 +17,7 @@ type linger struct {
 	until    time.Time // when the wait ends at the latest
 	waiting  bool
 	timer    *time.Timer
-	skip     int // number of batches that do not wait
+	skip     int // number of upcoming batches that do not wait
 	nextSkip int // the value of skip after the next fruitless wait
 }
 
@@ -26,21 +27,21 @@ const (
 	maxNextSkip       = 1024
 )
 
-// answered records that a batch has been answered. commands is its size, since is when it went in flight, and arrived is how many more
-// commands came in meanwhile.
-func (l *linger) answered(commands, arrived int, since time.Time) {
-	l.shared = l.shared || arrived > 0
+// answered records that a batch has been answered. batchSize is its number of commands, startedAt is when its request was sent, and backlog
+// is how many more commands arrived meanwhile.
+func (l *linger) answered(batchSize, backlog int, startedAt time.Time) {
+	l.shared = l.shared || backlog > 0
 	if l.skip > 0 {
 		l.skip--
-	} else if l.shared && commands+arrived >= minLingerCommands {
+	} else if l.shared && batchSize+backlog >= minLingerCommands {
 		now := time.Now()
-		l.expected = commands + arrived
-		l.until = now.Add(min(now.Sub(since)/2, maxLinger))
+		l.expected = batchSize + backlog
+		l.until = now.Add(min(now.Sub(startedAt)/2, maxLinger))
 	}
 }
 
-// waits reports whether to wait for more commands than have arrived so far. If so, resume is called when the wait expires.
-func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
+// waits reports whether to wait for more commands than have arrived so far. If so, conn.Resume is called when the wait expires.
+func (l *linger) waits(arrived int, conn interface{ Resume() }) bool {
 	left := time.Until(l.until)
 	switch {
 	case l.expected == 0: // no wait is planned
@@ -48,7 +49,7 @@ func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 		l.nextSkip /= 2
 	case left > 0:
 		if l.timer == nil {
-			l.timer = time.AfterFunc(left, resume.Resume)
+			l.timer = time.AfterFunc(left, conn.Resume)
 		} else if !l.waiting {
 			l.timer.Reset(left)
 		}

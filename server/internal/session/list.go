@@ -54,7 +54,7 @@ func (l *registry) get(id uint64) *session {
 	return l.byID[id]
 }
 
-// count returns the number of clients.
+// count returns the number of sessions, including those that are being ended.
 func (l *registry) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

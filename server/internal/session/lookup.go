@@ -25,7 +25,7 @@ func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token
 	default:
 		problem = s.passGates(e, args)
 	}
-	if starting && problem == "" && s.node.Renames() != renames { // a gate waited until the node had caught up
+	if starting && problem == "" && s.node.Renames() != renames { // rename-command changed while a gate waited for Ready
 		return s.admit(sent)
 	}
 	return e, args, t, problem
@@ -45,7 +45,7 @@ type finder struct {
 func (f *finder) find(args [][]byte) (*commands.Info, string) {
 	e, problem := f.lookup(f.node.Commands, args)
 	if problem == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
-		if !f.node.Ready.Load() { // the machine may not have the current level yet
+		if !f.node.Ready.Load() { // the machine may not have the current feature level yet
 			return nil, f.node.Start.Explain(errs.Loading)
 		}
 		return nil, errs.NotIntroduced(e.Spec, args)

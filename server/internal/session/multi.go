@@ -15,8 +15,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
-// zero value means that there is none.
+// A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The zero value
+// means that no transaction is open.
 type transaction struct {
 	open   bool
 	broken bool // a command was refused, so EXEC discards the transaction
@@ -26,7 +26,8 @@ type transaction struct {
 	room   []byte // an empty slice whose capacity is used for the next arguments
 }
 
-// longQueue is the queue length above which work on the whole queue must not hold up other connections.
+// longQueue is the queue length above which the session hands off (turnLock.handOff) before it works on the whole queue, so as not to hold
+// up other connections.
 const longQueue = 10_000
 
 // queued is a command in a transaction.
@@ -54,14 +55,15 @@ func (s *session) endMulti() transaction {
 	return t
 }
 
-// enqueue adds a command to the transaction, or refuses it if it is too long or this node does not accept writes.
+// enqueue adds a command to the transaction, or refuses it if the transaction would become too long, or if it is a write and this node does
+// not accept writes.
 func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
 	size := logitem.Size(args)
 	problem := s.queueSizeError(t.size + size)
 	switch {
 	case problem != "":
-	case e.Writes() && t.broken: // the wait for a leader may already have taken too long
+	case e.Writes() && t.broken: // do not wait for a leader: an earlier command may already have waited in vain
 		problem = s.client.WriteRefusal(s.host.groups.Root, e, args)
 	case e.Writes():
 		problem = s.client.RefusesWrite(e, args)
@@ -91,8 +93,8 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	}
 }
 
-// queueSizeError returns the error for a transaction of size bytes that is too long, or "". As in Redis, the queue counts as part of the
-// query buffer.
+// queueSizeError returns an error text if a transaction of size bytes is too long, or "" otherwise. As in Redis, the queue counts as part
+// of the query buffer.
 func (s *session) queueSizeError(size int) string {
 	if size <= s.node.Settings.MaxItem {
 		return ""
@@ -104,15 +106,16 @@ func (s *session) queueSizeError(size int) string {
 	return s.node.SizeError(nil, size)
 }
 
-// cloneArgs copies arguments out of the query buffer, which later commands overwrite. The commands of a long transaction share blocks,
-// which saves a tenth of its memory.
+// cloneArgs copies arguments out of the query buffer, which later commands overwrite. The commands of a long transaction share blocks of
+// memory, which makes the transaction a tenth smaller.
 func (t *transaction) cloneArgs(args [][]byte) [][]byte {
 	size := 0
 	for _, a := range args {
 		size += len(a)
 	}
 	if size > cap(t.room) {
-		// A block is a whole multiple of size, and up to a sixteenth of the transaction so far, which limits the unused space.
+		// A block holds a whole number of commands of this size. To limit the unused space, it is at most a sixteenth of the transaction so
+		// far, unless a single command needs more.
 		t.room = bigcopy.Reserve(size * max(1, min(t.size/16, core.SmallItem)/size))
 	}
 	clone := make([][]byte, len(args))
@@ -161,8 +164,9 @@ func (s *session) executeMulti(t *transaction, args [][]byte) {
 	s.answerMulti(t, call.Queue, call.Reply[output.ReplyHead(call.Reply):])
 }
 
-// answerMulti writes the reply to EXEC. calls are the commands on data, and replies their concatenated replies. The commands that run on
-// the session are executed now. It frees replies.
+// answerMulti writes the reply to EXEC. calls are the commands on data, which have already run, and replies holds their concatenated
+// replies. answerMulti executes the commands that run on the session. It may free the memory of replies, so the caller must not use that
+// slice afterwards.
 func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byte) {
 	s.out.Array(len(t.queue))
 	s.batch.inExec = true
@@ -187,7 +191,7 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 			unfreed = bigbuf.FreeBefore(unfreed, replies)
 		}
 		if s.out.Overflowed {
-			s.out.Buf = s.out.Buf[:mark] // it will not be sent
+			s.out.Buf = s.out.Buf[:mark] // drop the reply, which would not be sent anyway
 		}
 		s.recorder.countError(q.Info, s.out.Buf[mark:], "")
 	}

@@ -30,7 +30,7 @@ type pause struct {
 
 	mu    sync.Mutex
 	until time.Time
-	ended chan struct{} // closed when it ends
+	ended chan struct{} // closed when the pause ends
 }
 
 // begin starts a pause. If a pause is already in effect, the stricter kind and the later end time apply.
@@ -64,25 +64,25 @@ func (p *pause) endLocked() {
 }
 
 // remaining returns how long a command must wait if it is subject to pauses of kind minKind or stricter. ended is closed when the pause
-// ends, and is nil if no such pause is in effect. remains is the time until then, unless the pause is ended early or extended.
-func (p *pause) remaining(minKind pauseKind) (ended <-chan struct{}, remains time.Duration) {
+// ends, and is nil if no such pause is in effect. timeLeft is the time until then, unless the pause is ended early or extended.
+func (p *pause) remaining(minKind pauseKind) (ended <-chan struct{}, timeLeft time.Duration) {
 	if p.kind.Load() < int32(minKind) {
 		return nil, 0
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	remains = time.Until(p.until)
-	if remains <= 0 {
+	timeLeft = time.Until(p.until)
+	if timeLeft <= 0 {
 		p.endLocked()
 	}
 	if p.kind.Load() < int32(minKind) {
 		return nil, 0
 	}
-	return p.ended, remains
+	return p.ended, timeLeft
 }
 
-// waitPause waits while a pause applies to the command, and reports whether it waited. If so, the command must be checked again, because
-// its conditions may have changed.
+// waitPause waits while a pause applies to the command, and reports whether it waited. If so, the command must pass the gates again,
+// because their results may have changed.
 func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	noPause := s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone)
 	if noPause || s.subs.monitoring || s.replica.isReplica() {
@@ -121,7 +121,7 @@ func (s *session) mayReplicate(e *commands.Info, args [][]byte) bool {
 	case e.Spec.Is(command.Write):
 		return e.RouteOf(s.node.Machine, args) != commands.AsRead
 	}
-	return e.Spec.Is(command.MayReplicate) && e.Spec.Parent() == nil // SCRIPT changes no data
+	return e.Spec.Is(command.MayReplicate) && e.Spec.Parent() == nil // the subcommands of SCRIPT change no data
 }
 
 // parseTimeout parses a timeout in ms, or returns an error text.

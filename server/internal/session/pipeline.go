@@ -20,7 +20,8 @@ type argRoom struct{ list [][]byte }
 // free returns the unused storage as an empty slice.
 func (r *argRoom) free() [][]byte { return r.list[len(r.list):] }
 
-// take marks the storage of args as used. args must have been built by appending to the result of free, and may have been reallocated.
+// take marks the storage of args as used, and returns args without spare capacity. args must have been built by appending to the result of
+// free, even if append had to reallocate it.
 func (r *argRoom) take(args [][]byte) [][]byte {
 	if len(args) <= cap(r.list)-len(r.list) {
 		r.list = r.list[:len(r.list)+len(args)]
@@ -76,10 +77,10 @@ func (s *session) execute(sent [][]byte) {
 	}
 }
 
-// runHandler runs a command's handler, on the session. The reply is discarded if the session is silent afterwards, or if silently is set
-// and the command is not CLIENT REPLY ON.
-func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
-	if s.client.Delays.Abandoned() { // the preceding request may have just caused this
+// runHandler runs a command's handler, on the session. The reply is discarded if CLIENT REPLY OFF is in effect afterwards, or if skipReply
+// is true and the command is not CLIENT REPLY ON.
+func (s *session) runHandler(e *commands.Info, args [][]byte, skipReply bool) {
+	if s.client.Delays.Abandoned() { // the request that has just run may have dropped a write
 		s.life.closing = true
 		return
 	}
@@ -93,7 +94,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 		s.hangUpIfUnavailable(e, failure)
 		s.recorder.countError(e, s.out.Buf[s.out.Mark:], failure)
 	}
-	if s.replyMode.silent || silently && !s.replyMode.forceReply {
+	if s.replyMode.silent || skipReply && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
 	}
 	s.client.AppendPushes() // pushed messages may serve as the reply, as with SUBSCRIBE
@@ -111,7 +112,7 @@ func (s *session) runTimed(e *commands.Info, args [][]byte) {
 	s.recorder.monitored(e, s.db, args)
 	ns := int64(max(0, time.Since(started)-(s.client.Waited-waited)))
 	s.recorder.countCall(e, args, ns)
-	s.recorder.countTraffic(e, args, ns, max(0, len(s.out.Buf)-before)) // a handler that waits sends the earlier replies
+	s.recorder.countTraffic(e, args, ns, max(0, len(s.out.Buf)-before)) // Buf shrinks if the handler flushes it
 }
 
 // executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.
@@ -159,13 +160,16 @@ func (s *session) refuse(e *commands.Info, problem string) {
 	}
 }
 
-// hangUpIfUnavailable applies unavailable-reply to a failed command whose error follows the mark in the output. If the parameter is
-// "close", it sends only the earlier replies and closes the connection, and no further commands start. e may be nil.
+// hangUpIfUnavailable applies the parameter unavailable-reply to a failed command, whose error reply starts at s.out.Mark. If the parameter
+// is "close" and the command failed because the cluster is unavailable, it sends only the earlier replies and closes the connection, and no
+// further commands start. e may be nil.
 func (s *session) hangUpIfUnavailable(e *commands.Info, failure errs.Failure) {
 	if !failure.IsUnavailable() || isForOperators(e) || s.life.killed.Load() || s.node.Config.Get("unavailable-reply") != "close" {
 		return
 	}
-	if s.out.Overflowed { // possibly because of one piece of the command. The output limit closes the connection, unless replies are off
+	// The output may have overflowed because of just one piece of a command that was split among groups. Leave that case to the output
+	// limit, which closes the connection unless replies are off.
+	if s.out.Overflowed {
 		return
 	}
 	s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a connection was closed because of unavailable-reply", "addr", s.conn.Remote,
@@ -174,7 +178,8 @@ func (s *session) hangUpIfUnavailable(e *commands.Info, failure errs.Failure) {
 	s.hangUp()
 }
 
-// isForOperators reports whether a command administers or inspects the cluster. Operators and probes need its error during an outage.
+// isForOperators reports whether a command administers or inspects the cluster. Such a command always gets its error reply, because
+// operators and probes need it during an outage.
 func isForOperators(e *commands.Info) bool {
 	if e == nil || e.Route != commands.OnSession {
 		return false
@@ -192,7 +197,7 @@ func (s *session) flush() {
 		s.status.replyPeak.Store(n)
 	}
 	switch {
-	case s.life.killed.Load(): // the client might mistake these replies for earlier ones that are missing
+	case s.life.killed.Load(): // send nothing: the client might mistake these replies for earlier ones that are missing
 		s.life.closing = true
 	case s.replica.isReplica():
 		s.dropReplica()
@@ -233,9 +238,9 @@ func (m *replyMode) answers() bool {
 	return !m.silent
 }
 
-// set applies the argument of CLIENT REPLY. The result replies says whether CLIENT REPLY itself gets a reply. ok is false if there is no
+// set applies the argument of CLIENT REPLY. getsReply says whether CLIENT REPLY itself gets a reply. ok is false if there is no
 // such mode.
-func (m *replyMode) set(mode string) (replies, ok bool) {
+func (m *replyMode) set(mode string) (getsReply, ok bool) {
 	switch strings.ToLower(mode) {
 	case "on":
 		m.silent = false

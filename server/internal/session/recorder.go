@@ -20,8 +20,8 @@ import (
 
 // A recorder records the commands of a session: for INFO, LATENCY, the slow log, monitors and the log.
 //
-// The time of a command is its execution time. It does not include waiting: for the log and other nodes, for the consistency level of a
-// read, or for an element to pop. LATENCY has separate events for time spent waiting for the cluster.
+// The time of a command is its execution time. It does not include the time spent waiting for the log and other nodes, for the consistency
+// level of a read, or for an element to pop. LATENCY has separate events for time spent waiting for the cluster.
 type recorder struct {
 	node   *core.Node
 	rules  Rules
@@ -31,8 +31,8 @@ type recorder struct {
 	status *status
 	life   *lifecycle
 
-	executed   int // number of commands that have run since publish
-	batchBytes int // size of the current batch
+	executed   int // number of commands that have run since the last call of publish
+	batchBytes int // size of the current batch, in bytes of input
 }
 
 // publish adds the commands that have run to the totals of the node and of the client.
@@ -53,7 +53,7 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 	}
 }
 
-// countCalls counts calls whose replies follow the mark in the output. It updates the counters once per run of consecutive calls of the
+// countCalls counts calls whose replies start at r.out.Mark. It updates the counters once per run of consecutive calls of the
 // same command.
 func (r *recorder) countCalls(calls []router.Call) {
 	nodeStats := &r.node.Stats
@@ -148,7 +148,7 @@ func requestBytes(args [][]byte) int64 {
 	return int64(size)
 }
 
-// countError counts the reply to a command if it is an error that reaches the client. failure is set if it is a cluster error.
+// countError counts the reply to a command if it is an error that reaches the client. failure is set if the error came from the cluster.
 func (r *recorder) countError(e *commands.Info, reply []byte, failure errs.Failure) {
 	if len(reply) > 0 && reply[0] == '-' && e != nil && r.reachesClient(failure) {
 		e.Stats.Failed.Add(1)
@@ -165,9 +165,9 @@ func (r *recorder) reachesClient(failure errs.Failure) bool {
 	return !failure.IsUnavailable() || !r.conn.HasEnded()
 }
 
-// logWholeDatabaseWrites calls logWholeDatabaseWrite for a call that needs it, or for the commands in it.
+// logWholeDatabaseWrites logs a call that deletes or swaps databases. For a transaction, it logs each queued command that does so.
 func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
-	if call.HasToken() && call.Failure == "" { // it may be a retry; see groups.Proposal.AnnounceFlushes
+	if call.HasToken() && call.Failure == "" { // possibly a retry, so leave it to groups.Proposal.AnnounceFlushes
 		return
 	}
 	if call.Spec.Is(command.WholeDatabase) {
@@ -206,7 +206,7 @@ func (r *recorder) recordSlow(e *commands.Info, args [][]byte, ns int64) {
 	r.addToLog(&r.node.Stats.Costs.Slowlog, ns/1000, e, args)
 }
 
-// addToLog adds a command to one of the logs of COMMANDLOG, if its time or size reaches the log's threshold.
+// addToLog adds a command to one of the logs of COMMANDLOG, if value, which is its time or size, reaches the log's threshold.
 func (r *recorder) addToLog(l *stats.Slowlog, value int64, e *commands.Info, args [][]byte) {
 	if l.Wants(value) && e.LogsSlow() {
 		l.Add(value, r.rules.redacted(e, args), r.conn.Remote, r.status.profile().name)

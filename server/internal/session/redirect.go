@@ -21,8 +21,8 @@ import (
 // are not in cluster mode; see router.Options.Clustered.
 //
 // slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
-// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map adds latency,
-// but never causes a wrong answer.
+// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated cluster map adds
+// latency, but never causes a wrong answer.
 
 // slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
 // A transaction is checked command by command, and as a whole at EXEC.
@@ -76,27 +76,28 @@ type destination struct {
 }
 
 // destinations are decided once for a whole batch, using one cluster map. Otherwise the first write of a pipeline could be redirected and
-// the second one executed. The client would then retry the first one after the second.
+// the second one executed. The client would then retry the first write after the second had been applied.
 type destinations struct {
 	batchMap *clustermap.Map // the map for this batch; nil before the first decision
 	checked  bool            // the node has tried to refresh its map since batchMap was set
 	decided  []destination
 
-	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
+	// The target node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
 	node  string
 	count int
 	since time.Time
 }
 
-// forget begins a new batch.
+// forget discards the decisions, in preparation for a new batch.
 func (d *destinations) forget() {
 	d.batchMap = nil
 	d.checked = false
 	d.decided = d.decided[:0]
 }
 
-// After maxRedirections batches have been redirected to the same node within redirectionPeriod, the connection's commands are executed
-// instead of redirected, until the period ends. Some clients do not learn from MOVED, or keep provoking it while they reload their map.
+// In a sharded cluster, after maxRedirections batches have been redirected to the same node within redirectionPeriod, the connection's
+// commands are executed instead of redirected, until the period ends. Some clients do not learn from MOVED, or keep provoking it while they
+// reload their slot map.
 const (
 	maxRedirections   = 100
 	redirectionPeriod = time.Second
@@ -157,8 +158,8 @@ func (r *redirector) redirectionAfterMove(e *commands.Info, args [][]byte) strin
 }
 
 // findDestination decides where the commands for a group go. If this node has a copy of the group, it waits up to request-timeout for a
-// leader that responds. If it has no copy, it immediately refuses commands for a lost group. If it does not know the leader's client
-// address, it accepts the commands itself.
+// leader that responds. If it has no copy, it does not wait, and refuses the commands if the group has had no leader for longer than
+// request-timeout. If it does not know the leader's client address, it accepts the commands itself.
 func (r *redirector) findDestination(number int) destination {
 	d := destination{group: number}
 	d.here = r.node.Cluster().Leads(number)
@@ -186,8 +187,8 @@ func (r *redirector) findDestination(number int) destination {
 // slotsHaveLeft refreshes this node's cluster map, and reports whether a group has given up slots that it owns according to the batch's
 // map.
 //
-// Nodes learn of a move at different times. With an outdated map, the new master would send a client back to the old one, which has just
-// sent it here. Clients follow only a few redirections, and do not pause between them.
+// Nodes learn of a move at different times. With an outdated map, the new master would send a client back to the old master, which has just
+// redirected that client. The command could then fail, because clients follow only a few redirections, and do not pause between them.
 func (r *redirector) slotsHaveLeft(number int) bool {
 	dests, c := &r.destinations, r.node.Cluster()
 	if !dests.checked && c.Status(core.RootGroup).LeaderID != "" {

@@ -35,9 +35,9 @@ func (c Caller) Replica() *replicas.Replica { return c.s.replica.stream.Load() }
 // IsReplicaOrMonitor reports whether the caller already gets a stream of commands.
 func (c Caller) IsReplicaOrMonitor() bool { return c.s.replica.isReplica() || c.s.subs.monitoring }
 
-// BecomeReplica sends the pending replies, and leaves the writing side of the connection to package replicas. The session keeps executing
-// the client's commands, but a reply or a message would corrupt the stream. So subscriptions and tracking end here, and a command with a
-// reply ends the session (dropReplica).
+// BecomeReplica sends the pending replies, and hands the writing side of the connection over to package replicas. The session keeps
+// executing the client's commands, but a reply or a message would corrupt the stream. So subscriptions and tracking end here, and a command
+// with a reply ends the session (dropReplica).
 func (c Caller) BecomeReplica(hub *replicas.Hub, q replicas.Request) {
 	s := c.s
 	s.node.Hub.UnsubscribeAll(s.subs.subscriber)

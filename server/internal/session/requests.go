@@ -13,16 +13,17 @@ import (
 type batchState struct {
 	request    *router.Request // consecutive commands on data that have not run yet
 	mixed      bool            // request may have both reads and writes
-	arrived    groups.Moment   // later than both the commands' arrival and the end of the command that precedes request
-	argStorage argRoom         // storage for their arguments
+	arrived    groups.Moment   // taken after the commands arrived, and after the command that precedes the request has ended
+	argStorage argRoom         // storage for the commands' arguments
 	inExec     bool            // EXEC is running the queued commands that have handlers
 	inOnce     bool            // the gates are checking the command that RAFT ONCE wraps
 }
 
-// mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the
-// replies. With replies turned off, a large read must not keep the writes after it from running.
-func (s *session) mixes(remember bool) bool {
-	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
+// mixes reports whether a command may be part of a request that has both reads and writes. That is not the case for a subscriber, which
+// needs each message at its exact place among the replies. Nor is it with replies turned off, when a large read must not keep the writes
+// after it from running. tracksKeys is set if the keys that the command reads are remembered for client-side caching.
+func (s *session) mixes(tracksKeys bool) bool {
+	return s.client.Mixes(tracksKeys) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
 }
 
 // addCommand adds a command that is not in a transaction to the request; see addCall.
@@ -63,7 +64,8 @@ func (s *session) addReply(reply []byte) {
 	s.out.WriteRaw(reply)
 }
 
-// flushPending runs the pending request. Later reads also see whatever other clients wrote while it ran.
+// flushPending runs the pending request. It then advances batch.arrived, so that later reads also see whatever other clients wrote while
+// the request ran.
 func (s *session) flushPending() {
 	if s.hasRequest() {
 		s.batch.request.Run(s.batch.arrived)
@@ -71,8 +73,8 @@ func (s *session) flushPending() {
 	}
 }
 
-// hasRequest reports whether there is a request to run. If an earlier command was abandoned, it drops the request and marks the session as
-// closing.
+// hasRequest reports whether there is a request to run. If the connection is closed or an earlier write was dropped
+// (router.Delays.Abandoned), it discards the request and marks the session as closing.
 func (s *session) hasRequest() bool {
 	if s.client.Delays.Abandoned() {
 		s.life.closing = true

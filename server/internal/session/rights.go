@@ -54,8 +54,8 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	return s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)
 }
 
-// authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict. It also sets refused if the user may not run
-// the command, or if cluster mode does not allow the command.
+// authorizeQueued checks at EXEC whether the user may run a queued command. It sets q.verdict. It also sets q.refused if the user may not
+// run the command, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict = acl.Decision{}
 	q.refused = ""
@@ -76,8 +76,8 @@ func (s *session) authorizeQueued(q *queued) {
 }
 
 // AccessChanged disconnects sessions whose user was deleted, and subscribers whose user may no longer listen to their
-// channels. It is called under the machine's lock, so the time for comparing channels is limited. Subscribers that have not
-// been compared by then are disconnected too.
+// channels. It is called under the machine's lock, so the work of checking subscriptions against the new rules is limited to reviewLimit.
+// Subscribers that still need checking when that budget runs out are disconnected too.
 func (h *Host) AccessChanged(earlier, current *fsm.Access) {
 	budget := reviewLimit
 	keeps := map[*acl.User]bool{} // results of KeepsChannels for users that have changed
@@ -123,17 +123,17 @@ func hasForbiddenChannel(s *pubsub.Subscriber, u *acl.User, budget *acl.Budget) 
 }
 
 // reviewSubscriptions closes the session if its user changed while it was subscribing, and no longer allows the subscriptions.
-// AccessChanged may have run before they existed.
+// AccessChanged may have run before the subscriptions existed.
 func (s *session) reviewSubscriptions() {
 	access := s.node.Access()
 	if access == s.client.Rights.Access {
 		return
 	}
-	u, budget := access.Users.Named(s.client.Rights.User), reviewLimit // log entries wait for the subscriptions meanwhile
+	u, budget := access.Users.Named(s.client.Rights.User), reviewLimit // limited, because the check holds up log entries
 	s.life.closing = s.life.closing || u == nil || hasForbiddenChannel(s.subs.subscriber, u, &budget)
 }
 
-// denied adds a denial to ACL LOG. An empty context defaults to the session's context.
+// denied adds a denial to ACL LOG. An empty d.Context defaults to "multi" inside a transaction, and to "toplevel" otherwise.
 func (s *session) denied(d stats.Denial) {
 	if d.Context == "" {
 		d.Context = "toplevel"

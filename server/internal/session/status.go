@@ -31,10 +31,10 @@ type status struct {
 
 	// Only the session uses these.
 	sentInfo bool            // the client has sent INFO without arguments
-	options  *router.Options // show copies the settings that the router needs into options
+	options  *router.Options // the router's copy of some profile settings, which status.show keeps up to date
 }
 
-// profile holds the session settings that other goroutines may read. A profile is immutable: show replaces it.
+// profile holds the session settings that other goroutines may read. A profile is immutable: status.show replaces it.
 type profile struct {
 	name, libName, libVersion string
 	user                      string
@@ -72,7 +72,7 @@ func (c *status) profile() *profile {
 	return &profile{}
 }
 
-// show changes the profile of the session.
+// show replaces the session's profile with a copy to which change has been applied.
 func (c *status) show(change func(p *profile)) {
 	p := *c.profile()
 	change(&p)
@@ -92,7 +92,7 @@ type clientFigures struct {
 	waiting       int64 // replies and pushed messages that have not been sent
 	written       int64 // output that has been sent, but is freed only with the rest of its buffer
 	pieces        int64 // number of buffers that hold the pending output
-	chosen        int64 // subscriptions, and the names that the client has set
+	chosen        int64 // subscriptions, client name, and library name and version
 }
 
 // figures returns the current sizes. They are read one after the other, so they may be slightly inconsistent.
@@ -199,9 +199,9 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 	return l
 }
 
-// flags returns the flags of CLIENT LIST. tracking holds the flags for CLIENT TRACKING.
-func (s *session) flags(p *profile, tracking string) string {
-	flags := tracking // t, R and B
+// flags returns the flags of CLIENT LIST. trackingFlags holds the flags for CLIENT TRACKING.
+func (s *session) flags(p *profile, trackingFlags string) string {
+	flags := trackingFlags // t, R and B
 	for _, f := range [...]struct {
 		letter string
 		set    bool

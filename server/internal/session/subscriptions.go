@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
-// subscriptions holds what a client listens to. It orders new subscriptions relative to writes, and to the subscriber counts on other
-// nodes.
+// subscriptions holds what a client listens to. It also makes a new subscription wait for earlier writes (awaitPublished), and its
+// confirmation wait until the other nodes count the subscriber (awaitPeers).
 type subscriptions struct {
 	node   *core.Node
 	client *router.Client
@@ -27,7 +27,8 @@ const (
 )
 
 // awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
-// session's own writes, so that a new subscriber gets no earlier messages. It waits at most once for each batch.
+// session's own writes, so that a new subscriber gets no earlier messages. It waits only once per batch, unless the session has written
+// since the last wait.
 func (sub *subscriptions) awaitPublished() {
 	wroteAt := sub.client.WroteAt(core.RootGroup)
 	if sub.published && sub.publishedAfter == wroteAt {

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// A Handler runs a command during the turn of its client. It writes exactly one reply to out. Other packages use it for
-// command.Spec.Handler.
+// A Handler runs a command during the turn of its client. It writes exactly one reply to out, unless the command is meant to get none, as
+// after Caller.HangUp. Other packages use it for command.Spec.Handler.
 type Handler func(caller Caller, args [][]byte, out reply.Sink)
 
 // run adapts h to the handler type.
@@ -36,17 +36,19 @@ type commandRules struct {
 // Hooks are functions that a server command has in addition to its handler (command.Spec.Hooks). The generic code that serves all commands
 // calls them. Most commands have none.
 type Hooks struct {
-	// joins runs the command without running the pending request first. If it returns false, the handler runs as usual.
+	// joins tries to handle the command without running the pending request first, and reports whether it did. If it returns false, the
+	// pending request and then the handler run as usual.
 	joins func(s *session, e *commands.Info, args [][]byte) bool
 	// InCopy is the part of the command that runs in a copy of a group, on this node or on a member of that group; see
 	// router.Client.RunTask.
 	InCopy router.Task
-	// selects returns the database that the command selects, if it does. Commands that are queued after it use that database.
+	// selects returns the database that the command selects; ok is false if its arguments are invalid. Commands that are queued after it
+	// use that database.
 	selects func(s *session, args [][]byte) (db int, ok bool)
 	// Secrets returns the indexes of the arguments that MONITOR and the slow log must not show.
 	Secrets func(args [][]byte) []int
-	// caches reports whether the command, in a transaction, makes the server remember the keys that later commands read,
-	// for a client with the options t.
+	// caches is set for CLIENT CACHING. It reports whether the command is valid for a client with the tracking options t, and so applies to
+	// the commands that follow it in a transaction.
 	caches func(t *tracking.Client, args [][]byte) bool
 	// switchesTracking is set for the command that switches client-side caching on and off.
 	switchesTracking bool
@@ -54,13 +56,13 @@ type Hooks struct {
 	StartsMessages bool
 	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	AbortsExec string
-	// Refusal returns the error for the client when a gate refuses the command with the error problem.
+	// Refusal is called when a gate refuses the command. It gets the gate's error text, and returns the text that the client gets instead.
 	Refusal func(problem string) string
 }
 
-// NewTable returns the table of all commands, and their rules. own holds the commands that the server declares. byName holds the handlers
-// of commands that package fsm declares, but that each node answers itself.
-func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, Rules, error) {
+// NewTable returns the table of all commands, and their rules. serverCommands holds the commands that the server declares. byName holds the
+// handlers of commands that package fsm declares, but that each node answers itself.
+func NewTable(serverCommands []*command.Spec, byName map[string]Handler) (*commands.Table, Rules, error) {
 	handlerOf := func(s *command.Spec) handler {
 		switch h := s.Handler.(type) {
 		case handler:
@@ -77,7 +79,7 @@ func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, 
 	if err != nil {
 		return nil, nil, err
 	}
-	table, err := commands.NewTable(data, own, func(s *command.Spec) bool { return handlerOf(s) != nil })
+	table, err := commands.NewTable(data, serverCommands, func(s *command.Spec) bool { return handlerOf(s) != nil })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -89,7 +91,8 @@ func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, 
 }
 
 // dataCommands returns fsm.Commands for a new table. Parsing their usage lines accounts for most of a server's startup work, so all tables
-// share the commands without subcommands. Each table needs containers of its own, because it may add subcommands to them.
+// share the commands without subcommands. Each table needs its own copies of the container commands, because it may add subcommands to
+// them.
 func dataCommands() ([]*command.Spec, error) {
 	shared, err := sharedCommands()
 	if err != nil {
@@ -111,7 +114,8 @@ var sharedCommands = sync.OnceValues(func() ([]*command.Spec, error) {
 	return specs, err
 })
 
-// EnableClusterMode adds the refusals of cluster mode, and adds the commands that exist only there to table.
+// EnableClusterMode adds the argument checks of cluster mode to the rules, and adds unlisted, the commands that exist only in cluster mode,
+// to table.
 func (r *Rules) EnableClusterMode(table *commands.Table, unlisted []*command.Spec) error {
 	for _, e := range table.All {
 		(*r)[e.Index].clusterRefusal = clusterRefusalOf(e.Spec)
@@ -155,10 +159,10 @@ func (r Rules) redacted(e *commands.Info, args [][]byte) [][]byte {
 	return shown
 }
 
-// SecretsFrom returns the hook for a command whose arguments are secret from index first onward.
-func SecretsFrom(first int) func([][]byte) []int {
+// SecretsFrom returns the hook for a command whose arguments are secret from firstIndex onward.
+func SecretsFrom(firstIndex int) func([][]byte) []int {
 	return func(args [][]byte) (secrets []int) {
-		for i := first; i < len(args); i++ {
+		for i := firstIndex; i < len(args); i++ {
 			secrets = append(secrets, i)
 		}
 		return secrets

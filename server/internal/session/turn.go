@@ -13,7 +13,7 @@ import (
 // replies are sent.
 type driver struct {
 	session  *session
-	received bool // the connection has been read since it was last rearmed
+	received bool // the connection has been read since it was last rearmed (eventloop.Conn.Rearm)
 	more     bool // the connection must be read again without an event, to get more bytes or an error
 	linger   linger
 
@@ -21,10 +21,11 @@ type driver struct {
 	unparsed bool // some commands were left when the session began to close
 
 	overdueUntil int64 // commands that start before this input offset arrived during a long wait; see router.Delays
-	refusedUntil int64 // commands before this offset followed a refused command, and get the same error; 0 if none was refused
+	refusedUntil int64 // writes before this offset followed a refused command, and get the same error; 0 if there was none
 }
 
-// A stage says what a session does next when the event loop serves it again.
+// A stage says what a session does next when the event loop serves it again. A round consists of the connections that were ready after the
+// loop's last poll.
 type stage uint8
 
 const (
@@ -35,8 +36,8 @@ const (
 	answering              // send the replies. The other commands of the round run first
 )
 
-// turn serves the connection until it has to wait, either for the client or for one of the stages. It reads a limited amount, so that other
-// clients get their turns.
+// turn serves the connection until it has to wait for the client, or has to pause and continue later at one of the stages. It reads a
+// limited amount, so that other clients get their turns.
 func (d *driver) turn(w *eventloop.Worker) {
 	s := d.session
 	if s.writer.isReadingAhead() { // the previous turn still holds the lock
@@ -72,21 +73,21 @@ func (d *driver) turn(w *eventloop.Worker) {
 	d.serve()
 }
 
-// deferTo tries to end the turn, so that the session resumes at stage next after the other connections of the round have been served. It
+// deferTo tries to end the turn, so that the session resumes at nextStage after the other connections of the round have been served. It
 // reports whether the turn ends.
-func (d *driver) deferTo(next stage) bool {
+func (d *driver) deferTo(nextStage stage) bool {
 	s := d.session
 	if !s.events.Defer() {
 		return false
 	}
-	s.turnLock.stage = next
+	s.turnLock.stage = nextStage
 	return true
 }
 
-// suspendAt ends the turn until an event arrives, or the session is resumed. The session then continues at stage next.
-func (d *driver) suspendAt(next stage) {
+// suspendAt ends the turn until an event arrives, or the session is resumed. The session then continues at nextStage.
+func (d *driver) suspendAt(nextStage stage) {
 	s := d.session
-	s.turnLock.stage = next
+	s.turnLock.stage = nextStage
 	s.events.Suspend()
 }
 
@@ -135,8 +136,8 @@ func (d *driver) lingers() bool {
 	return d.received && arrived > 0 && d.linger.waits(arrived, s.events)
 }
 
-// receive reads the connection. The rest of the turn is deferred until the other connections of the round have been read, so that one
-// check of the lease serves them all (groups.Moment).
+// receive reads the connection. The rest of the turn is deferred until the other connections of the round have been read, so that one check
+// of the leader's lease serves the reads of all of them (groups.Moment).
 func (d *driver) receive() (deferred bool) {
 	s := d.session
 	more, err := s.conn.RESP.Receive()
@@ -160,7 +161,7 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {
 		args, rest, ok := resp.ParseCommand(batch, s.batch.argStorage.free())
-		if !ok { // resp.Conn should have found the error
+		if !ok { // cannot happen: resp.Conn has already checked the syntax
 			s.life.closing = true
 			break
 		}
@@ -191,7 +192,7 @@ func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
 	return d.suspendUnless(done)
 }
 
-// suspendUnless answers the batch if it is done, and suspends the session otherwise.
+// suspendUnless ends and answers the batch if its request is done, and suspends the session otherwise.
 func (d *driver) suspendUnless(done bool) (turnEnds bool) {
 	s := d.session
 	if !done {
@@ -215,11 +216,11 @@ const deferredBytes = 4 << 10
 func (d *driver) answer() (turnEnds bool) {
 	s := d.session
 	turnEnds = d.received && !s.life.closing && s.conn.RESP.Release()
-	if turnEnds { // before the replies are sent, so that the client's next command is queued ahead of commands that arrive later
+	if turnEnds { // rearm before replying, so that the client's next command is queued ahead of commands that arrive later
 		s.events.Rearm(d.more)
 	}
 	s.answerBatch()
-	s.batch.arrived = s.host.groups.Now() // last, because the connection may have been read ahead until now
+	s.batch.arrived = s.host.groups.Now() // only now: more commands may have been read while the replies were sent
 	if turnEnds && s.life.closing {
 		s.events.Wake() // the next turn ends the session
 	}
@@ -241,7 +242,9 @@ func (d *driver) endBatch() {
 	}
 }
 
-// carryOver extends a long wait or a refusal of a batch to the commands that arrived after it, because a pipeline may span several batches.
+// carryOver passes on the effects of a batch to the commands that have already arrived behind it, because a pipeline may span several
+// batches. After a long wait those commands are overdue (router.Delays), and after a refusal their writes get the same error
+// (router.Client.SharesRefusal).
 func (d *driver) carryOver() {
 	s := d.session
 	delays, refused := &s.client.Delays, s.client.SharesRefusal()
@@ -293,12 +296,12 @@ func (l *turnLock) unlock() {
 	l.mu.Unlock()
 }
 
-// tryLocked calls do with the lock held, on behalf of the Host. It does nothing if a worker holds the lock, or the stage is not idle.
-func (l *turnLock) tryLocked(do func()) {
+// tryLocked calls fn with the lock held, on behalf of the Host. It does nothing if a worker holds the lock, or the stage is not idle.
+func (l *turnLock) tryLocked(fn func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()
 		if l.stage == idle {
-			do()
+			fn()
 		}
 	}
 }

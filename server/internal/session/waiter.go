@@ -32,7 +32,8 @@ func (w *waiter) awaitState() {
 	})
 }
 
-// noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.
+// noteLeadership sets router.Options.Led if this node is the leader. It is called when the connection is made, and for each batch of
+// commands.
 func (w *waiter) noteLeadership() {
 	if c := w.node.Cluster(); !w.client.Options.Led && c != nil && c.Leads(core.RootGroup) {
 		w.client.Options.Led = true
@@ -59,9 +60,11 @@ func (w *waiter) awaitStart() string {
 	}
 }
 
-// awaitLeader waits until this node leads a group, or hears from its leader. It returns an error text if that takes longer than limit.
+// awaitLeader waits until this node leads the group with the given number, or hears from that group's leader. It returns an error text if
+// that takes longer than limit.
 //
-// A follower notices that its leader has died only after heartbeat-timeout. So it asks the leader before it sends a client there.
+// A follower notices that its leader has died only after heartbeat-timeout. So it checks that the leader responds before it redirects a
+// client there.
 func (w *waiter) awaitLeader(number int, limit time.Duration) string {
 	c, until := w.node.Cluster(), time.Now().Add(limit)
 	for attempts := 0; !c.Leads(number); attempts++ {

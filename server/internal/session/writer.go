@@ -38,12 +38,12 @@ func (w *replyWriter) writeReplies() error {
 	err := w.outbox.WriteReplies(w.out.Buf, w.beforeWriteWait)
 	if stop := w.setWriting(false); stop != nil {
 		stop <- struct{}{}
-		w.events.Wake() // there may be no event for what the goroutine has read
+		w.events.Wake() // the event loop may get no event for input that the goroutine has already read
 	}
 	return err
 }
 
-// setWriting sets writing. If a goroutine is reading ahead, it returns the channel that the caller must use to stop it.
+// setWriting sets w.writing. If a goroutine is reading ahead, it returns the channel that the caller must use to stop it.
 func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +53,8 @@ func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
 	return stop
 }
 
-// isReadingAhead reports whether the session is waiting for the client to read.
+// isReadingAhead reports whether a goroutine is reading the client's input, because the session is waiting for the client to read its
+// replies.
 func (w *replyWriter) isReadingAhead() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -83,7 +84,7 @@ const (
 func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 	waiting, stalled := w.conn.Waiting.Load(), false
 	var fullSince time.Time
-	read := panics.Guard(w.node.Fatal, func() { // even after a panic, the session waits to send to stop
+	read := panics.Guard(w.node.Fatal, func() { // even after a panic, the loop below must receive from stop, or the session hangs
 		switch {
 		case !stalled:
 			w.conn.RESP.ReadAhead()
@@ -113,7 +114,8 @@ func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 	}
 }
 
-// repliesOverLimit reports whether n bytes of replies reach the hard output limit, and records such a size. Any goroutine may call it.
+// repliesOverLimit reports whether n bytes of replies reach the hard output limit, and if so, records n in replyWriter.refused. Any
+// goroutine may call it.
 func (s *session) repliesOverLimit(n int64) bool {
 	over := s.limit.overLimit(n)
 	if over {
@@ -122,8 +124,8 @@ func (s *session) repliesOverLimit(n int64) bool {
 	return over
 }
 
-// minReportedLimit is the lowest hard limit at which a client gets an error before it is disconnected. It equals the default limit of normal
-// clients, which are unlimited in Redis. With a lower limit the client gets no error, as in Redis.
+// minReportedLimit is the lowest hard limit at which a client gets an error before it is disconnected. It equals the default limit of
+// normal clients, for which Redis has no default limit. With a lower limit the client gets no error, as in Redis.
 const minReportedLimit = 1 << 30
 
 // reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
@@ -144,7 +146,8 @@ const (
 	maxDrain   = time.Minute
 )
 
-// drainInput discards whatever the client sends after its last reply, so that the client gets to read that reply.
+// drainInput discards whatever the client sends after its last reply, so that the client gets to read that reply. Closing a socket with
+// unread input would reset the connection, and lose the reply.
 func (s *session) drainInput() {
 	arrivals, quiet := s.events.Arrivals(), false
 	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < maxDrain && !s.node.Stopping.Load(); {
@@ -163,7 +166,7 @@ const (
 	DefaultReplyIdle = 5000    // idle time in ms after which a client's reply buffer shrinks to minReplyBuffer
 )
 
-// fitReplies records the size of the reply buffer at the end of a batch.
+// fitReplies grows the reply buffer to at least minReplyBuffer, and records its size. It is called at the end of a batch.
 func (s *session) fitReplies() {
 	if cap(s.out.Buf) < minReplyBuffer {
 		s.out.Buf = make([]byte, 0, minReplyBuffer)

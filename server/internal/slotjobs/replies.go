@@ -19,7 +19,8 @@ func (f fields) number(name string, value int64) {
 	f.Int(value)
 }
 
-// WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted per job.
+// WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. The fields for retries and pauses are 0, because those are not
+// counted per job.
 func (j *Job) WriteRedis(out reply.Sink) {
 	operation := "migrate"
 	runningState := "send-bulk-and-stream"
@@ -46,7 +47,8 @@ func (j *Job) WriteRedis(out reply.Sink) {
 	f.number("write_pause_ms", 0)
 }
 
-// WriteValkey writes the job as an element of CLUSTER GETSLOTMIGRATIONS. A move has neither a child process nor an output buffer.
+// WriteValkey writes the job as an element of CLUSTER GETSLOTMIGRATIONS. cow_size and remaining_repl_size are 0, because a move has neither
+// a child process nor an output buffer.
 func (j *Job) WriteValkey(out reply.Sink) {
 	operation := "EXPORT"
 	runningState := "replicating"

@@ -102,7 +102,8 @@ func (l *List) Add(j Job) string {
 	return j.ID
 }
 
-// Update compares the jobs with a map. It has to see each new map, because slots that have arrived may move on.
+// Update records the outcome of each job that has ended according to m. It must be called for every new cluster map, because slots that
+// have reached their target may move again, and the job would miss its success.
 func (l *List) Update(m *clustermap.Map) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 type keyCount struct {
 	known          bool
 	keys, expiring int
-	saved, toSave  int64 // keys of the snapshot that is being taken
+	saved, toSave  int64 // progress of the snapshot that is being taken, in keys
 }
 
 // A keyCounter counts keys in the background, because a long command may hold the lock of a machine for minutes.

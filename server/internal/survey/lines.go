@@ -42,7 +42,7 @@ func flag(b bool) string {
 	return "0"
 }
 
-// numbered returns a line for each record of a kind.
+// numbered returns a line for each record, named overview_<kind>0, overview_<kind>1 and so on.
 func numbered(kind string, records ...record) (lines []Line) {
 	for i, r := range records {
 		lines = append(lines, Line{"overview_" + kind + decimal(i), r.String()})
@@ -51,13 +51,13 @@ func numbered(kind string, records ...record) (lines []Line) {
 }
 
 // startingLines returns the lines of a node that has no cluster yet.
-func startingLines(own report) []Line {
-	own.Node["self"] = flag(true)
-	own.Node["up"] = flag(true)
-	return numbered("node", own.Node)
+func startingLines(ownReport report) []Line {
+	ownReport.Node["self"] = flag(true)
+	ownReport.Node["up"] = flag(true)
+	return numbered("node", ownReport.Node)
 }
 
-// lines returns the result of a round. reports has an element for each member.
+// lines returns the result of a round: all lines of INFO overview. reports has an element for each member.
 func (s *Survey) lines(members []core.Member, reports map[string]*report) []Line {
 	m, controller := s.Node.ClusterMap(), s.Groups.Controller.Load()
 	var nodes, copies, followers, waits []record

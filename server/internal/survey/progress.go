@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// This file measures the progress of moves, and of the backups that clients fetch.
+// This file measures the progress of slot moves, and of the backups that clients fetch.
 
-// moveTotal counts the slots that were planned to move since the last time that no move was pending. The map lists only the slots that
-// remain.
+// moveTotal counts the slots that were planned to move since the last time that no move was pending. The cluster map cannot provide that
+// total, because it lists only the slots that have yet to move.
 type moveTotal struct {
 	pending, total atomic.Int64
 }
@@ -29,7 +29,8 @@ func (t *moveTotal) note(pending int64) {
 	}
 }
 
-// WatchBackups returns b, changed so that this node's report shows each backup from Open until it is closed. It returns nil if b is nil.
+// WatchBackups returns a wrapper around b, so that this node's report shows each backup from Open until it is closed. It returns nil if b
+// is nil.
 func (s *Survey) WatchBackups(b core.Backups) core.Backups {
 	if b == nil {
 		return nil

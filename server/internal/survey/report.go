@@ -31,7 +31,7 @@ func (s *Survey) report(ctx context.Context) report {
 	defer cancel()
 	counted := s.counter.start(s.Node, s.Groups)
 	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
-	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // read first, so that own_addr is at least as recent as a confirmed move
+	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // read before own_addr, so that a confirmed move comes with the new address
 	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
 		r.Node["ready"] = flag(false)
@@ -65,7 +65,7 @@ func (s *Survey) isMoving(group int) bool {
 	return ok && c.Moving(group)
 }
 
-// describeCertificates adds the certificate that expires first, if the node uses TLS.
+// describeCertificates adds fields about the certificate that expires first to a node's record, if the node uses TLS.
 func (s *Survey) describeCertificates(r record) {
 	expiries := s.Node.Settings.TLS.Expiries()
 	if len(expiries) == 0 {
@@ -147,7 +147,7 @@ func refusal(g *groups.Copy, count keyCount) string {
 }
 
 // consoleURL returns http-console-url, or else the URL of the console on the host that this node announces to clients. The result is empty
-// if the console is disabled on that host.
+// if the console cannot be reached at that host.
 func (s *Survey) consoleURL() string {
 	c := s.Node.Config
 	if given := c.Get("http-console-url"); given != "" {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// rounds lets requests share their work. Rounds may overlap, so a request never waits for an earlier round that a silent node holds up.
+// rounds lets concurrent requests share one round, in which the reports of all nodes are collected. Rounds may overlap, so a request never
+// waits for an earlier round that is held up by an unresponsive node.
 type rounds struct {
 	mu    sync.Mutex
 	next  *round    // the round that has not begun yet; nil if there is none
@@ -25,10 +26,10 @@ func (r *rounds) join(collect func() []Line) []Line {
 		<-shared.done
 		return shared.lines
 	}
-	own := &round{done: make(chan struct{})}
+	newRound := &round{done: make(chan struct{})}
 	due := r.began.Add(roundInterval)
-	defer close(own.done)
-	r.next = own
+	defer close(newRound.done)
+	r.next = newRound
 	r.mu.Unlock()
 
 	time.Sleep(time.Until(due))
@@ -36,6 +37,6 @@ func (r *rounds) join(collect func() []Line) []Line {
 	r.next = nil
 	r.began = time.Now()
 	r.mu.Unlock()
-	own.lines = collect()
-	return own.lines
+	newRound.lines = collect()
+	return newRound.lines
 }

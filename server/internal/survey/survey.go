@@ -36,8 +36,8 @@ type Survey struct {
 	Groups  *groups.Set
 	Leaders *leaders.View
 	Health  *health.Checker
-	// Describe calls field for each of this node's statistics that also appear in other sections of INFO. It must not lock a machine.
-	Describe func(field func(name, value string))
+	// Describe calls addField for each of this node's statistics that also appear in other sections of INFO. It must not lock a machine.
+	Describe func(addField func(name, value string))
 
 	rounds    rounds
 	counter   keyCounter
@@ -58,12 +58,12 @@ func (s *Survey) collect() []Line {
 	}
 	reports := map[string]*report{}
 	s.askMissing(ctx, s.members(), reports)
-	members := s.members() // this node has caught up for its own report, and may know of more members now
+	members := s.members() // this node caught up while making its own report, and may have learned of more members
 	s.askMissing(ctx, members, reports)
 	return s.lines(members, reports)
 }
 
-// members returns the members of group 0. It includes this node, even if it has not joined yet or was removed.
+// members returns the members of group 0. The result includes this node, even if it has not joined yet or was removed.
 func (s *Survey) members() []core.Member {
 	members := s.Node.Cluster().Members(core.RootGroup)
 	for _, m := range members {
@@ -74,10 +74,13 @@ func (s *Survey) members() []core.Member {
 	return append(members, core.Member{ID: s.Node.ID})
 }
 
-// askMissing adds the reports of the members that reports lacks. The report of a member that does not answer is empty.
+// askMissing asks each member that has no element in reports, and stores its report there. The report of a member that does not answer is
+// empty.
 func (s *Survey) askMissing(ctx context.Context, members []core.Member, reports map[string]*report) {
 	var asking sync.WaitGroup
-	if len(reports) == 0 { // refresh the lag of nodes that run earlier versions, and what the plans are waiting for
+	// Once per round, also refresh this node's own view of the members. That view provides the lag of nodes that run earlier versions,
+	// and the controller uses it to say what planned changes are waiting for.
+	if len(reports) == 0 {
 		asking.Go(panics.Guard(s.Node.Fatal, func() { s.Node.Cluster().AskMembers(ctx, core.RootGroup) }))
 	}
 	for _, m := range members {
