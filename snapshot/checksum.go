@@ -9,8 +9,8 @@ import (
 // lowest bit of each byte.
 const jones = 0x95ac9329ac4bc9b5
 
-// jonesTables returns tables for eight bytes at a time: table k contains the CRC of each byte followed by k zero bytes. The eight lookups
-// do not depend on each other, so the CPU does them in parallel.
+// jonesTables returns lookup tables for processing eight bytes at a time: table k contains the CRC of each byte followed by k zero bytes.
+// The eight lookups do not depend on each other, so the CPU does them in parallel.
 var jonesTables = sync.OnceValue(func() *[8][256]uint64 {
 	var tables [8][256]uint64
 	for i := range tables[0] {

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Element is an element of a listpack or ziplist. It represents a string. If that is the decimal form of an integer, the element
-// may contain the integer instead.
+// Element is an element of a listpack or ziplist. It represents a string. If the string is the decimal form of an integer, the element may
+// contain the integer instead.
 type Element struct {
 	Text  []byte // the string, if IsInt is false; it refers to the listpack or ziplist
 	Int   int64  // the integer, if IsInt is true
@@ -28,18 +28,18 @@ func compactError(form string, at int, what string) error {
 	return fmt.Errorf("%w: byte %d of a %s: %s", ErrFormat, at, form, what)
 }
 
-// text decodes a string element at the beginning of b: a header of head bytes, and then length bytes of text. size is their total size, or
-// 0 if b is too short.
-func text(b []byte, head int, length uint64) (e Element, size int) {
-	if head > len(b) || length > uint64(len(b)-head) {
+// text decodes a string element at the beginning of b: a header of headerSize bytes, followed by textSize bytes of text. It returns the
+// element and its total size, which is 0 if b is too short.
+func text(b []byte, headerSize int, textSize uint64) (e Element, size int) {
+	if headerSize > len(b) || textSize > uint64(len(b)-headerSize) {
 		return Element{}, 0
 	}
-	size = head + int(length)
-	return Element{Text: b[head:size:size]}, size
+	size = headerSize + int(textSize)
+	return Element{Text: b[headerSize:size:size]}, size
 }
 
-// integer decodes an integer element at the beginning of b: a one-byte header, and then a little-endian number of width bytes. size is
-// their total size, or 0 if b is too short.
+// integer decodes an integer element at the beginning of b: a one-byte header, and then a little-endian number of width bytes. It returns
+// the element and its total size, which is 0 if b is too short.
 func integer(b []byte, width int) (e Element, size int) {
 	if len(b) < 1+width {
 		return Element{}, 0
@@ -51,7 +51,7 @@ func integer(b []byte, width int) (e Element, size int) {
 type pairing struct {
 	visit  func(field, value []byte) error
 	first  Element
-	half   bool // first was received, but not the second element of the pair
+	half   bool // the first element of a pair has been received, but not the second
 	digits [2][maxDigits]byte
 }
 
@@ -64,7 +64,7 @@ func (p *pairing) add(e Element) error {
 	return p.visit(p.first.view(&p.digits[0]), e.view(&p.digits[1]))
 }
 
-// view returns the string that the element represents. It writes integers to digits, and does not copy strings.
+// view returns the string that the element represents. An integer is formatted in the digits buffer. A string is returned without a copy.
 func (e Element) view(digits *[maxDigits]byte) []byte {
 	if e.IsInt {
 		return strconv.AppendInt(digits[:0], e.Int, 10)

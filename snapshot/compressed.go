@@ -31,7 +31,8 @@ func (r *Reader) decompress(h []byte) error {
 	return err
 }
 
-// endCompressed reads the end of the frame. The frame has its own checksum, which may be the only one.
+// endCompressed reads to the end of the LZ4 frame, so that the frame's checksum is verified. That matters because the RDB file inside may
+// have no checksum of its own.
 func (r *Reader) endCompressed() error {
 	if r.pos == r.input.end {
 		_, err := io.ReadFull(r.r, r.small[:1])
@@ -45,7 +46,7 @@ func (r *Reader) endCompressed() error {
 	return r.corrupt("compressed data after the end of the file")
 }
 
-// decompressor reads the content of a compressed file. Its errors wrap ErrFormat, except for those of the file's reader. After an
+// decompressor reads the content of a compressed file. Its errors wrap ErrFormat, except for errors of the underlying reader. After an
 // error, Read returns the same error.
 type decompressor struct {
 	frame *lz4.Reader // decodes in the caller's goroutine

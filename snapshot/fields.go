@@ -5,13 +5,14 @@ import (
 	"fmt"
 )
 
-// This file reads and writes the hashes that came after version 10: those with field deadlines, and those with templates.
+// This file reads and writes the hash types that were added after RDB version 10: hashes with field deadlines, and hashes with templates. A
+// template is a list of field names that several hashes can share.
 
 // latestRedisDeadline is the latest deadline of a field that Redis accepts in a file.
 const latestRedisDeadline = 1<<48 - 1
 
-// A FieldVisitor receives a field of a hash, its value, and its deadline in ms since the epoch, which is positive, or 0 for none.
-// The rules are those of the visitor of Reader.Hash.
+// A FieldVisitor receives a field of a hash, its value, and its deadline. The deadline is a positive number of ms since the epoch, or 0 for
+// none. The same rules apply as for the visitor of Reader.Hash.
 type FieldVisitor func(field, value []byte, deadline int64) error
 
 // Fields reads the value of a hash of a type that came after version 10, and calls visit for its fields in file order.
@@ -56,8 +57,7 @@ func (r *Reader) visited(err error) error {
 	return nil
 }
 
-// redisField reads a number, a field and its value. The number is 0 for no deadline. Otherwise it is 1 plus the deadline's distance from
-// earliest.
+// redisField reads a number, a field and its value. The number is 0 for no deadline. Otherwise it is deadline - earliest + 1.
 func (r *Reader) redisField(earliest int64, visit FieldVisitor) error {
 	var n uint64
 	if err := r.numbers(&n); err != nil {
@@ -139,7 +139,7 @@ func (f fieldNames) with(name []byte) fieldNames {
 	return append(binary.AppendUvarint(f, uint64(len(name))), name...)
 }
 
-// cut returns the first name and the others. f must not be empty.
+// cut returns the first name and the remaining names. f must not be empty.
 func (f fieldNames) cut() (first []byte, rest fieldNames) {
 	size, head := binary.Uvarint(f)
 	end := head + int(size)
@@ -176,8 +176,8 @@ func (r *Reader) plainNames() (names fieldNames, err error) {
 	return names, err
 }
 
-// ownNames reads the names of a hash that does not refer to a template. A number comes first: 0 if the names are in a listpack, and 1 if
-// they are plain strings.
+// ownNames reads the field names of a hash that does not refer to a template. A number comes first: 0 if the names are in a listpack, and 1
+// if they are plain strings.
 func (r *Reader) ownNames() (names fieldNames, err error) {
 	var form uint64
 	err = r.numbers(&form)
@@ -198,7 +198,7 @@ func (r *Reader) ownNames() (names fieldNames, err error) {
 	return names, err
 }
 
-// namesOf returns the names of a template that appeared earlier in the file.
+// namesOf returns the field names of a template that appeared earlier in the file.
 func (r *Reader) namesOf(id uint64) (fieldNames, error) {
 	names, ok := r.templates[id]
 	if !ok {
@@ -234,8 +234,8 @@ func (r *Reader) templateFields(t Type, visit FieldVisitor) (err error) {
 	return err
 }
 
-// packedValues reads a listpack with the id of a template and a value for each name. For TypeHashTemplatePackRef the names are
-// those of that template. Otherwise the id has no meaning outside the server that wrote it.
+// packedValues reads a listpack with the id of a template and a value for each name. For TypeHashTemplatePackRef the field names come from
+// that template. For the other type the caller passes them, and the id has no meaning outside the server that wrote it.
 func (r *Reader) packedValues(t Type, names fieldNames, visit FieldVisitor) error {
 	p, _, err := r.listpack()
 	if err != nil {
@@ -270,9 +270,9 @@ type ExpiringHash struct {
 	Earliest  int64 // the earliest deadline, in ms since the epoch
 }
 
-// ExpiringHash writes the key and the beginning of a hash with field deadlines. The caller must call ExpiringField for each field next. If
-// the version has no place for deadlines, ExpiringHash counts them as left out, writes nothing and returns false. The caller then writes
-// the hash without them.
+// ExpiringHash writes the key and the beginning of a hash with field deadlines. The caller must then call ExpiringField for each field. If
+// the RDB version cannot store field deadlines, ExpiringHash counts them as left out, writes nothing and returns false. The caller then
+// writes the hash without them.
 //
 // Small hashes get the same type as large ones. TypeHashListpackEx would change the order of their fields: it is sorted by deadline.
 func (w *Writer) ExpiringHash(key []byte, h ExpiringHash) bool {

@@ -1,18 +1,18 @@
 // Package snapshot reads and writes the RDB format: Redis' dump files. redraft's snapshots are RDB files too.
 //
-// A file consists of a header, entries and an end. The header is "REDIS" and a four-digit version, or "VALKEY" and a three-digit version.
-// An entry is an opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that type. The end is
-// an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are not: their first two bits give
-// their size.
+// A file consists of a header, entries and a trailer. The header is "REDIS" and a four-digit version, or "VALKEY" and a three-digit
+// version. An entry is an opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that type. The
+// trailer is an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are the exception: they
+// are big-endian, and their first two bits give their size.
 //
 // # Versions
 //
 // Reader reads versions 1 to 17 of Redis and 80 to 82 of Valkey, and Valkey's compressed files. The two servers give different meanings to
-// some types and opcodes. The version says which one applies. Content that redraft cannot store, such as time series, is an
+// some types and opcodes. The file's version says which meaning applies. Content that redraft cannot store, such as time series, causes an
 // [UnsupportedError], or is skipped: see [Reader.SkipUnsupported]. The caller says which values of modules it can read: see
 // [Reader.AcceptModules].
 //
-// NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in versions 9 to 12 and 80.
+// NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in versions 9 to 13 and 80.
 // Neither a Reader nor a Writer holds more than one value of a file in memory.
 //
 // # Forms of strings
@@ -24,14 +24,14 @@
 //	a short string (embstr)                Writer.String      FormShort, a length of 6 bits
 //	a short string after an APPEND (raw)   Writer.WideString  FormWide, a length of 14 bits
 //
-// Every RDB reader gets the same bytes from each form. Files written by Redis do not contain this information, except for integers of up to
-// 32 bits: their short strings are FormShort or FormLZF.
+// Every RDB reader gets the same bytes from each form. Files written by Redis do not preserve the encoding, except for integers of up to 32
+// bits. All other short strings in those files are FormShort or FormLZF.
 //
 // # Untrusted files
 //
 // A Reader trusts nothing in the file. It allocates memory only as bytes arrive to fill it, checks every length inside a value against the
-// end of the value, and does not panic on any input. The checksum finds accidental damage, and it is at the end of the file. So the data
-// that was read must not replace anything until Reader.Next has returned OpEOF.
+// end of the value, and does not panic on any input. The checksum finds accidental damage, but it is at the end of the file. The caller
+// must therefore not replace existing data with what it has read until Reader.Next has returned OpEOF.
 package snapshot
 
 import (
@@ -74,7 +74,8 @@ func readError(offset int64, err error) error {
 	return fmt.Errorf("reading RDB at byte %d: %w", offset, err)
 }
 
-// checksumError returns the error for a file that contains the checksum want at an offset, and whose bytes have the checksum got.
+// checksumError returns the error for a checksum mismatch. want is the checksum stored at the given offset, and got is the checksum
+// calculated from the file's bytes.
 func checksumError(offset int64, want, got uint64) error {
 	return fmt.Errorf("%w at byte %d: the file says %016x, its bytes give %016x", ErrChecksum, offset, want, got)
 }
@@ -112,8 +113,8 @@ const (
 	opSlotInfo   Op = 244 // a hash slot, and its numbers of keys and deadlines
 )
 
-// The two highest bits of a length's first byte, and the two values of this byte that are followed by a big-endian number of
-// four or eight bytes.
+// The encodings of a length. The first four constants are values of the two highest bits of its first byte. If those bits are lengthOwn,
+// the whole byte is length32Bit or length64Bit, and a big-endian number of four or eight bytes follows.
 const (
 	length6Bit    = 0
 	length14Bit   = 1

@@ -25,10 +25,9 @@ func (r *Reader) Hash(t Type, visit func(field, value []byte) error) error {
 	return nil
 }
 
-// PairListpack reads the value of a hash of type TypeHashListpack, or of a sorted set of type TypeZSetListpack, and returns the
-// listpack. It is valid according to ValidateListpack, and contains pairs, or nothing. No two pairs have the same field or
-// member. PairListpack does not check scores and their order. The listpack is valid until the next call of any method of the
-// Reader.
+// PairListpack reads the value of a hash of type TypeHashListpack, or of a sorted set of type TypeZSetListpack, and returns the listpack.
+// The listpack passes ValidateListpack, and contains zero or more pairs. No two pairs have the same field or member. PairListpack does not
+// check the scores or their order. The listpack may be used until the next call of any method of the Reader.
 func (r *Reader) PairListpack() ([]byte, error) {
 	lp, _, err := r.scratch(&r.value)
 	if err != nil {
@@ -128,7 +127,7 @@ func compactHash(t Type, b []byte, visit func(field, value []byte) error) (err e
 	return err
 }
 
-// badValue fails because of an error inside a value that has just been read.
+// badValue makes the Reader fail with err, an error in the value that has just been read. It adds the offset to the error.
 func (r *Reader) badValue(err error) error {
 	return r.fail(fmt.Errorf("RDB value before byte %d: %w", r.offset(), err))
 }

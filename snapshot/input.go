@@ -18,7 +18,8 @@ type input struct {
 	base     int64  // the offset of buf[0] in the file
 	err      error
 
-	// consumed, if not nil, gets the bytes that checksum adds. It does not get the bytes that direct reads.
+	// consumed, if not nil, is called with the bytes that the checksum method adds to crc. It does not see the bytes that bypass the
+	// buffer; see the direct method.
 	consumed func([]byte)
 }
 
@@ -49,12 +50,12 @@ func (in *input) fail(err error) error {
 	return in.err
 }
 
-// corrupt fails with ErrFormat, the offset and a description.
+// corrupt makes the input fail with ErrFormat, the offset and a description.
 func (in *input) corrupt(format string, args ...any) error {
 	return in.fail(fmt.Errorf("%w at byte %d: %s", ErrFormat, in.offset(), fmt.Sprintf(format, args...)))
 }
 
-// broken fails because of an error of the underlying reader.
+// broken makes the input fail with err, an error of the underlying reader.
 func (in *input) broken(err error) error {
 	return in.fail(readError(in.offset(), err))
 }
@@ -104,7 +105,7 @@ func (in *input) full(p []byte) error {
 				return err
 			}
 		}
-		n := copy(p, in.buf[in.pos:min(in.end, in.pos+chunk)]) // the buffer of a payload is large; see package bigcopy
+		n := copy(p, in.buf[in.pos:min(in.end, in.pos+chunk)]) // in chunks: the buffer of a DUMP payload can be huge (see package bigcopy)
 		in.pos += n
 		p = p[n:]
 	}
@@ -124,7 +125,7 @@ func (in *input) discard(n uint64) error {
 	return in.err
 }
 
-// direct consumes len(p) bytes without the buffer, which must have been consumed completely.
+// direct reads len(p) bytes straight into p, bypassing the buffer. The buffer must have been consumed completely.
 func (in *input) direct(p []byte) error {
 	in.checksum()
 	in.base += int64(in.end)
@@ -138,8 +139,9 @@ func (in *input) direct(p []byte) error {
 	return nil
 }
 
-// append consumes n bytes and appends them to dst. It allocates memory in steps: a chunk first, and then as much as has arrived. When a
-// sixteenth has arrived, it allocates all the rest. So a bogus length costs little memory, and a long string leaves little garbage.
+// append consumes n bytes and appends them to dst. It allocates memory in steps: first a chunk, and then in each step as many bytes as have
+// arrived so far. Once about a sixteenth of the bytes has arrived, it allocates all the rest. So a bogus length costs little memory, and a
+// long string leaves little garbage.
 func (in *input) append(dst []byte, n uint64) ([]byte, error) {
 	begin := len(dst)
 	for n > 0 {

@@ -20,8 +20,8 @@ const (
 	listNodePacked = 2
 )
 
-// ListNode writes a node of a list of type TypeListQuicklist2, whose number of nodes has been written
-// with Length: a plain element, or a listpack.
+// ListNode writes a node of a list of type TypeListQuicklist2. b is a single element if plain is set, and a listpack otherwise. The caller
+// must first write the number of nodes with Length.
 func (w *Writer) ListNode(plain bool, b []byte) {
 	switch {
 	case w.version < Version && plain:

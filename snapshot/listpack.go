@@ -7,7 +7,7 @@ import "encoding/binary"
 
 const (
 	listpackHeader = 6
-	// compactEnd is the last byte of every compact form.
+	// compactEnd is the last byte of every listpack, ziplist and zipmap.
 	compactEnd = 0xff
 	// uncounted is the element count in the header when the real count does not fit into two bytes.
 	uncounted = 0xffff
@@ -57,8 +57,8 @@ func WalkListpack(lp []byte, visit func(Element) error) error {
 	return nil
 }
 
-// listpackElement returns the element at the beginning of b, and its size without the backward length. The size is 0 if the
-// element is invalid or b is too short. b must not be empty.
+// listpackElement returns the element at the beginning of b, and its size without the backward length, which follows each element so that
+// the listpack can be read in reverse. The size is 0 if the element is invalid or b is too short. b must not be empty.
 func listpackElement(b []byte) (e Element, size int) {
 	head := b[0]
 	switch {
@@ -98,7 +98,7 @@ func listpackElement(b []byte) (e Element, size int) {
 // backLength checks that b begins with the backward length of an element of the given size. It returns the number of bytes of the
 // backward length, or 0 if it is wrong.
 func backLength(b []byte, size int) int {
-	// From two bytes on, the limits are one less than what fits into the bytes, as in Redis.
+	// As in Redis, the largest size for two or more bytes is one less than those bytes could hold.
 	n := 5
 	switch {
 	case size < 1<<7:

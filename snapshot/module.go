@@ -43,7 +43,7 @@ const (
 	itemString
 )
 
-// itemLayouts has the letter of skipLayout for each kind after itemEnd.
+// itemLayouts gives the layout of each kind of item from itemSigned to itemString, as one character in the notation of skipLayout.
 const itemLayouts = "ll48s"
 
 // moduleState is what a Reader knows about modules.
@@ -60,14 +60,15 @@ type moduleState struct {
 // AcceptModules makes Next and CheckType accept the values of TypeModule2 for which accepts returns true. ReadModule reads them.
 func (r *Reader) AcceptModules(accepts func(ModuleID) bool) { r.modules.accepts = accepts }
 
-// CountModuleWork sets the function that ModuleReader.Spend calls. It may panic, like the function passed to Progress.
+// CountModuleWork sets the function that ModuleReader.Spend calls. That function may panic, like the one passed to Progress.
 func (r *Reader) CountModuleWork(spend func(units int64)) { r.modules.spend = spend }
 
-// ReadModule reads an accepted value of TypeModule2. read must read all of its items. An error from read means that the value is corrupt.
-func (r *Reader) ReadModule(read func(*ModuleReader) error) error {
+// ReadModule reads an accepted value of TypeModule2. decode must read all of the value's items. An error from decode means that the value
+// is corrupt.
+func (r *Reader) ReadModule(decode func(*ModuleReader) error) error {
 	m := &ModuleReader{r: r, id: r.modules.next}
 	r.modules.next = ModuleID{}
-	if err := read(m); err != nil && m.err == nil {
+	if err := decode(m); err != nil && m.err == nil {
 		return r.corrupt("a value of the module type %s: %v", m.id.Name, err)
 	}
 	return m.End()
@@ -144,7 +145,7 @@ func (m *ModuleReader) fixed(kind uint64, size int) uint64 {
 	return uint64(littleInt(b))
 }
 
-// String reads a string. It is valid for as long as a result of Reader.String.
+// String reads a string. The bytes stay valid for as long as those returned by Reader.String.
 func (m *ModuleReader) String() (b []byte) {
 	if !m.begin(itemString, itemString) {
 		return nil
@@ -156,11 +157,11 @@ func (m *ModuleReader) String() (b []byte) {
 	return b
 }
 
-// ModuleKey writes a key with a module's value. write writes the items.
-func (w *Writer) ModuleKey(key []byte, id ModuleID, write func(*ModuleWriter)) {
+// ModuleKey writes a key with a module's value. It calls writeItems to write the items of the value.
+func (w *Writer) ModuleKey(key []byte, id ModuleID, writeItems func(*ModuleWriter)) {
 	w.Key(TypeModule2, key)
 	w.Length(id.number())
-	write(&ModuleWriter{w})
+	writeItems(&ModuleWriter{w})
 	w.Length(itemEnd)
 }
 

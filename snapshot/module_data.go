@@ -8,15 +8,16 @@ import (
 // errLayout means that the items of a module's data are well formed, but are not the items that the caller expects.
 var errLayout = errors.New("the layout is not the expected one")
 
-// ReadModuleData makes Next call read for data outside keys, if accepts returns true for it. This takes precedence over SkipModuleData.
-// read must end with ModuleReader.End. It returns a description of each piece that redraft cannot store. If read fails, all of the data
-// counts as unsupported. Next treats such pieces like keys of unsupported types; see SkipUnsupported.
-func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, read func(*ModuleReader) (unsupported []string, err error)) {
+// ReadModuleData makes Next call decode for the data that a module keeps outside keys, if accepts returns true for the module's ID. This
+// takes precedence over SkipModuleData. decode must finish by calling ModuleReader.End. It returns a description of each piece that redraft
+// cannot store. If decode fails, all of the data counts as unsupported. Next treats such pieces like keys of unsupported types; see
+// SkipUnsupported.
+func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, decode func(*ModuleReader) (unsupported []string, err error)) {
 	r.modules.acceptsData = accepts
-	r.modules.readData = read
+	r.modules.readData = decode
 }
 
-// readModuleData reads accepted data. at is the offset of its opcode.
+// readModuleData reads module data that was accepted as described at ReadModuleData. The parameter at is the offset of its opcode.
 func (r *Reader) readModuleData(at int64, id ModuleID) error {
 	m := &ModuleReader{r: r, id: id, tolerant: true}
 	unsupported, err := r.modules.readData(m)
@@ -45,7 +46,8 @@ func (m *ModuleReader) End() error {
 	return m.err
 }
 
-// unexpected returns the error for an item of the wrong kind. A tolerant reader skips the item, so that the others can be skipped.
+// unexpected returns the error for an item of the wrong kind. A tolerant reader skips the item, so that it stays at an item boundary and
+// the remaining items can be skipped too.
 func (m *ModuleReader) unexpected(kind, want uint64) error {
 	if !m.tolerant {
 		return m.r.corrupt("a value of the module type %s has an item of kind %d where %d belongs", m.id.Name, kind, want)

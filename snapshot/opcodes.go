@@ -8,7 +8,7 @@ import (
 // slots is the number of hash slots of a Redis Cluster.
 const slots = 16384
 
-// laterOperands is the variant of operands for the opcodes that came after version 10.
+// laterOperands is like the operands method, but for the opcodes that were added after RDB version 10.
 func (r *Reader) laterOperands(e *Entry) (wanted bool, err error) {
 	valkey := r.version >= VersionValkey
 	switch {
@@ -73,7 +73,7 @@ func (r *Reader) command() (args [][]byte, err error) {
 	return args, err
 }
 
-// respLength reads a line of RESP that consists of a mark and a number up to limit.
+// respLength reads a line of RESP that consists of the given mark, such as '*', and a number that is at most limit.
 func (r *Reader) respLength(mark byte, limit uint64) (n uint64, err error) {
 	const maxLengthDigits = 18 // digits, so that the number cannot overflow
 	if err := r.expect(string(mark)); err != nil {
@@ -96,7 +96,7 @@ func (r *Reader) respLength(mark byte, limit uint64) (n uint64, err error) {
 	}
 }
 
-// expect consumes a string of at most 8 bytes that belongs to a command.
+// expect consumes the next bytes of a command, and fails unless they equal text, which must be at most 8 bytes long.
 func (r *Reader) expect(text string) error {
 	b, err := r.take(len(text))
 	if err == nil && string(b) != text {
@@ -105,8 +105,9 @@ func (r *Reader) expect(text string) error {
 	return err
 }
 
-// earlyFunction reads a library in the format of the first Redis 7.0 release candidates, and returns its source in today's format. The file
-// has the name, the engine, whether a description follows, the description, and the source without a first line.
+// earlyFunction reads a library in the format of the first Redis 7.0 release candidates, and returns its source in the format of the final
+// 7.0 release. The file contains the name, the engine, a flag that says whether a description follows, the description, and the source
+// without its "#!" line.
 func (r *Reader) earlyFunction() ([]byte, error) {
 	name, _, err := r.scratch(&r.field)
 	if err != nil {

@@ -9,20 +9,21 @@ import (
 // payloadTail is the number of bytes after the value in a DUMP payload: 2 for the version, and 8 for the checksum of everything before it.
 const payloadTail = 2 + 8
 
-// AppendPayload appends a DUMP payload: the type byte and the body of a value, the version of the format, and a checksum. write must write
-// a key and its value as in a file. The key is left out. The version is one that NewWriterFor accepts.
-func AppendPayload(dst []byte, version int, write func(*Writer)) []byte {
+// AppendPayload appends a DUMP payload: the type byte and the body of a value, the version of the format, and a checksum. writeKey must
+// write a key and its value as it would for a file. The key's name is left out of the payload. The version must be one that NewWriterFor
+// accepts.
+func AppendPayload(dst []byte, version int, writeKey func(*Writer)) []byte {
 	w := Writer{buf: dst, version: version, payload: true}
-	write(&w)
+	writeKey(&w)
 	w.room(payloadTail)
 	b := binary.LittleEndian.AppendUint16(w.buf, uint16(version))
 	return binary.LittleEndian.AppendUint64(b, Checksum(0, b[len(dst):]))
 }
 
-// StreamPayload passes the bytes of AppendPayload to emit in pieces, each of which is valid during the call.
-func StreamPayload(emit func([]byte), version int, write func(*Writer)) {
+// StreamPayload is like AppendPayload, but passes the payload to emit in pieces. Each piece is valid only until emit returns.
+func StreamPayload(emit func([]byte), version int, writeKey func(*Writer)) {
 	w := Writer{w: emitter(emit), buf: make([]byte, 0, 512), version: version, payload: true}
-	write(&w)
+	writeKey(&w)
 	w.buf = binary.LittleEndian.AppendUint16(w.buf, uint16(version))
 	emit(binary.LittleEndian.AppendUint64(w.buf, Checksum(w.crc, w.buf)))
 }
@@ -71,7 +72,7 @@ func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
 	return r, t, true
 }
 
-// openPayload checks the end of a payload, and returns a Reader of what is before it.
+// openPayload checks the version and the checksum at the end of a payload, and returns a Reader for the bytes before them.
 func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	version := PayloadVersion(b)
 	if len(b) < payloadTail || version != 0 && !readable(version) {
@@ -91,8 +92,8 @@ func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	return r, true
 }
 
-// AppendFunctions appends the payload of FUNCTION DUMP: libraries by their sources, the version of the format and a
-// checksum. The version is 10, which every server with functions accepts.
+// AppendFunctions appends the payload of FUNCTION DUMP: the source code of each library, the version of the format and a checksum. The
+// version is 10, which every server with functions accepts.
 func AppendFunctions(dst []byte, sources []string) []byte {
 	return AppendPayload(dst, Version, func(w *Writer) {
 		for _, source := range sources {
@@ -110,9 +111,10 @@ var (
 	ErrNoFunction = errors.New("payload holds no function")
 )
 
-// EachFunction calls use for the source of each library in a FUNCTION DUMP payload, from this server or from Redis. The source is valid
-// during the call. An error from use stops EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and those of a Reader.
-func EachFunction(b []byte, use func(source []byte) error) error {
+// EachFunction calls visit for the source of each library in a FUNCTION DUMP payload, from this server or from Redis. The source is valid
+// during the call. An error from visit stops EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and those of a
+// Reader.
+func EachFunction(b []byte, visit func(source []byte) error) error {
 	r, ok := openPayload(b, false)
 	if !ok {
 		return ErrPayload
@@ -124,7 +126,7 @@ func EachFunction(b []byte, use func(source []byte) error) error {
 		}
 		source, _, err := r.scratch(&r.value)
 		if err == nil {
-			err = use(source)
+			err = visit(source)
 		}
 		if err != nil {
 			return err

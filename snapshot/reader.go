@@ -10,9 +10,9 @@ import (
 // NoExpiry is the value of Entry.ExpireMS for a key without a deadline. As in Redis, a deadline of -1 in a file means the same.
 const NoExpiry = -1
 
-// Limits are the largest lengths that a Reader accepts. They are not needed to protect memory from a wrong length. Memory is
-// allocated only as bytes arrive. For a compressed string it is allocated after the Reader has checked that the bytes expand to
-// the given length, which is at most 88 times as much.
+// Limits are the largest lengths that a Reader accepts. Even without them, a wrong length cannot exhaust memory, because memory is
+// allocated only as bytes arrive. For a compressed string, memory is allocated after the Reader has checked that the string expands to its
+// stated length, which is at most 88 times the compressed size.
 type Limits struct {
 	// String is the maximum size of any string, in bytes: a key, a value, an element, a compact form such as a listpack, or an auxiliary
 	// field. 0 means 512 MiB, Redis' default.
@@ -45,7 +45,8 @@ type Entry struct {
 
 	// DB is the database of OpSelectDB, from 0 to 2^31 - 1.
 	DB int
-	// Keys and Expires are the numbers of OpResizeDB. They may be wrong.
+	// Keys and Expires are the operands of OpResizeDB: the number of keys in the database, and how many of them have a deadline. They may
+	// be wrong.
 	Keys, Expires uint64
 }
 
@@ -74,15 +75,18 @@ type Reader struct {
 	skipped    Skipped
 }
 
-// Progress sets a function that is called for each string that is read, and for each id of a pending entry of a stream, with the
-// length in bytes. In the types that came after version 10, it is also called with 0 for each member or field in a listpack. The
-// function may panic to stop reading. The Reader must not be used after that.
+// Progress sets a function that is called for each string that is read, and for each id of a pending entry of a stream, with the length in
+// bytes. It is also called with 0 for other small steps: each string that is skipped, each item of a module's value and, in the types that
+// came after version 10, each member or field in a listpack. The function may panic to stop reading. The Reader must not be used after
+// that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
 
-// AllowStrings raises Limits.String to at least the given number of bytes. It is for the Reader of a payload, which has the default.
+// AllowStrings raises Limits.String to at least the given number of bytes. It is meant for the Reader of a DUMP payload, which always
+// starts with the default limit.
 func (r *Reader) AllowStrings(bytes uint64) { r.limits.String = max(r.limits.String, bytes) }
 
-// countElement reports an element with a length of 0: its bytes have already been reported, or are skipped.
+// countElement reports an element to the function set by Progress. It passes a length of 0, because the element's bytes have already been
+// reported, or are skipped.
 func (r *Reader) countElement() {
 	if r.progress != nil {
 		r.progress(0)

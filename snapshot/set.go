@@ -2,14 +2,14 @@ package snapshot
 
 import "encoding/binary"
 
-// Set reads the value of a set of type TypeSet and calls visit for its members, in file order. The rules for visit are those of Hash. In
+// Set reads the value of a set of type TypeSet and calls visit for its members, in file order. The same rules apply to visit as in Hash. In
 // particular, a file may contain a member more than once.
 func (r *Reader) Set(visit func(member []byte) error) error {
 	return r.CountedSet(func(uint64, bool) {}, visit)
 }
 
-// CountedSet is like Set, but first calls begin with the number of members that the file announces. listpack is set if Writer.WideLength
-// wrote the number.
+// CountedSet is like Set, but first calls begin with the number of members that the file announces. The listpack argument is true if
+// Writer.WideLength wrote that number, which marks a set with the listpack encoding.
 func (r *Reader) CountedSet(begin func(members uint64, listpack bool), visit func(member []byte) error) error {
 	n, wide, err := r.wideLength()
 	if err != nil {
@@ -48,8 +48,8 @@ func (r *Reader) ListpackSet(visit func(member []byte) error) error {
 	return nil
 }
 
-// Intset reads the value of a set of type TypeSetIntset, and returns it in its compact form. It contains at least one integer,
-// and the integers are in ascending order. It is valid until the next call of any method of the Reader.
+// Intset reads the value of a set of type TypeSetIntset, and returns the encoded intset. The intset contains at least one integer, and the
+// integers are in ascending order. The slice is valid until the next call of any method of the Reader.
 func (r *Reader) Intset() ([]byte, error) {
 	b, _, err := r.scratch(&r.value)
 	if err != nil {
@@ -63,7 +63,7 @@ func (r *Reader) Intset() ([]byte, error) {
 
 // checkIntset returns an error unless b has the properties that Intset promises. An intset consists of
 //
-//	bytes of an integer u32 | number of integers u32 | integer …
+//	bytes per integer u32 | number of integers u32 | integer …
 func checkIntset(b []byte) error {
 	const form, header = "intset", 8
 	if len(b) <= header {

@@ -39,8 +39,8 @@ type Skipped struct {
 	// Keys is the number of keys of unsupported types, and ModuleData is the number of entries with a module's data outside keys. They are
 	// 0 unless SkipUnsupported or SkipModuleData was called.
 	Keys, ModuleData int64
-	// Attributes is the number of properties that were dropped from keys that were read: a mark against eviction, data that modules have
-	// attached to the key, or the idempotent producers of a stream.
+	// Attributes is the number of properties that were dropped from keys that were read: a flag that protects the key from eviction, data
+	// that modules have attached to the key, or the idempotent producers of a stream.
 	Attributes int64
 }
 
@@ -69,8 +69,8 @@ func (r *Reader) CheckType(t Type, key []byte) error {
 	return r.fail(problem)
 }
 
-// describeKey returns the error for a key of an unsupported type. For a module's value it reads the module's id, and returns nil if
-// that is accepted.
+// describeKey returns the error for a key of an unsupported type. For a module's value it reads the module's id, and returns nil if the
+// function passed to AcceptModules accepts that id.
 func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, error) {
 	problem := &UnsupportedError{Offset: at, IsKey: true, Key: bytes.Clone(key), Skippable: r.skipper(t) != nil}
 	switch t {
@@ -158,7 +158,7 @@ func (r *Reader) skipper(t Type) func() error {
 	return nil
 }
 
-// skipLayout skips one item per letter: l is a length, s a string, and a digit that many bytes.
+// skipLayout skips one item for each character of layout: 'l' stands for a length, 's' for a string, and a digit for that many raw bytes.
 func (r *Reader) skipLayout(layout string) (err error) {
 	var unused uint64
 	for i := 0; i < len(layout) && err == nil; i++ {
@@ -174,11 +174,11 @@ func (r *Reader) skipLayout(layout string) (err error) {
 	return err
 }
 
-// repeat reads an element count, and calls element that many times. element must consume at least one byte.
-func (r *Reader) repeat(element func() error) error {
+// repeat reads an element count, and calls readElement that many times. readElement must consume at least one byte.
+func (r *Reader) repeat(readElement func() error) error {
 	n, err := r.Length()
 	for ; err == nil && n > 0; n-- {
-		err = element()
+		err = readElement()
 	}
 	return err
 }
@@ -218,7 +218,7 @@ func (r *Reader) skipModuleParts() error {
 	}
 }
 
-// skipTagged skips one item, whose layout is the letter at index tag.
+// skipTagged skips one item, whose layout is the character layouts[tag].
 func (r *Reader) skipTagged(layouts string, tag uint64) error {
 	if tag >= uint64(len(layouts)) {
 		return r.corrupt("a part of an unknown kind")
@@ -226,8 +226,8 @@ func (r *Reader) skipTagged(layouts string, tag uint64) error {
 	return r.skipLayout(layouts[tag : tag+1])
 }
 
-// skipArray skips a value of TypeArray: the number of elements, whether a position for inserting follows, and that position. Each
-// element is an index, a tag and a value: a string for the tags 0 and 3, and a number of 8 bytes for 1 and 2.
+// skipArray skips a value of TypeArray: the number of elements, a flag that says whether an insert position follows, and that position.
+// Each element is an index, a tag and a value: a string for the tags 0 and 3, and a number of 8 bytes for 1 and 2.
 func (r *Reader) skipArray() error {
 	var elements, hasPosition, unused, tag uint64
 	err := r.numbers(&elements, &hasPosition)
@@ -249,8 +249,8 @@ func (r *Reader) isAttribute(op Op) bool {
 	return hasAttributes && (op == opNoEvict || op == opKeyMeta)
 }
 
-// skipAttribute skips the operands of an opcode for which isAttribute is true. The operands of opKeyMeta are a list of classes, each with 4
-// bytes that name it and the items that its module wrote.
+// skipAttribute skips the operands of an opcode for which isAttribute is true. The operands of opKeyMeta are a list of metadata classes.
+// Each class has a 4-byte identifier, followed by the items that its module wrote.
 func (r *Reader) skipAttribute(op Op) error {
 	r.skipped.Attributes++
 	if op == opNoEvict {

@@ -50,18 +50,18 @@ type StreamTotals struct {
 //
 // Slices are valid during the call. If a method returns an error, reading stops.
 type StreamParts interface {
-	// Node is called with a node: its id, and a listpack of entries, which Reader.Stream has checked. It may keep a listpack of more
-	// than 1 MiB.
+	// Node is called with a node: its id, and a listpack of entries, which Reader.Stream has checked. If the listpack is larger than 1 MiB,
+	// Node may keep it after the call.
 	Node(id StreamID, pack []byte) error
 	// Totals is called once, after the nodes.
 	Totals(t StreamTotals) error
-	// Group begins a consumer group. read is the number of entries that it has read, or -1 if that is unknown.
-	Group(name []byte, last StreamID, read int64) error
+	// Group begins a consumer group. entriesRead is the number of entries that the group has read, or -1 if that is unknown.
+	Group(name []byte, lastID StreamID, entriesRead int64) error
 	// Pending is called with a pending entry of the group: the time of its last delivery, in ms since the epoch, and the number
 	// of deliveries. Ids are in ascending order.
 	Pending(id StreamID, delivered int64, count uint64) error
-	// Consumer begins a consumer of the group. seen is the time at which it last asked for entries, in ms since the epoch.
-	Consumer(name []byte, seen int64) error
+	// Consumer begins a consumer of the group. seenAt is the time at which the consumer last asked for entries, in ms since the epoch.
+	Consumer(name []byte, seenAt int64) error
 	// Owned is called with the id of an entry that is pending for the consumer. Ids are in ascending order.
 	Owned(id StreamID) error
 	// Released is called with the id of a pending entry that has no consumer, because the consumer has released it with XNACK.
@@ -74,11 +74,11 @@ type StreamParts interface {
 //
 //   - each node is a valid listpack, and all numbers in it are correct
 //   - the ids of nodes are in ascending order
-//   - the ids of entries that are not deleted are in ascending order, from the id of their node up to that of the next node
+//   - the ids of entries that are not deleted are in ascending order, not below the id of their node, and below the id of the next node
 //   - the length and the last id of the totals agree with the nodes
 //
-// It does not check whether the parts of a group agree. Unless visitor is a LaterStreamParts, it leaves out what streams of Redis 7.0 do
-// not have: the time at which a consumer last got an entry, and what the stream remembers about idempotent producers.
+// Stream does not check whether the parts of a group agree with each other. Unless visitor is a LaterStreamParts, Stream skips what streams
+// of Redis 7.0 do not have: the time at which a consumer last got an entry, and what the stream remembers about idempotent producers.
 func (r *Reader) Stream(t Type, visitor StreamParts) error {
 	if t.Kind() != KindStream {
 		return r.corrupt("a %s where a stream is wanted", t)

@@ -15,7 +15,7 @@ const (
 //	entry:  flags with streamSame | ms | seq | value … | n
 //
 // The number of entries excludes deleted entries. The fields of the head are those of the first entry. ms and seq are deltas from the id of
-// the node. n is the number of the entry's elements before n.
+// the node. The final element, n, counts the other elements of the entry.
 type streamCheck struct {
 	hasNode bool     // at least one node has been checked
 	key     StreamID // the id of the last node
@@ -58,8 +58,8 @@ func (c *streamCheck) node(key StreamID, lp []byte) error {
 	return nil
 }
 
-// entry checks the entry at p, and reports whether it is deleted. The flags must be one byte, because a deletion overwrites this
-// byte.
+// entry checks the entry at p, and reports whether it is deleted. The flags must be encoded in a single byte, because deleting the entry
+// overwrites that byte in place.
 func (c *streamCheck) entry(p *listpackCursor, key StreamID, names int64) (gone bool, err error) {
 	at := p.at
 	flags := p.integer()

@@ -2,24 +2,25 @@ package snapshot
 
 // This file reads and writes the parts that were added to streams after version 10.
 
-// LaterStreamParts is a StreamParts that also accepts what streams of Redis 7.0 do not have. Active follows Consumer. The other parts
-// follow the last group:
+// LaterStreamParts is a StreamParts that also receives the parts that were added to streams after Redis 7.0. Active is called after
+// Consumer. The other methods are called after the last group, in this order:
 //
 //	Retention, for each producer: Producer, Message …, then EndProducers
 //
-// It also accepts a stream whose stored length is too high, which a bug in early versions of Redis left in some files. Totals then gets the
-// number of entries that exist.
+// With a LaterStreamParts, Reader.Stream also accepts a stream whose stored length is too high, which a bug in early versions of Redis left
+// in some files. Totals then gets the number of entries that exist.
 type LaterStreamParts interface {
 	StreamParts
 	// Active is called with the time at which the consumer last got an entry, in ms since the epoch, or with -1 if it never has.
 	Active(at int64)
-	// Retention says how many seconds the stream remembers messages of idempotent producers, and how many per producer.
+	// Retention is called with the number of seconds for which the stream remembers the messages of idempotent producers, and the number of
+	// messages that it remembers per producer.
 	Retention(seconds, messages uint64) error
 	// Producer begins an idempotent producer.
 	Producer(name []byte)
 	// Message is called with the producer's name for a message, and the id of its entry. The oldest message comes first.
 	Message(name []byte, id StreamID)
-	// EndProducers is called with the numbers of messages that were ever remembered, and that were duplicates.
+	// EndProducers is called with two totals: the number of messages that the stream has ever remembered, and the number of duplicates.
 	EndProducers(added, duplicates uint64)
 }
 
@@ -61,12 +62,12 @@ func (r *Reader) streamProducer(visitor LaterStreamParts) error {
 	})
 }
 
-// HasProducers reports whether a version has a place for the idempotent producers of streams.
+// HasProducers reports whether an RDB version can store the idempotent producers of streams.
 func HasProducers(version int) bool { return VersionProducers <= version && version < VersionValkey }
 
-// StreamKey writes the key of a stream, and returns the type whose parts have to follow. activeTimes says whether a consumer was last
-// active at a different time than it was last seen. If the type has no place for the stream's idempotent producers, they are counted as
-// left out.
+// StreamKey writes the key of a stream, and returns the type that it chose. The caller must then write the parts of that type. activeTimes
+// says whether any consumer was last active at a different time than it was last seen. If the type cannot store the stream's idempotent
+// producers, they are counted as left out, except in Raft's snapshots.
 func (w *Writer) StreamKey(key []byte, activeTimes bool, producers int) Type {
 	t := TypeStreamListpacks2
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// maxDigits is the length of the longest decimal number that is an int64.
+// maxDigits is the maximum length of an int64 in decimal, including the sign.
 const maxDigits = len("-9223372036854775808")
 
 // Length reads an element count. If it exceeds Limits.Elements, the error is ErrLimit.
@@ -26,7 +26,7 @@ func (r *Reader) wideLength() (n uint64, wide bool, err error) {
 	return n, twoBytesForOne || nineBytesForShort, err
 }
 
-// number reads a length that is at most limit.
+// number reads a number that is encoded as a length. If it exceeds limit, the error is ErrLimit.
 func (r *Reader) number(limit uint64) (uint64, error) {
 	n, kind, err := r.length()
 	if err != nil {
@@ -78,7 +78,7 @@ func (r *Reader) String() ([]byte, Form, error) {
 	return r.scratch(&r.value)
 }
 
-// scratch reads a string into *buf. A long string gets new memory, which the Reader does not keep.
+// scratch reads a string into the reusable buffer *buf. A long string gets new memory, which the Reader does not keep.
 func (r *Reader) scratch(buf *[]byte) ([]byte, Form, error) {
 	b, form, err := r.AppendString((*buf)[:0])
 	if cap(b) <= chunk {
@@ -153,7 +153,7 @@ func (r *Reader) appendInt(dst []byte, special uint64) ([]byte, error) {
 	return strconv.AppendInt(dst, littleInt(b), 10), nil
 }
 
-// littleInt returns the signed little-endian number of 1 to 8 bytes.
+// littleInt decodes b, which has 1 to 8 bytes, as a signed little-endian integer.
 func littleInt(b []byte) int64 {
 	var n uint64
 	for i, c := range b {

@@ -59,7 +59,7 @@ const (
 	noType     Type = 255 // stands for a byte that is not a type
 )
 
-// typeIn returns the type that a byte means in a version. ok is false if the byte is not a type.
+// typeIn returns the type that the byte b stands for in the given RDB version. ok is false if the byte is not a type.
 func typeIn(version int, b byte) (t Type, ok bool) {
 	t = Type(b)
 	switch {
@@ -90,7 +90,7 @@ const (
 	KindStream
 )
 
-// Kind returns the data type that a value of this type gets.
+// Kind returns the data type in which redraft stores a value of type t.
 func (t Type) Kind() Kind {
 	switch t {
 	case TypeString:

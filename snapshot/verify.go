@@ -62,7 +62,7 @@ func verifyEnd(r io.Reader, buf []byte, version int) error {
 	return nil
 }
 
-// trailerLen returns the size of the end of a file: the opcode and, if the version has one, the checksum.
+// trailerLen returns the size of a file's trailer: the opcode and, if the version has one, the checksum.
 func trailerLen(version int) int {
 	if version < checksumSince {
 		return 1
@@ -70,28 +70,28 @@ func trailerLen(version int) int {
 	return 1 + 8
 }
 
-// sumAllBut reads r to its end. It returns the last keep bytes, the checksum of everything before them, and the size of the file.
-// buf must begin with the header, whose length is passed as held.
-func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte, total int64, err error) {
-	sum = Checksum(0, buf[:held])
-	total = int64(held)
-	held = 0
+// sumAllBut reads r to its end. It returns the checksum of all but the last tailLen bytes, those last bytes, and the size of the file. buf
+// must begin with the header, which has already been read, and buffered must be the header's length.
+func sumAllBut(r io.Reader, buf []byte, buffered, tailLen int) (sum uint64, tail []byte, total int64, err error) {
+	sum = Checksum(0, buf[:buffered])
+	total = int64(buffered)
+	buffered = 0
 	for err == nil {
 		var n int
-		n, err = io.ReadFull(r, buf[held:])
-		held += n
+		n, err = io.ReadFull(r, buf[buffered:])
+		buffered += n
 		total += int64(n)
-		if done := held - keep; done > 0 {
+		if done := buffered - tailLen; done > 0 {
 			sum = Checksum(sum, buf[:done])
-			held = copy(buf, buf[done:held])
+			buffered = copy(buf, buf[done:buffered])
 		}
 	}
 	atEnd := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	if errors.Is(err, ErrFormat) || !atEnd {
 		return 0, nil, 0, readError(total, err)
 	}
-	if held < keep {
+	if buffered < tailLen {
 		return 0, nil, 0, readError(total, io.ErrUnexpectedEOF)
 	}
-	return sum, buf[:keep], total, nil
+	return sum, buf[:tailLen], total, nil
 }

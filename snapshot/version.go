@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Versions of the format. Up to 11, Redis and Valkey have the same ones. Then Redis continued with 12, and Valkey with 80.
+// Versions of the format. Redis and Valkey share the versions up to 11. Then Redis continued with 12, and Valkey with 80.
 const (
 	// Version is the version of Raft's snapshots, and the version that Redis 7.0 writes.
 	Version = 10

@@ -17,7 +17,8 @@ import (
 // TypeString and TypeHashListpack this is one string. For TypeHash it is the number of fields (Length), and two strings for each
 // field. The Writer does not check that the parts are complete.
 //
-// The caller uses the types of version 10. For version 9, Key, Listpack and ListNode write the older forms in their place.
+// The caller uses the types of version 10 even when writing version 9: the methods Key, Listpack and ListNode then convert them to the
+// older forms.
 //
 // After an error from the underlying writer, a Writer discards what is written, and Flush and Close return the error. Only one goroutine
 // may use it at a time.
@@ -30,12 +31,12 @@ type Writer struct {
 
 	version  int
 	snapshot bool // see IsSnapshot
-	payload  bool // Key writes only the type. Without a w, buf grows instead
+	payload  bool // writing a DUMP payload: Key writes only the type. If w is nil, buf grows instead of being flushed
 	leftOut  LeftOut
 	ziplist  []byte // a reusable buffer
 }
 
-// LeftOut counts what a Writer has left out because its version has no place for it.
+// LeftOut counts what a Writer has left out because its RDB version cannot store it.
 type LeftOut struct {
 	FieldDeadlines int64 // deadlines of hash fields; the fields themselves are written
 	Functions      int64 // libraries of functions
@@ -87,7 +88,8 @@ func (w *Writer) Aux(name string, value []byte) {
 	w.String(value)
 }
 
-// Function writes a library of functions. source includes the first line, "#!lua name=…". Version 9 leaves it out.
+// Function writes a library of functions. source includes the first line, "#!lua name=…". Version 9 has no functions, so there the whole
+// library is left out.
 func (w *Writer) Function(source []byte) {
 	if w.version < Version {
 		w.leftOut.Functions++
@@ -165,8 +167,8 @@ func (w *Writer) Length(n uint64) {
 	}
 }
 
-// WideLength writes a count in a form that Length never uses. Redis reads the same number. For redraft it marks a list or a set that has
-// the listpack encoding, for which version 10 has no type.
+// WideLength writes a count in a form that Length never uses. Redis reads the same number. For redraft, this form marks a list or a set
+// that has the listpack encoding, because version 10 has no type for such values.
 func (w *Writer) WideLength(n uint16) {
 	if n < 1<<6 {
 		w.length14(uint64(n))
@@ -289,7 +291,8 @@ func (w *Writer) bytes(b []byte) {
 	}
 }
 
-// room flushes the buffer if n more bytes do not fit. n is at most chunk.
+// room flushes the buffer if n more bytes do not fit. If there is no underlying writer, it grows the buffer instead. Only in that case may
+// n exceed chunk.
 func (w *Writer) room(n int) {
 	switch {
 	case cap(w.buf)-len(w.buf) >= n && w.err == nil:

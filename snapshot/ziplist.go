@@ -7,12 +7,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A ziplist is the predecessor of the listpack, in which Redis stored small values before version 7.0. It consists of
+// A ziplist is the predecessor of the listpack: Redis stored small values in ziplists before version 7.0. It consists of
 //
 //	total bytes u32 | offset of the last element u32 | number of elements u16 | element … | 0xFF
 //
-// An element consists of the size of the previous element, a head, which contains the element's type and length, and the data.
-// The size of the previous element is one byte or, from 254 on, 0xFE and four bytes.
+// An element has three parts: the size of the previous element, a head with the element's type and length, and the data. The size of the
+// previous element takes one byte if it is below 254. Otherwise it is 0xFE followed by four bytes.
 const (
 	ziplistHeader = 10
 	// fourBytes, in ziplists and zipmaps, means that a length follows in four bytes.
@@ -69,8 +69,8 @@ func compactLength(b []byte) (n uint64, size int) {
 	return 0, 0
 }
 
-// ziplistElement returns the element at the beginning of b, which contains its head and data, and their size. The size is 0 if
-// the element is invalid or b is too short. b must not be empty.
+// ziplistElement decodes the element whose head is at the beginning of b. It returns the element, and the combined size of its head and
+// data. The size is 0 if the element is invalid or b is too short. b must not be empty.
 func ziplistElement(b []byte) (e Element, size int) {
 	head := b[0]
 	switch {

@@ -3,9 +3,8 @@ package snapshot
 // walkZipmap is like WalkListpack, but for a zipmap, the encoding of small hashes before Redis 2.6. It visits pairs. The slices refer to
 // zm.
 //
-// A zipmap consists of the number of pairs in one byte, where 254 means 254 or more, the pairs, and 0xFF. A pair consists of the
-// length of the field, the field, the length of the value, the number of unused bytes in one byte, the value, and the unused
-// bytes.
+// A zipmap consists of a one-byte count of its pairs (254 means 254 or more), the pairs, and 0xFF. A pair consists of the length of the
+// field, the field, the length of the value, the number of unused bytes in one byte, the value, and the unused bytes.
 func walkZipmap(zm []byte, visit func(field, value []byte) error) error {
 	const form = "zipmap"
 	last := len(zm) - 1
@@ -34,9 +33,9 @@ func walkZipmap(zm []byte, visit func(field, value []byte) error) error {
 	return nil
 }
 
-// zipmapString returns the string at the beginning of b, and the size of everything that belongs to it: its length, gap bytes,
-// the string and unused bytes. gap is 0 for a field. For a value it is 1, and this byte is the number of unused bytes. The size
-// is 0 if b is too short.
+// zipmapString returns the string at the beginning of b, and its total size, including its length prefix and any unused bytes after it. gap
+// is the number of bytes between the length and the string: 0 for a field, and 1 for a value, where that byte holds the number of unused
+// bytes. The size is 0 if b is too short.
 func zipmapString(b []byte, gap int) (s []byte, size int) {
 	n, head := compactLength(b)
 	if head == 0 {

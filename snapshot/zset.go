@@ -22,7 +22,7 @@ func (w *Writer) Double(f float64) {
 }
 
 // ZSet reads the value of a sorted set of any of its types. It calls visit for each member, in file order, which need not be score order.
-// No score is NaN. The rules for visit are those of Hash.
+// No score is NaN. The same rules apply to visit as in Hash.
 func (r *Reader) ZSet(t Type, visit func(member []byte, score float64) error) error {
 	var score func() (float64, error)
 	switch t {

@@ -73,7 +73,8 @@ func (s *Server) freshState() *state {
 	return s.stateAfterElection()
 }
 
-// withMaster returns the handler of a subcommand whose argument is the name of the master. It calls f if the state has a master.
+// withMaster returns the handler of a subcommand whose argument is the name of the master. The handler calls f, unless the name is wrong or
+// the node knows no master. In those cases it replies with an error.
 func withMaster(f func(c *client, st *state)) handler {
 	return func(c *client, args [][]byte) {
 		if string(args[2]) != c.srv.options.MasterName {
@@ -104,7 +105,7 @@ func masterAddr(c *client, args [][]byte) {
 	c.out.NullArray()
 }
 
-// masters returns the master, or nothing if the state has none.
+// masters returns a list with the one master, or an empty list if st has no master.
 func (s *Server) masters(st *state) []instance {
 	if st.leader == leaderUnknown {
 		return nil
@@ -139,7 +140,7 @@ func checkQuorum(c *client, st *state) {
 	c.out.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", usable))
 }
 
-// failOver transfers the leadership to the voter that has applied the most entries.
+// failOver transfers the leadership to another voter: of those that are not down, the one that has applied the most entries.
 func failOver(c *client, st *state) {
 	candidates := slices.DeleteFunc(st.usableVoters(), func(n topology.Node) bool { return n.ID == st.master.ID })
 	access := c.access()

@@ -13,7 +13,8 @@ func commands() []*command.Spec {
 	return slices.Concat(sentinelCommands(), connectionCommands(), clientCommands(), pubsubCommands(), infoCommands(), commandCommands())
 }
 
-// inGroup sets the Group of commands and their subcommands. It also sets Since where that is empty.
+// inGroup sets the Group field of specs and of their subcommands. It also fills in each empty Since field: a command gets since, and a
+// subcommand gets the value of its command.
 func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 	for _, spec := range specs {
 		spec.Group = group
@@ -28,7 +29,7 @@ func refuseWith(problem string) handler {
 	return func(c *client, _ [][]byte) { c.out.Error(problem) }
 }
 
-// helpCommand is the HELP subcommand of any container.
+// helpCommand is the HELP subcommand of any command that has subcommands.
 func helpCommand(c *client, args [][]byte) {
 	lines := command.Help(c.srv.commands.Named(string(args[0])))
 	c.out.Array(len(lines))

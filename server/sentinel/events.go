@@ -20,7 +20,7 @@ type event struct{ channel, text string }
 // A feed carries events to one subscriber.
 type feed struct {
 	events   chan []event // closed by publisher.closeFeed
-	overflow func()       // called if events is full; it must not block
+	overflow func()       // called if the events channel is full; it must not block
 }
 
 // publisher sends events to feeds. It watches the cluster only while there are feeds.
@@ -29,10 +29,10 @@ type publisher struct {
 
 	mu    sync.Mutex
 	feeds map[*feed]bool
-	stop  context.CancelFunc // stops watch
+	stop  context.CancelFunc // stops the goroutine that runs watch
 }
 
-// openFeed returns a feed with all events from now on.
+// openFeed returns a new feed, which receives all future events.
 func (p *publisher) openFeed(overflow func()) *feed {
 	f := &feed{events: make(chan []event, maxPendingEvents), overflow: overflow}
 	current := p.srv.state()
@@ -47,7 +47,7 @@ func (p *publisher) openFeed(overflow func()) *feed {
 	return f
 }
 
-// closeFeed ends a feed.
+// closeFeed closes a feed. After the last feed is closed, the publisher stops watching the cluster.
 func (p *publisher) closeFeed(f *feed) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,7 +82,7 @@ func (p *publisher) watch(ctx context.Context, st *state) {
 func (p *publisher) publish(ctx context.Context, events []event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if ctx.Err() != nil { // the feeds belong to a later call of watch
+	if ctx.Err() != nil { // this call of watch was stopped, so any feeds belong to a later call
 		return
 	}
 	for f := range p.feeds {
@@ -147,7 +147,7 @@ func masterEvents(old *instance, current instance) []event {
 	return nil
 }
 
-// sign returns the first character of an event: "+" if a condition begins, and "-" if it ends.
+// sign returns the first character of an event's name: "+" if a condition begins, and "-" if it ends.
 func sign(begins bool) string {
 	if begins {
 		return "+"

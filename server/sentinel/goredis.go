@@ -11,7 +11,8 @@ import (
 // This file keeps go-redis clients away from the Sentinel port of the leader.
 //
 // Such a client uses one Sentinel: the first that answers. With its default settings, it retries a dead Sentinel for 3.4 s before it asks
-// another. If the leader dies, its Sentinel port dies too. So a client of that port notices the failover 3.4 s late. Two steps avoid this:
+// another. If the leader dies, its Sentinel port dies too. A client of that port therefore notices the failover 3.4 s late. Two steps avoid
+// this:
 //
 //  1. The leader delays its first answer on a connection, so that the client chooses a follower.
 //  2. If that follower becomes the leader, it replies with null on the connections that chose it. The client then asks all Sentinels again,

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// The kinds of instances, as flags and events name them.
+// The kinds of instances, as they are spelled in the flags field and in events.
 const (
 	kindMaster   = "master"
 	kindReplica  = "slave"
@@ -42,7 +42,7 @@ func sentinelInstances(st *state) (list []instance) {
 	return list
 }
 
-// String returns the instance as events name it.
+// String returns the description of the instance that is used in the text of events.
 func (i instance) String() string {
 	return fmt.Sprintf("%s %s %s %d", i.kind, i.name, i.node.Host, i.port)
 }
@@ -77,7 +77,7 @@ func (s *Server) writeInstances(out reply.Sink, st *state, list []instance) {
 
 // writeInstance writes the fields of an instance as a map.
 func (s *Server) writeInstance(out reply.Sink, st *state, i instance) {
-	age := i.node.Age // time since its last answer
+	age := i.node.Age // time since the node last answered
 	if i.kind == kindMaster {
 		age = st.Silence
 	}
@@ -133,7 +133,7 @@ func (f *fields) addMaster(st *state) {
 	f.number("num-other-sentinels", len(st.sentinels()))
 	f.number("quorum", st.quorum())
 	f.ms("failover-timeout", failoverTimeout)
-	f.number("parallel-syncs", max(1, len(st.replicas()))) // all of them follow a new leader immediately
+	f.number("parallel-syncs", max(1, len(st.replicas()))) // all replicas follow a new leader immediately
 }
 
 func (f *fields) addReplica(st *state, i instance) {
@@ -141,7 +141,7 @@ func (f *fields) addReplica(st *state, i instance) {
 	if i.down {
 		status, downFor = "err", max(st.Silence, i.node.Age)
 	}
-	priority := 0 // never becomes the master
+	priority := 0 // for Sentinel, 0 means that the replica never becomes the master
 	if i.node.Voter {
 		priority = 100
 	}

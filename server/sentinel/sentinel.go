@@ -7,7 +7,7 @@
 //  2. It lost the leader less than Options.ElectionTime ago. Commands that ask for the master wait for the election.
 //  3. It has been without a leader for longer, and may be cut off. It gives no master address, and reports the master and all replicas as
 //     down. Clients then ask the next Sentinel.
-//  4. It is starting or was removed, and reports no master at all.
+//  4. It is starting, was removed, or has not seen a leader yet. It reports no master at all.
 //
 // Each connection has a goroutine, and a second one while it has subscriptions. One more goroutine turns changes of the cluster into
 // events; it runs only while there are subscribers. Without clients the package does nothing.
@@ -27,7 +27,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// Node is the node for which a Server speaks. Its methods are called from many goroutines.
+// Node is the cluster node on whose behalf a Server answers. Its methods are called from many goroutines.
 type Node interface {
 	// View returns the cluster as the node sees it now.
 	View() View
@@ -76,15 +76,16 @@ type Options struct {
 	MasterName string
 	// DownAfter is how long a node must be silent to count as down. It is only shown to clients.
 	DownAfter time.Duration
-	// ElectionTime is how long a node expects a new leader. It counts from the last contact with the old one; see View.Silence.
+	// ElectionTime is how long a node waits for a new leader to be elected. It is measured from the last contact with the old leader; see
+	// View.Silence.
 	ElectionTime time.Duration
 	// RedisVersion, Version (of redraft), RunID and Port are shown by INFO.
 	RedisVersion, Version, RunID string
 	Port                         int
 	// CurrentRedisVersion, if not nil, is called each time instead of using RedisVersion.
 	CurrentRedisVersion func() string
-	// Login checks the password of a user other than the default one. It returns nil if the password is wrong. client describes the
-	// connection, as CLIENT INFO does. If Login is nil, there are no such users.
+	// Login checks the password of a user other than the default one. It returns nil if the password is wrong. The client argument
+	// describes the connection, as CLIENT INFO does. If Login is nil, only the default user exists.
 	Login func(name string, password []byte, client string) User
 	// Log is required.
 	Log *slog.Logger
@@ -113,7 +114,7 @@ type Server struct {
 	events      publisher
 	started     time.Time
 
-	ctx      context.Context // ends with Close
+	ctx      context.Context // canceled by Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	clients  atomic.Int64 // open connections
@@ -136,8 +137,8 @@ func New(node Node, o Options) (*Server, error) {
 	return s, nil
 }
 
-// Serve serves a connection in the background, and eventually closes it. If conn has the method HandshakeContext, as tls.Conn does, that is
-// called first. Serve must not be called during or after Close.
+// Serve serves a connection in the background, and eventually closes it. If conn has a HandshakeContext method, as tls.Conn does, that
+// method is called first. Serve must not be called during or after Close.
 func (s *Server) Serve(conn net.Conn) {
 	c := newClient(s, conn, s.accepted.Add(1))
 	s.clients.Add(1)

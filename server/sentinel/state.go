@@ -23,7 +23,7 @@ type state struct {
 	group  topology.Group
 	leader leaderState
 	master topology.Node
-	// electionLeft is how much longer the node expects a new leader; 0 if it has one, or has given up.
+	// electionLeft is how much longer the node waits for a new leader to be elected. It is 0 if the node has a leader, or has given up.
 	electionLeft time.Duration
 }
 
@@ -52,7 +52,8 @@ func (s *Server) state() *state {
 	return st
 }
 
-// stateAfterElection returns the state, but first waits for an election that is under way. The result is never leaderElecting.
+// stateAfterElection returns the state, but first waits for an election that is under way. The leader field of the result is never
+// leaderElecting.
 func (s *Server) stateAfterElection() *state {
 	st := s.state()
 	if st.electionLeft == 0 {
@@ -100,5 +101,6 @@ func (st *state) quorum() int {
 	return len(st.nodes(func(n topology.Node) bool { return n.Voter }))/2 + 1
 }
 
-// replicaDown reports whether clients should avoid a replica. Without a leader, no replica can answer a consistent read.
+// replicaDown reports whether clients should avoid a replica. Once the leader is lost they should avoid all replicas, since no replica can
+// answer a consistent read without a leader.
 func (st *state) replicaDown(n topology.Node) bool { return n.Down || st.leader == leaderLost }

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// recvfrom and sendto go to the socket directly. read and write would pass through the checks of the file system first.
+// These functions use the system calls recvfrom and sendto, which go to the socket directly. The system calls read and write would pass
+// through the file system's checks first.
 
 func readSocket(fd uintptr, p []byte) (int, error) { return call(unix.SYS_RECVFROM, fd, p) }
 

@@ -1,9 +1,9 @@
 // Package socket makes the system calls on connections cheap when many threads compete for few CPUs.
 //
 // Go's scheduler is notified of each read and write on a net.Conn. If the call takes a while, the scheduler hands the calling thread's
-// processor to another thread. On a loaded node calls do take a while, because the thread itself is waiting for a CPU, so these thread
-// switches make up a good share of the cost of a short command. But a read or write on a non-blocking socket either completes immediately
-// or does nothing. So this package does not notify the scheduler (see docs/internals/decisions/sockets.md).
+// processor (its P) to another thread. On a loaded node calls do take a while, because the thread itself is waiting for a CPU, so these
+// thread switches make up a good share of the cost of a short command. But a read or write on a non-blocking socket either completes
+// immediately or does nothing. So this package does not notify the scheduler (see docs/internals/decisions/sockets.md).
 package socket
 
 import (
@@ -32,7 +32,7 @@ type transfer struct {
 	beforeWait func() // see OnWriteWait; nil for none
 }
 
-// Of returns a Conn for a connection, or the connection itself if it has no socket of its own.
+// Of wraps conn in a Conn. It returns conn unchanged if conn does not expose a socket.
 func Of(conn net.Conn) net.Conn {
 	withSocket, ok := conn.(syscall.Conn)
 	if !ok {
@@ -59,7 +59,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return c.in.run(c.raw.Read, p, false)
 }
 
-// ReadNow reads what has arrived, without waiting. If it returns less than p can hold, there is no more, and the error may be
+// ReadNow reads what has arrived, without waiting. If it returns fewer than len(p) bytes, no more data has arrived, and the error may be
 // syscall.EAGAIN.
 func (c *Conn) ReadNow(p []byte) (int, error) { return c.in.run(c.raw.Read, p, true) }
 
@@ -80,15 +80,15 @@ func (c *Conn) WriteNow(p []byte) int {
 	return n
 }
 
-// run passes the transfer's work function to do, which is RawConn.Read or RawConn.Write and calls it until it is done. run returns how many
-// bytes of p were transferred.
-func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, noWait bool) (int, error) {
+// run passes the transfer's work function to rawIO, which is RawConn.Read or RawConn.Write. rawIO calls the work function until that
+// reports that it is done. run returns how many bytes of p were transferred.
+func (t *transfer) run(rawIO func(func(fd uintptr) bool) error, p []byte, noWait bool) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.p = p
 	t.noWait = noWait
 	t.err = nil
-	err := do(t.work)
+	err := rawIO(t.work)
 	n := len(p) - len(t.p)
 	t.p = nil
 	if err == nil {
@@ -117,7 +117,8 @@ func (t *transfer) read(fd uintptr) (done bool) {
 	return true
 }
 
-// write is the work function of a write. It is done when nothing is left.
+// write is the work function of a write. It is done when all bytes are written or an error occurs. In non-waiting mode, it is also done
+// when the socket is full.
 func (t *transfer) write(fd uintptr) (done bool) {
 	for len(t.p) > 0 {
 		_, err := t.call(writeSocket, fd)

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// MaxClientInfo is the length in bytes at which ACLLog truncates ACLLogEntry.Client. CLIENT LIST shows names of any length.
+	// MaxClientInfo is the length in bytes at which ACLLog truncates ACLLogEntry.Client. A limit is needed because CLIENT LIST shows client
+	// names of any length.
 	MaxClientInfo = 1 << 10
 
 	aclLogWindow = time.Minute // equal denials within this time share an entry
@@ -30,12 +31,12 @@ type Denial struct {
 	User    string
 }
 
-// ACLLogEntry is a denial, or several equal ones within a minute.
+// ACLLogEntry is a denial, or a series of equal denials, each within a minute of the previous one.
 type ACLLogEntry struct {
 	Denial
 	Count  int64
 	Time   time.Time // time of the last denial
-	Client string    // as CLIENT LIST showed it at that time
+	Client string    // the client, as CLIENT LIST showed it at the last denial
 
 	ID      int64     // entries are numbered from 0; Reset does not restart the numbering
 	Created time.Time // time of the first denial

@@ -6,10 +6,10 @@ import "sync/atomic"
 type Command struct {
 	Calls    atomic.Uint64
 	Nanos    atomic.Uint64 // total execution time
-	Rejected atomic.Uint64 // calls refused before execution; not among Calls
+	Rejected atomic.Uint64 // calls refused before execution; not included in Calls
 	Failed   atomic.Uint64 // calls that returned an error
 
-	histogram atomic.Pointer[Histogram] // nil before the first duration
+	histogram atomic.Pointer[Histogram] // nil until AddDuration is called
 }
 
 // AddDuration adds the execution time of a call to the histogram.

@@ -15,8 +15,8 @@ import "strings"
 // MaxText is the length in bytes at which Truncate cuts a string.
 const MaxText = 128
 
-// Truncate returns the first MaxText bytes of a string that a client supplied. Statistics keep many such strings, so the result does not
-// refer to the memory of a longer one.
+// Truncate returns the first MaxText bytes of a string that a client supplied. Statistics keep many such strings, so a truncated result is
+// a copy, which does not keep the long original in memory.
 func Truncate(text string) string {
 	if len(text) <= MaxText {
 		return text

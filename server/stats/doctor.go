@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Doctor returns the report of LATENCY DOCTOR: a line for each event, and advice. The advice depends on whether the slow log
-// would record the commands.
+// Doctor returns the report of LATENCY DOCTOR: a line for each event, and advice. The advice about slow commands depends on whether the
+// slow log's threshold is low enough to record them.
 func (l *Latencies) Doctor(slow *Slowlog) string {
 	events := l.Events()
 	var b strings.Builder

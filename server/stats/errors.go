@@ -7,10 +7,12 @@ import (
 	"sync"
 )
 
-const maxErrorKinds = 128 // further kinds count only in the total, unless they are the server's own
+// maxErrorKinds limits how many kinds of errors are counted separately. The kind of an error is its first word. Errors of further kinds
+// count only towards the total, unless isOwnKind is true for them.
+const maxErrorKinds = 128
 
-// isOwnKind reports whether the server itself sends errors with this first word. Alerts depend on their counts, so they are kept even if
-// scripts have made up maxErrorKinds others.
+// isOwnKind reports whether the server itself sends errors with this first word. Alerts depend on the counts of these kinds, so they are
+// counted even if scripts have made up maxErrorKinds other kinds.
 func isOwnKind(kind string) bool {
 	switch kind {
 	case "BUSY", "BUSYGROUP", "BUSYKEY", "CLUSTERDOWN", "CROSSSLOT", "DENIED", "ERR", "EXECABORT", "INVALIDOBJ", "IOERR", "LOADING", "MASTERDOWN",
@@ -28,7 +30,7 @@ type Errors struct {
 	byKind map[string]uint64
 }
 
-// errorKind returns the first word of an error. Scripts can produce errors with a first word of any length.
+// errorKind returns the first word of an error. It truncates the word, because scripts can produce errors with a first word of any length.
 func errorKind(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	return Truncate(word)
@@ -79,7 +81,7 @@ func (e *Errors) Total() uint64 {
 	return e.total
 }
 
-// ByKind returns the first words in alphabetical order, with their counts. The Errors are locked during the iteration.
+// ByKind returns the first words in alphabetical order, with their counts. e is locked during the iteration.
 func (e *Errors) ByKind() iter.Seq2[string, uint64] {
 	return func(yield func(kind string, count uint64) bool) {
 		e.mu.Lock()

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// GraphWidth is the width of a Graph in columns. More samples continue below.
+	// GraphWidth is the width of a Graph in columns. If there are more samples than that, the graph continues below.
 	GraphWidth = 80
 
 	graphHeight = 4 // rows
@@ -39,7 +39,7 @@ func graphLevel(ms, lowest, highest int64) int {
 	return int((ms - lowest) * (graphHeight - 1) / (highest - lowest))
 }
 
-// graphMark returns the character of a column in a row.
+// graphMark returns the character to draw in the given row of a column whose highest row is level.
 func graphMark(level, row int) byte {
 	switch {
 	case level == 0 && row == 0:
@@ -52,7 +52,7 @@ func graphMark(level, row int) byte {
 	return ' '
 }
 
-// writeAges writes the age of each sample, from top to bottom.
+// writeAges writes the age of each sample vertically, in the sample's column.
 func writeAges(b *strings.Builder, line []Sample, now time.Time) {
 	ages, longest := make([]string, len(line)), 0
 	for i, x := range line {

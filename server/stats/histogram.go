@@ -13,7 +13,7 @@ const (
 	maxPower       = 30 // 2^30 ns is the first power of two above maxDuration
 	firstPower     = 10 // Cumulative starts with durations of up to 2^10 ns
 	histogramSize  = (maxPower-subBucketBits)*subBuckets + subBuckets
-	exactDurations = 2 * subBuckets // shorter durations have a bucket for each ns
+	exactDurations = 2 * subBuckets // durations below this many ns each have their own bucket
 )
 
 // Histogram counts durations from 1 ns to 1 s with two significant digits. Longer ones count as 1 s. The buckets are those of the
@@ -64,8 +64,8 @@ func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 		var sum, shown uint64
 		next := 0 // the first bucket that is not in sum yet
 		for power := firstPower; shown < d.Total; power++ {
-			// Add the buckets up to and including end, the bucket for this power of two.
-			for end := (power-subBucketBits)*subBuckets + subBuckets; next <= end && next < histogramSize; next++ {
+			// top is the bucket for this power of two. Add all buckets up to and including it.
+			for top := (power-subBucketBits)*subBuckets + subBuckets; next <= top && next < histogramSize; next++ {
 				sum += d.counts[next]
 			}
 			if sum > shown {
@@ -78,7 +78,8 @@ func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	}
 }
 
-// AtMost returns the number of durations of at most limit nanoseconds. It may leave out those within 1 % of limit, which must be below 1 s.
+// AtMost returns the number of durations of at most limit nanoseconds. Durations within 1% of the limit may be left out. The limit must be
+// below 1 s.
 func (d *Distribution) AtMost(limit int64) (count uint64) {
 	for _, n := range d.counts[:bucketOf(limit+1)] {
 		count += n
@@ -86,7 +87,7 @@ func (d *Distribution) AtMost(limit int64) (count uint64) {
 	return count
 }
 
-// Percentile returns the duration in ns that p percent of the durations do not exceed; 0 if there are none.
+// Percentile returns the duration in ns that p percent of the durations do not exceed, or 0 if the Distribution is empty.
 func (d *Distribution) Percentile(p float64) int64 {
 	rank := max(1, uint64(p/100*float64(d.Total)+0.5))
 	sum := uint64(0)

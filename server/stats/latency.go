@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The events that LATENCY shows. The first three and the last are also Redis' events.
+// The events that LATENCY shows. Redis has the same events, except for EventCommit and EventReadIndex.
 const (
 	EventCommand   = "command"          // a command without the fast flag
 	EventFast      = "fast-command"     // a command with the fast flag
@@ -19,7 +19,7 @@ const (
 
 const maxSamples = 160 // per event
 
-// Latencies keeps the events that took longer than a threshold. The zero Latencies has no threshold and keeps nothing.
+// Latencies keeps the events whose duration reached a threshold. The zero Latencies has no threshold and keeps nothing.
 type Latencies struct {
 	threshold atomic.Int64 // ms; 0 means off
 
@@ -42,7 +42,7 @@ func (l *Latencies) SetThreshold(ms int64) { l.threshold.Store(ms) }
 // Threshold returns the value passed to SetThreshold.
 func (l *Latencies) Threshold() int64 { return l.threshold.Load() }
 
-// Add adds an event if it has reached the threshold.
+// Add records an event that took the time d, if d reaches the threshold.
 func (l *Latencies) Add(event string, d time.Duration) {
 	ms := d.Milliseconds()
 	if threshold := l.threshold.Load(); threshold == 0 || ms < threshold {
@@ -70,7 +70,7 @@ func (l *Latencies) Add(event string, d time.Duration) {
 	s.Samples = append(s.Samples, Sample{now, ms})
 }
 
-// Start returns the start time of an event for Since, or the zero time if monitoring is off.
+// Start returns the current time, to be passed to Since when the event ends. It returns the zero time if monitoring is off.
 func (l *Latencies) Start() time.Time {
 	if l.threshold.Load() == 0 {
 		return time.Time{}
@@ -78,7 +78,7 @@ func (l *Latencies) Start() time.Time {
 	return time.Now()
 }
 
-// Since adds an event that began at started, which Start returned.
+// Since records an event that has just ended. started is the time that Start returned when the event began.
 func (l *Latencies) Since(event string, started time.Time) {
 	if !started.IsZero() {
 		l.Add(event, time.Since(started))

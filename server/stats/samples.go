@@ -36,7 +36,8 @@ func (t *Throughput) Sample(now time.Time, totals Totals) {
 	t.next = (t.next + 1) % throughputSamples
 }
 
-// Rates returns the mean rates since the oldest sample. A rate is 0 if its counter was reset meanwhile.
+// Rates returns the mean rates since the oldest sample. A rate is 0 if its counter is lower than in that sample, which can happen after a
+// reset.
 func (t *Throughput) Rates() (r Rates) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -74,7 +75,7 @@ type Buffers struct {
 	}
 }
 
-// Sample adds the largest buffers at this time.
+// Sample records the sizes of the largest client buffers at the given time.
 func (b *Buffers) Sample(now time.Time, largest BufferSizes) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

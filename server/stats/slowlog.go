@@ -16,7 +16,7 @@ const (
 
 // Slowlog keeps the most recent slow commands. SetThreshold and SetMaxLen must be called first.
 //
-// It also serves as the log of large requests or of large replies. In that case bytes take the place of µs.
+// It also serves as the log of large requests or of large replies. In that case the threshold and SlowlogEntry.Micros are sizes in bytes.
 type Slowlog struct {
 	threshold atomic.Int64 // µs
 
@@ -39,7 +39,8 @@ type SlowlogEntry struct {
 // SetThreshold sets slowlog-log-slower-than, in µs. A negative value turns the log off.
 func (l *Slowlog) SetThreshold(micros int64) { l.threshold.Store(micros) }
 
-// Threshold returns the value passed to SetThreshold. The caller compares it with the time of a command before it calls Add.
+// Threshold returns the value passed to SetThreshold. Add does not check the threshold, so the caller must compare it with the command's
+// execution time first.
 func (l *Slowlog) Threshold() int64 { return l.threshold.Load() }
 
 // Wants reports whether a value reaches the threshold.
@@ -67,7 +68,7 @@ func (l *Slowlog) Add(micros int64, args [][]byte, addr, name string) {
 	l.trim()
 }
 
-// trim removes the oldest entries over maxLen.
+// trim removes the oldest entries until at most maxLen remain.
 func (l *Slowlog) trim() {
 	if over := len(l.entries) - int(l.maxLen); over > 0 {
 		clear(l.entries[:over])

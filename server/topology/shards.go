@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// epochSteps is how many configuration epochs there are per epoch of the cluster map: one for each master.
+// epochSteps is the number of Redis Cluster configuration epochs per epoch of the cluster map. There are enough to give each master its
+// own.
 const epochSteps = 2 * clustermap.MaxGroups
 
 // Shards returns the shards of a sharded cluster. Clients lose track of a node that is listed twice, so each node is in one shard:
@@ -18,8 +19,8 @@ const epochSteps = 2 * clustermap.MaxGroups
 //  3. A node whose home group has no slots is a master without slots.
 //  4. Any other node is a replica: of the master of its home group, or of a group of which it is a member, or else of the first master.
 //
-// root describes group 0, whose members are all nodes. leaderOf returns the ID of the leader of a data group, or of its last leader during
-// an election.
+// root describes group 0, which contains every node. leaderOf returns the ID of the leader of a data group, or of its last leader during an
+// election.
 //
 // The Term of a shard is its configuration epoch. It differs from the terms of the other shards, and grows with each change of the map.
 func Shards(m *clustermap.Map, root Group, leaderOf func(*clustermap.Group) (id string, electing bool)) []Group {
@@ -60,8 +61,8 @@ type builder struct {
 	electing map[string]bool      // by the ID of each master
 }
 
-// addGroup gives the slots of a group to its leader. If the leader is no longer in the cluster, another member takes its place until the
-// next report.
+// addGroup gives the slots of a group to its leader. If the leader is no longer in the cluster, another node stands in for it until the
+// group reports a new leader.
 func (b *builder) addGroup(g *clustermap.Group, leader string, electing bool) {
 	candidates := slices.Concat([]string{leader, g.Home}, g.Members)
 	for _, n := range b.root.Nodes {
@@ -109,7 +110,7 @@ func Ranges(set slots.Set) (ranges []Range) {
 	return ranges
 }
 
-// masterOf returns the master of a replica, or "" if any will do. voter says whether the replica can take that master's place.
+// masterOf returns the master of a replica, or "" if any master will do. voter reports whether the replica can take that master's place.
 func (b *builder) masterOf(id string) (master string, voter bool) {
 	var g *clustermap.Group
 	if number := b.m.Role(id).ReplicaOf; number != 0 {

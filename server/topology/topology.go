@@ -1,7 +1,7 @@
 // Package topology describes a cluster as one node sees it: its groups, the slots and the nodes of each group, and who leads.
 //
-// Clients that do their own routing get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: a node that is
-// cut off has an outdated one. A client with an outdated description is redirected or gets an error, but never a wrong answer.
+// Clients that do their own routing get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: on a node that is
+// cut off, it is outdated. A client with an outdated description is redirected or gets an error, but never a wrong answer.
 package topology
 
 import (
@@ -19,8 +19,8 @@ type Map struct {
 	Groups []Group
 }
 
-// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a sharded cluster it is a
-// shard that the function Shards derives from the Raft groups.
+// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas. In a sharded cluster, however, a
+// Group is not a Raft group, but one of the shards that the function Shards derives from the Raft groups.
 type Group struct {
 	Slots []Range // in ascending order
 	Term  uint64
@@ -28,7 +28,8 @@ type Group struct {
 	Leader string
 	// Electing is set while no leader is known.
 	Electing bool
-	// Lost is how many of the slots are not available, because their Raft group has had no leader for longer than an election.
+	// Lost is the number of slots that are unavailable, because their Raft group was abandoned, or has had no leader for longer than
+	// request-timeout.
 	Lost  int
 	Nodes []Node // in the order of the membership
 }

@@ -13,11 +13,11 @@ import (
 
 const (
 	keyCost          = 30 // units of push.Budget to record a changed key for the clients of a prefix
-	maxFlushMessages = 10 // flushes of one entry that are sent one by one. Any further flushes share a single message
-	keepChanged      = 64 // size up to which prefix.changed is reused
+	maxFlushMessages = 10 // flushes per entry that get their own message; any further flushes share a single message
+	keepChanged      = 64 // the map prefix.changed is reused if it has at most this many keys
 )
 
-// Changed implements fsm.Tracker: an item has changed a key.
+// Changed implements fsm.Tracker: an item, that is, one of the writes in a log entry, has changed a key.
 func (t *Tracker) Changed(author *logitem.Origin, key []byte) {
 	authorID := t.cfg.Local(author)
 	t.mu.Lock()
@@ -65,8 +65,8 @@ func (t *Tracker) recordChange(key []byte, authorID uint64) {
 	t.spend(compared)
 }
 
-// spend spends units of the budget and reports whether changes may be sent one by one. If the budget of the current entry is used
-// up, all clients are told after the entry that any key may have changed.
+// spend charges units to the budget of the current entry, and reports whether invalidations may still be sent for individual keys. Once the
+// budget is used up, spend sets anyKey, so that all clients are told after the entry that any key may have changed.
 func (t *Tracker) spend(units int) bool {
 	if t.anyKey || t.budget.Allow(push.TrackingShare, units) {
 		return !t.anyKey
@@ -77,7 +77,8 @@ func (t *Tracker) spend(units int) bool {
 	return false
 }
 
-// sendChange sends a client an invalidation for a change that the client authorID made. A client's own changes are sent after the entry.
+// sendChange sends c an invalidation for a change made by the client with the ID authorID. If c made the change itself, the invalidation is
+// held back until the end of the entry; see ownChange.
 func (t *Tracker) sendChange(authorID uint64, c *Client, m *push.Message) {
 	if c.id == authorID {
 		t.own = append(t.own, ownChange{c, m})
@@ -112,7 +113,7 @@ func (t *Tracker) Read(author *logitem.Origin, spec *command.Spec, args [][]byte
 	}
 }
 
-// Applied implements fsm.Tracker: an entry is finished. It sends the invalidations that were waiting for that.
+// Applied implements fsm.Tracker: an entry is finished. It sends the invalidations that were held back until the end of the entry.
 func (t *Tracker) Applied() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,8 +6,8 @@ import "github.com/redraftdb/redraft/server/push"
 type Session interface {
 	// ID returns the client's number in CLIENT LIST.
 	ID() uint64
-	// Invalidate sends an invalidation if the client can receive it: in RESP3, or as a subscriber if it is redirected from another client.
-	// It must not block.
+	// Invalidate sends an invalidation if the client can receive it: either the client uses RESP3, or it is a subscriber and the
+	// invalidation is redirected from another client. Invalidate must not block.
 	Invalidate(m *push.Message, redirected bool)
 }
 
@@ -33,13 +33,13 @@ func (o *Options) Remembers(caching bool) bool {
 	return !o.Bcast && !notOptedIn && !optedOut
 }
 
-// Client is a client that tracks keys. The Table changes it only in Enable, which its session calls. So the session may read the exported
-// fields; others need the mutex of the Table.
+// Client is a client that tracks keys. The Table changes the exported fields only in Enable, which the client's own session calls. That
+// session may therefore read them without a lock. Other goroutines must hold the Table's mutex.
 type Client struct {
 	Options
 	Prefixes []string // sorted; empty without Bcast
 
 	session Session
 	id      uint64
-	broken  bool // the client to redirect to is gone
+	broken  bool // the client named by Redirect has disconnected
 }

@@ -8,8 +8,8 @@ import (
 // channel is the channel on which RESP2 clients get invalidations.
 const channel = "__redis__:invalidate"
 
-// invalidation returns the message that says that keys have changed. Without keys, it says that any key may have changed. The message
-// refers to the keys until it has been sent to the last client.
+// invalidation returns the message that says that keys have changed. Without keys, it says that any key may have changed. The keys are not
+// copied, so they must not be modified until the message has been sent to the last client.
 func invalidation(keys ...[]byte) *push.Message {
 	return push.NewMessage(func(w *resp.Writer) {
 		if w.RESP3() {
@@ -31,7 +31,7 @@ func invalidation(keys ...[]byte) *push.Message {
 	})
 }
 
-// brokenRedirect returns the message that the client to redirect to is gone.
+// brokenRedirect returns the message that tells a client that its redirection target, the client with the given ID, is gone.
 func brokenRedirect(id uint64) *push.Message {
 	return push.NewMessage(func(w *resp.Writer) {
 		w.Push(2)

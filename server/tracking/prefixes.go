@@ -10,7 +10,9 @@ import (
 type prefix struct {
 	text    string
 	clients []*Client
-	changed map[string]uint64 // keys that the current entry has changed, with the ID of the client that changed them; 0 for clients of other nodes
+	// changed maps each key that the current entry has changed to the ID of the client that changed it last. The ID is 0 unless that is a
+	// client of this node.
+	changed map[string]uint64
 }
 
 // prefixSet finds the prefixes of a key with one binary search. It is immutable: changes make a new set.
@@ -23,7 +25,7 @@ type prefixSet struct {
 	parents []int32
 }
 
-// newPrefixSet returns a set of sorted prefixes.
+// newPrefixSet returns a set of the given prefixes, which must be sorted.
 func newPrefixSet(all []*prefix) prefixSet {
 	set := prefixSet{all, make([]int32, len(all))}
 	for i, p := range all {
@@ -36,7 +38,7 @@ func newPrefixSet(all []*prefix) prefixSet {
 	return set
 }
 
-// with returns the set with texts added, which must be sorted and distinct.
+// with returns a set that also contains a prefix for each of the given texts. The texts must be sorted and distinct.
 func (s prefixSet) with(texts []string) prefixSet {
 	all := make([]*prefix, 0, len(s.all)+len(texts))
 	rest := s.all
@@ -109,40 +111,40 @@ func commonLength(a string, b []byte) int {
 	return same
 }
 
-// Overlap finds the first prefix p in added that overlaps with another prefix, other. Two prefixes overlap
-// if one begins with the other: a key could match both. existing is true if other is in old, the client's current prefixes, and false if it
-// is in added.
+// Overlap finds the first prefix in newPrefixes that overlaps with another prefix. It returns that prefix as p, and the other as conflict.
+// Two prefixes overlap if one begins with the other: a key could match both. The result existing is true if conflict is in oldPrefixes, the
+// client's current prefixes, and false if it is in newPrefixes.
 //
-// old is sorted, and its prefixes do not overlap, except with the empty prefix.
-func Overlap(old, added []string) (p, other string, existing, found bool) {
+// oldPrefixes must be sorted, and its elements must not overlap, except with the empty prefix.
+func Overlap(oldPrefixes, newPrefixes []string) (p, conflict string, existing, found bool) {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
-	shared := overlapping(added)
-	for i, p := range added {
-		at, _ := slices.BinarySearch(old, p)
+	shared := overlapping(newPrefixes)
+	for i, p := range newPrefixes {
+		at, _ := slices.BinarySearch(oldPrefixes, p)
 		for _, near := range []int{0, at - 1, at} { // only the empty prefix and p's neighbors can overlap with it
-			if near >= 0 && near < len(old) && overlap(p, old[near]) {
-				return p, old[near], true, true
+			if near >= 0 && near < len(oldPrefixes) && overlap(p, oldPrefixes[near]) {
+				return p, oldPrefixes[near], true, true
 			}
 		}
-		if shared[p] { // it overlaps with a later prefix; otherwise the earlier one would have been found
-			next := slices.IndexFunc(added[i+1:], func(other string) bool { return overlap(p, other) })
-			return p, added[i+1+next], false, true
+		if shared[p] { // p overlaps with a later prefix: an overlap with an earlier one would have ended the loop already
+			next := slices.IndexFunc(newPrefixes[i+1:], func(conflict string) bool { return overlap(p, conflict) })
+			return p, newPrefixes[i+1+next], false, true
 		}
 	}
 	return "", "", false, false
 }
 
-// overlapping returns the set of texts that overlap with another one of them.
+// overlapping returns the set of those texts that overlap with at least one other text.
 func overlapping(texts []string) map[string]bool {
 	shared := map[string]bool{}
-	first := 0 // index of the last text that begins with no other; the texts that begin with it follow it
+	root := 0 // index of the latest text that has no other text as a prefix; in sorted order, all texts that begin with it come next
 	sorted := slices.Sorted(slices.Values(texts))
 	for i := 1; i < len(sorted); i++ {
-		if !strings.HasPrefix(sorted[i], sorted[first]) {
-			first = i
+		if !strings.HasPrefix(sorted[i], sorted[root]) {
+			root = i
 			continue
 		}
-		shared[sorted[first]], shared[sorted[i]] = true, true
+		shared[sorted[root]], shared[sorted[i]] = true, true
 	}
 	return shared
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-const keysPerTrim = 100 // keys that trim forgets; more if the table keeps exceeding its limit
+const keysPerTrim = 100 // keys that one call of trim forgets; more if the table keeps exceeding its limit
 
 // Machine is what a Table needs from the replicated machine.
 type Machine interface {
-	// Track sets the tracker, or none if t is nil. It takes the machine's lock.
+	// Track sets the machine's tracker, or removes it if t is nil. It takes the machine's lock.
 	Track(t fsm.Tracker)
 }
 
@@ -26,7 +26,7 @@ type Config struct {
 	Log *slog.Logger
 	// Session returns the client with the given ID, or nil if it is gone.
 	Session func(id uint64) Session
-	// Local returns the ID of the client of this node that wrote an item, or 0.
+	// Local returns the client ID of author, or 0 if author is nil or is not a client of this node.
 	Local func(author *logitem.Origin) uint64
 }
 
@@ -37,14 +37,15 @@ type Table struct {
 	switching sync.Mutex // held by Enable and Disable; locked before the lock of a machine
 	trackers  []*Tracker // guarded by switching
 
-	// mu is locked after the machine's lock, and before the mutexes of sessions and their outboxes. Entries wait for it.
+	// mu is locked after the machine's lock, and before the mutexes of sessions and their outboxes. Applying a log entry has to wait for
+	// mu, so it must be held only briefly.
 	mu       sync.Mutex
 	clients  map[uint64]*Client
 	keys     map[string][]uint64 // for each key the sorted IDs of the clients that have read it. Some clients may be gone
 	items    int                 // total number of IDs in keys
 	maxKeys  int                 // 0 for no limit
 	overdue  int                 // successive calls of trim that found too many keys
-	prefixes prefixSet           // changed only while switching is locked too; so are the prefixes' client lists
+	prefixes prefixSet           // changing the set, or the clients of a prefix, requires switching as well as mu
 
 	changed []*prefix // prefixes with keys that have changed since any machine last finished an entry
 }
@@ -61,7 +62,7 @@ type Tracker struct {
 	anyKey  bool // any key may have changed: all clients are told so after the entry
 }
 
-// Add makes the Table follow the changes of a machine, whose entries have a budget.
+// Add makes the Table follow the changes of a machine. budget limits the work of notifying clients during each of the machine's entries.
 func (t *Table) Add(m Machine, budget *push.Budget) *Tracker {
 	t.switching.Lock()
 	defer t.switching.Unlock()
@@ -124,7 +125,7 @@ func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	added := set.find(texts)
 	texts = slices.Sorted(slices.Values(append(texts, c.Prefixes...)))
 
-	t.mu.Lock() // everything slow has been done by now
+	t.mu.Lock() // not earlier, so that entries do not wait for the slow work above
 	defer t.mu.Unlock()
 	t.clients[c.id] = c
 	c.Options = o
@@ -233,7 +234,7 @@ func (t *Table) SetMaxKeys(n int) {
 	t.trim()
 }
 
-// Trim enforces the limit on keys. The server calls it regularly, since one call may not be enough.
+// Trim enforces the limit on keys. The server calls it regularly, since each call forgets only a limited number of keys.
 func (t *Table) Trim() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -257,8 +258,8 @@ func (t *Table) trim() {
 	}
 }
 
-// invalidate tells the clients that have read a key, and forgets it. authorID is the client that has changed the key, or 0. The caller
-// holds the mutex.
+// invalidate sends an invalidation to the clients that have read a key, which ids lists, and forgets the key. authorID is the ID of the
+// client that changed the key, or 0. The caller holds the mutex.
 func (t *Table) invalidate(key []byte, ids []uint64, authorID uint64, send func(*Client, *push.Message)) {
 	m := invalidation(bigcopy.Clone(key))
 	for _, id := range ids {
@@ -270,8 +271,8 @@ func (t *Table) invalidate(key []byte, ids []uint64, authorID uint64, send func(
 	delete(t.keys, string(key))
 }
 
-// InvalidateKeys invalidates keys that a client has just read but that the Table does not remember, so that the client does not cache them.
-// Without keys, the client is told that any key may have changed.
+// InvalidateKeys sends one client an invalidation for keys that the Table does not remember, such as keys that the client has read on
+// another node, or has just read and must not cache. Without keys, the client is told that any key may have changed.
 func (t *Table) InvalidateKeys(c *Client, keys [][]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -293,7 +294,7 @@ func (t *Table) send(c *Client, m *push.Message) {
 	to.Invalidate(m, true)
 }
 
-// sendAll sends a message to all clients, in the order of their IDs. The caller holds the mutex.
+// sendAll calls send for each client, in the order of their IDs. The caller holds the mutex.
 func (t *Table) sendAll(send func(c *Client)) {
 	for _, id := range slices.Sorted(maps.Keys(t.clients)) {
 		send(t.clients[id])

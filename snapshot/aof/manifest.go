@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// ManifestSuffix ends the name of a manifest.
+// ManifestSuffix is the suffix of a manifest's file name.
 const ManifestSuffix = ".manifest"
 
-// maxManifest is the maximum size of a manifest, in bytes. A server writes a few lines.
+// maxManifest is the maximum size of a manifest, in bytes. A real manifest has only a few lines.
 const maxManifest = 1 << 20
 
 // ErrManifest means that a manifest is damaged. It is wrapped, with the line and a description.
 var ErrManifest = errors.New("corrupt AOF manifest")
 
 // ParseManifest reads a manifest, and returns the names of the files to load, in order: the base file, if there is one, and then the
-// incremental files. There is at least one. Each name refers to a file in the manifest's directory, and is never a path.
+// incremental files. There is at least one name. Each name refers to a file in the manifest's directory, and is never a path.
 //
 // Each line of a manifest has pairs of words, such as "file appendonly.aof.1.base.rdb seq 1 type b". The types are b for the base,
 // i for an incremental file, and h for history: a file that a rewrite has replaced, and that is not loaded.
@@ -88,7 +88,7 @@ func (m *manifest) addLine(line string) error {
 	return nil
 }
 
-// pairs returns the values in a line by their names, which it converts to lower case.
+// pairs parses a line of alternating names and values into a map. It converts the names to lower case.
 func pairs(line string) (map[string]string, error) {
 	values := map[string]string{}
 	for line = strings.TrimLeft(line, spaces); line != ""; {

@@ -38,9 +38,9 @@ var (
 
 // Command is a command in a file.
 type Command struct {
-	// Offset is where it begins in the file, in bytes.
+	// Offset is where the command begins in the file, in bytes.
 	Offset int64
-	// Args are its name and its arguments. There is at least the name.
+	// Args are the command's name and its arguments. There is at least the name.
 	Args [][]byte
 }
 
@@ -103,7 +103,8 @@ func (r *Reader) Next() ([]Command, error) {
 	}
 }
 
-// is reports whether the command has the given name. Its arguments do not matter: a caller that got MULTI would wait for an EXEC forever.
+// is reports whether the command has the given name. It ignores the arguments: if Next passed on a MULTI because it had arguments, the
+// caller would run it and then wait forever for an EXEC.
 func (c Command) is(name string) bool { return bytes.EqualFold(c.Args[0], []byte(name)) }
 
 // command reads a command. For an annotation it returns a Command without Args. The error is io.EOF even if the file ends in the middle of
@@ -160,7 +161,8 @@ func (r *Reader) argument() ([]byte, error) {
 	return r.data[begin:end:end], nil
 }
 
-// length reads a line that consists of a mark and a number. If the file ends in the line, the part that exists must be valid.
+// length reads a line that consists of the given mark, '*' or '$', and a number. If the file ends in the middle of the line, the error is
+// io.EOF, provided that the line is valid up to that point.
 func (r *Reader) length(mark byte) (int, error) {
 	at := r.offset
 	line, err := r.line()

@@ -1,8 +1,8 @@
 // Package bigcopy copies byte strings of hundreds of megabytes without stopping the process.
 //
-// Go cannot preempt a goroutine in the middle of copy or append. If the garbage collector needs that goroutine meanwhile, all others wait
-// too. A copy of 200 MB to new pages takes longer than the heartbeat timeout, so the leader would lose its leadership. The functions of
-// this package copy in pieces instead. For small slices they behave like the built-in functions.
+// Go cannot preempt a goroutine in the middle of copy or append. If the garbage collector needs to stop that goroutine in the meantime, all
+// other goroutines have to wait too. A copy of 200 MB to new pages takes longer than the heartbeat timeout, so the leader would lose its
+// leadership. The functions of this package copy in pieces instead. For small slices they behave like the built-in functions.
 package bigcopy
 
 import (
@@ -52,8 +52,8 @@ func Clone[B ~[]byte](b B) B {
 	return appendPieces(Reserve(len(b)), []byte(b))
 }
 
-// Replace is slices.Replace(b, from, to, v...). A large result is a new slice, unless the change fits in b's capacity and moves only a few
-// bytes. v must not overlap b.
+// Replace is slices.Replace(b, from, to, v...). A large result is a new slice, unless it fits in b's capacity and at most 1 MiB has to be
+// copied. v must not overlap b.
 func Replace(b []byte, from, to int, v []byte) []byte {
 	size := len(b) - (to - from) + len(v)
 	if size <= piece || size <= cap(b) && len(b)-from+len(v) <= piece {
@@ -62,6 +62,6 @@ func Replace(b []byte, from, to int, v []byte) []byte {
 	return Append(Append(Append(Grow(nil, size), b[:from]), v), b[to:])
 }
 
-// Yield is a point at which the goroutine can be preempted, for a loop that does nothing but copy. An empty function would not do: only one
-// that calls others checks for preemption.
+// Yield is a point at which the goroutine can be preempted, for a loop that does nothing but copy. An empty function would not do: only a
+// function that calls other functions checks for preemption.
 func Yield() { appendPiece(nil, "") }

@@ -46,11 +46,11 @@ func (m *Meter) Add(n int64) {
 // Set sets how many units are done. It must not run at the same time as Add or another Set.
 func (m *Meter) Set(done int64) { m.Add(done - m.done.Load()) }
 
-// Extrapolate estimates the total from a count in another unit, such as keys: in that unit, the work done is part, and all of the work is
-// whole. It does nothing unless 0 < part <= whole.
-func (m *Meter) Extrapolate(part, whole uint64) {
-	if 0 < part && part <= whole {
-		m.total.Store(int64(min(float64(m.done.Load())*float64(whole)/float64(part), 1<<62)))
+// Extrapolate estimates the total from the progress in another unit, such as keys: doneCount out of totalCount of those units are done. It
+// does nothing unless 0 < doneCount <= totalCount.
+func (m *Meter) Extrapolate(doneCount, totalCount uint64) {
+	if 0 < doneCount && doneCount <= totalCount {
+		m.total.Store(int64(min(float64(m.done.Load())*float64(totalCount)/float64(doneCount), 1<<62)))
 	}
 }
 
@@ -79,8 +79,8 @@ func (m *Meter) At(now time.Time) Reading {
 	return r
 }
 
-// Report calls show with a Reading after each Interval, on its own goroutine, until stop is called. It leaves out a Reading whose Done
-// equals its Total. stop waits for the goroutine, and may be called more than once.
+// Report calls show with a Reading after each Interval, on its own goroutine, until stop is called. It skips a Reading that shows finished
+// work, that is, one whose Total is known and equals Done. stop waits for the goroutine, and may be called more than once.
 func (m *Meter) Report(show func(Reading)) (stop func()) {
 	end := make(chan struct{})
 	var running sync.WaitGroup
@@ -102,7 +102,7 @@ func (m *Meter) Report(show func(Reading)) (stop func()) {
 	})
 }
 
-// Log is like Report, but for a log. Each line has the message, and the Reading as the attribute progress.
+// Log is like Report, but writes each Reading to a log. Each line has the given message, and the Reading in the "progress" attribute.
 func (m *Meter) Log(log *slog.Logger, message string) (stop func()) {
 	return m.Report(func(r Reading) { log.Info(message, "progress", r.String()) })
 }
