@@ -151,7 +151,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			g.transport)
 	}
 	r, err = start()
-	if err != nil && g.stores.SnapshotsNotNeeded() {
+	if err != nil && g.stores.CanStartFromLog() {
 		r, err = start()
 	}
 	if cause := g.applier.LoadError; err != nil && cause != nil {

@@ -18,8 +18,8 @@ const ProtocolVersion = 1
 // Architecture must be the same on all nodes of a cluster. Otherwise the results of floating-point calculations could differ.
 const Architecture = runtime.GOARCH
 
-// maxRedirects is the number of redirects at which Send gives up, so Send asks at most this many nodes.
-const maxRedirects = 3
+// maxAttempts is how many nodes Send asks at most, as it follows redirects.
+const maxAttempts = 3
 
 // The kinds of requests that a node makes about its own membership. The strings are part of the protocol.
 const (
@@ -157,7 +157,7 @@ func (c *Client) Send(ctx context.Context, addr string, request *Request) (*Resp
 	if err != nil {
 		return nil, err
 	}
-	for range maxRedirects {
+	for range maxAttempts {
 		b, err := c.Call(ctx, addr, body)
 		if errors.Is(err, link.ErrSelf) {
 			return nil, errStillLeader

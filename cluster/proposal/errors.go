@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// UnknownError says that something may or may not have been done, or may be done later.
+// UnknownError means that the outcome of a proposal is unknown: it may have been applied, may be applied later, or may never be.
 type UnknownError struct{ Cause error }
 
 // Error includes the cause.
@@ -17,15 +17,15 @@ func (e *UnknownError) Unwrap() error { return e.Cause }
 // Unknown returns true.
 func (e *UnknownError) Unknown() bool { return true }
 
-// queueFullError refuses a proposal for now. Nothing was done and nothing will be done. The same proposal may succeed in a
+// retryableError refuses a proposal for now. Nothing was done and nothing will be done. The same proposal may succeed in a
 // moment.
-type queueFullError struct{ reason string }
+type retryableError struct{ reason string }
 
 // Error returns the reason.
-func (e *queueFullError) Error() string { return e.reason }
+func (e *retryableError) Error() string { return e.reason }
 
-// QueueFull returns true.
-func (e *queueFullError) QueueFull() bool { return true }
+// QueueFull returns true. The server treats every refusal that it can retry like a full queue.
+func (e *retryableError) QueueFull() bool { return true }
 
 // tooLargeError refuses a proposal for good.
 type tooLargeError struct{ size, limit int }
@@ -50,14 +50,14 @@ func (*disksFullError) DisksFull() bool { return true }
 // Refusals of a proposal. Nothing was done and nothing will be done.
 var (
 	// ErrTransferring means that the leadership is being transferred. The proposal may be tried again at once.
-	ErrTransferring error = &queueFullError{"leadership is being transferred"}
-	// ErrBusy means that Raft takes no entries at the moment, or that an earlier copy of the request was refused. The proposal may
-	// be tried again at once.
-	ErrBusy error = &queueFullError{"the log does not take entries at the moment"}
+	ErrTransferring error = &retryableError{"leadership is being transferred"}
+	// ErrBusy means that Raft takes no entries at the moment, or that a forwarded request arrived again after it had been refused.
+	// The proposal may be tried again at once.
+	ErrBusy error = &retryableError{"the log does not take entries at the moment"}
 	// ErrDisksFull means that too few nodes have space on their disks.
 	ErrDisksFull error = &disksFullError{}
 
-	errQueueFull error = &queueFullError{"the queue of proposals is full"}
+	errQueueFull error = &retryableError{"the queue of proposals is full"}
 )
 
 // Causes of an UnknownError.

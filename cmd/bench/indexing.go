@@ -38,20 +38,23 @@ func article(i int) []string {
 		"price", strconv.Itoa(random.IntN(1_000_000)), "place", fmt.Sprintf("%.4f,%.4f", 100*random.Float64(), 60*random.Float64())}
 }
 
-// indexing prints the time and memory that an index of existing keys takes: for a tenth of the documents, and for all.
+// indexing prints the time and memory needed to index existing documents, first for a tenth of the documents and then for all of them.
 func indexing(o *options, name string) error {
 	counts := []int{o.keys / 10, o.keys}
 	fmt.Printf("%-26s%10s%12s%8s%12s%8s%12s%8s\n", "", "documents", "seconds", "ratio", "used MB", "ratio", "resident MB", "ratio")
 	for _, x := range indexCases(o) {
-		samples, err := inRounds(o, []string{name, name}, func(i int) (indexSample, error) { return x.measure(o, name, counts[i]) })
+		systems := []string{name, name} // the same system, once for each number of documents
+		samples, err := inRounds(o, systems, func(i int) (indexSample, error) { return x.measure(o, name, counts[i]) })
 		if err != nil {
 			return fmt.Errorf("%s on %w", x.about, err)
 		}
-		for i, own := range samples {
+		baseline := samples[0]
+		for i, rounds := range samples {
 			fmt.Printf("%-26s%10d", x.about, counts[i])
-			for column := range own[0] {
-				fmt.Printf("%12.2f%8.1f", median(len(own), func(round int) float64 { return own[round][column] }),
-					median(len(own), func(round int) float64 { return own[round][column] / samples[0][round][column] }))
+			for column := range rounds[0] {
+				value := median(len(rounds), func(round int) float64 { return rounds[round][column] })
+				ratio := median(len(rounds), func(round int) float64 { return rounds[round][column] / baseline[round][column] })
+				fmt.Printf("%12.2f%8.1f", value, ratio)
 			}
 			fmt.Println()
 		}

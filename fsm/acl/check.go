@@ -32,7 +32,10 @@ func (v Decision) precedes(other Decision) bool {
 	if v.Reason == other.Reason {
 		return v.Index > other.Index
 	}
-	return other.Reason == DeniedDatabase || v.Reason != DeniedDatabase && v.Reason > other.Reason
+	if v.Reason == DeniedDatabase || other.Reason == DeniedDatabase { // every other reason takes precedence over this one
+		return other.Reason == DeniedDatabase
+	}
+	return v.Reason > other.Reason
 }
 
 // Budget limits the work of a check, in units of about 20 ns. A check that exceeds it makes no more comparisons

@@ -15,10 +15,11 @@ func tripleOf(specs []KeySpec) triple {
 	var t triple
 	for i := range specs {
 		k := &specs[i]
-		last, ok := k.absoluteLast()
+		last, isRange := k.absoluteLast()
 		leavesGap := t.last != 0 && t.last != k.Begin.Index-1
 		contiguous := k.Find.Step == 1 && !leavesGap
-		if !ok || len(specs) > 1 && !contiguous {
+		fits := isRange && (len(specs) == 1 || contiguous)
+		if !fits {
 			t.movable = true
 			continue
 		}

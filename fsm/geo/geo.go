@@ -19,8 +19,8 @@ const (
 	MaxLatitude  = 85.05112878
 )
 
-// steps is the number of bits in each coordinate.
-const steps = 26
+// maxStep is the step of the finest grid, which is the number of bits in each coordinate.
+const maxStep = 26
 
 // Point is a point on the earth, in degrees.
 type Point struct{ Longitude, Latitude float64 }
@@ -31,11 +31,11 @@ func (p Point) Valid() bool {
 }
 
 // Encode returns the 52-bit number that represents a point. The point must be valid.
-func Encode(p Point) uint64 { return cellAt(p, MaxLatitude, steps).bits }
+func Encode(p Point) uint64 { return cellAt(p, MaxLatitude, maxStep).bits }
 
 // Decode returns the center of the cell that a number stands for. Any number is valid.
 func Decode(bits uint64) Point {
-	a := cell{bits, steps}.area()
+	a := cell{bits, maxStep}.area()
 	return Point{
 		Longitude: clamp((a.west+a.east)/2, MaxLongitude),
 		Latitude:  clamp((a.south+a.north)/2, MaxLatitude),
@@ -63,10 +63,11 @@ func BitsOfScore(score float64) uint64 {
 // letter is always "0", since 52 bits are not enough for it.
 func Hash(p Point) string {
 	const alphabet, letters = "0123456789bcdefghjkmnpqrstuvwxyz", 11
-	bits := cellAt(p, 90, steps).bits
+	bits := cellAt(p, 90, maxStep).bits
 	var hash [letters]byte
-	for i := range hash {
-		hash[i] = alphabet[bits<<12>>(59-5*min(i, letters-2))&31]
+	for i := range letters - 1 {
+		shift := 2*maxStep - 5*(i+1) // each letter encodes five bits, starting with the highest
+		hash[i] = alphabet[(bits>>shift)&31]
 	}
 	hash[letters-1] = alphabet[0]
 	return string(hash[:])
@@ -115,7 +116,7 @@ func (c cell) neighbour(east, north int) cell {
 
 // scores returns the scores of the points in the cell: from low up to, but not including, high.
 func (c cell) scores() (low, high uint64) {
-	shift := 2 * (steps - c.step)
+	shift := 2 * (maxStep - c.step)
 	return c.bits << shift, (c.bits + 1) << shift
 }
 

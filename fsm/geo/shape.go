@@ -82,7 +82,7 @@ func (s *Shape) step() int {
 	}
 	reach *= s.Unit
 	if reach == 0 {
-		return steps
+		return maxStep
 	}
 	step := -1
 	for ; reach < mercator; reach *= 2 {
@@ -95,7 +95,7 @@ func (s *Shape) step() int {
 	case lat > 66:
 		step--
 	}
-	return max(1, min(steps, step))
+	return max(1, min(maxStep, step))
 }
 
 // Range is a range of scores, from Low up to, but not including, High.

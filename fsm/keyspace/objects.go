@@ -6,15 +6,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// objects are the values that do not fit into a record: []byte for long strings and listpacks, value.Large for the others.
-// A record refers to one by its number.
+// objects holds the keys and values that do not fit in a record. A value is a []byte for a long string or a listpack, and a value.Large
+// otherwise. A record refers to an object by its number.
 //
 // An object that a view sees keeps its number and its bytes until the view is released. A change is made to a copy with a
 // different number.
 type objects struct {
 	items   []object
 	free    []uint32 // numbers without an object
-	retired int      // objects that are dropped, but that a view sees
+	retired int      // the number of dropped objects that a view still sees
 
 	offered []byte // see Database.Offer
 
@@ -71,7 +71,8 @@ func (o *objects) add(it object) uint32 {
 	return uint32(len(o.items) - 1)
 }
 
-// drop removes object n: immediately if it is private, otherwise when the views that see it are released.
+// drop removes object n: immediately if no view sees it, otherwise when the views that see it are released. born is the epoch in which
+// the object was created.
 func (o *objects) drop(m *value.Memory, n, born uint32) {
 	o.bytes -= o.items[n].bytes
 	if !m.Private(born) {

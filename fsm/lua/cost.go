@@ -39,7 +39,7 @@ const (
 	hashedBytesPerStep   = 128 // bytes of a key, or bytes compared at once
 	scannedBytesPerStep  = 16  // bytes read one by one
 	movedValuesPerStep   = 4   // values copied in the registry
-	countedRegisters     = 16  // a call counts steps for the callee's registers if it has at least this many
+	minCountedRegisters  = 16  // a call counts steps for the callee's registers if it has at least this many
 	visitedValuesPerStep = 8   // values visited in a table
 )
 

@@ -170,7 +170,7 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 		}
 	}
 	if inner, ok := vm.Field(t, "map").(*lua.LTable); ok {
-		out.Map(countKeys(inner))
+		out.Map(numKeys(inner))
 		for k, v := range vm.All(inner) {
 			e.writeValue(k, depth+1, out)
 			e.writeValue(v, depth+1, out)
@@ -178,7 +178,7 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 		return
 	}
 	if inner, ok := vm.Field(t, "set").(*lua.LTable); ok {
-		out.Set(countKeys(inner))
+		out.Set(numKeys(inner))
 		for k := range vm.All(inner) {
 			e.writeValue(k, depth+1, out)
 		}
@@ -203,8 +203,8 @@ func (e *Engine) writeDouble(f float64, out reply.Sink) {
 	}
 }
 
-// countKeys returns the number of keys of a table.
-func countKeys(t *lua.LTable) (n int) {
+// numKeys returns the number of keys of a table.
+func numKeys(t *lua.LTable) (n int) {
 	for range vm.All(t) {
 		n++
 	}

@@ -148,7 +148,7 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 			t.countValues(t.inside.Registry.Top - f.LocalBase)
 		}
 		if inst>>26 != opReturn {
-			if fn, ok := t.register(f, operandA(inst)).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= countedRegisters {
+			if fn, ok := t.register(f, operandA(inst)).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= minCountedRegisters {
 				e.countStepsLevel1(t.L, int(fn.Proto.NumUsedRegisters)/movedValuesPerStep)
 			}
 		}

@@ -134,9 +134,12 @@ func (l *link) askWords(words ...string) (values []string, err error) {
 			return nil, err
 		}
 		// An array header only adds to the number of values that remain to be read.
-		if n, err := strconv.Atoi(line[1:]); line[0] == '*' && err == nil && n >= 0 && n <= maxValues-total {
-			total += n
-			continue
+		if line[0] == '*' {
+			n, err := strconv.Atoi(line[1:])
+			if err == nil && n >= 0 && n <= maxValues-total {
+				total += n
+				continue
+			}
 		}
 		if line[0] != ':' {
 			line, err = l.readValue(line, bufferBytes, words[0])
@@ -214,7 +217,7 @@ func Identify(ctx context.Context, addr string, s Settings) (clusterID string, e
 type psyncReply struct {
 	full           bool   // a snapshot comes before the stream
 	id             string // ID of the stream
-	offset         int64  // offset in the stream at which the data that follows starts
+	offset         int64  // the replication offset reached so far; the stream continues at offset+1
 	clusterUnknown bool   // the source did not say whether it is a node of a Redis Cluster
 }
 
@@ -229,9 +232,9 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		return psyncReply{}, permanent("the source is a redraft node; send REPLICAOF NO ONE, " +
 			"and use --join to become a member of its cluster")
 	}
-	known := s.OneShard
+	clusterKnown := true // with OneShard, it does not matter whether the source is a node of a Redis Cluster
 	if !s.OneShard {
-		known, err = l.checkAllSlots()
+		clusterKnown, err = l.checkAllSlots()
 		if err != nil {
 			return psyncReply{}, err
 		}
@@ -242,7 +245,8 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		{"REPLCONF", "capa", "eof", "capa", "psync2"},
 		{"REPLCONF", "version", "9.0.0"}, // otherwise Valkey sends an older format, which has no TTLs for hash fields
 	} {
-		if _, err := l.ask(option...); err != nil { // an error reply means that the server is too old for the option
+		// The reply is ignored, even if it is an error, because an old server may not know the option.
+		if _, err := l.ask(option...); err != nil {
 			return psyncReply{}, err
 		}
 	}
@@ -255,7 +259,7 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		return psyncReply{}, err
 	}
 	psync, err := parsePsyncReply(answer, id, offset)
-	psync.clusterUnknown = !known
+	psync.clusterUnknown = !clusterKnown
 	return psync, err
 }
 

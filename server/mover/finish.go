@@ -29,15 +29,15 @@ func (m *Mover) finish(ctx context.Context) (err error) {
 		case ownership.Given:
 			err = m.resolve(ctx, o)
 		case ownership.Dropping:
-			_, err = m.end(ctx, Drop, fsm.Drop(o.Outgoing))
+			_, err = m.proposeLastStep(ctx, Drop, fsm.Drop(o.Outgoing))
 		}
 	}
 	return err
 }
 
-// end performs a step that ends the attempt in the source, and returns when this node has applied it. done is false if something else
-// happened to the attempt first.
-func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err error) {
+// proposeLastStep proposes a step that ends the attempt in the source, and returns when this node has applied it. done is false if the
+// source did not accept the step, because the attempt had already moved on.
+func (m *Mover) proposeLastStep(ctx context.Context, step Step, item []byte) (done bool, err error) {
 	before := m.c.Machine.Ownership().Stage
 	replies, err := m.propose(ctx, step, m.c.Group, item)
 	if err != nil {
@@ -55,14 +55,15 @@ func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err
 
 // abort ends an attempt before Give, so that the source keeps the slots.
 func (m *Mover) abort(ctx context.Context, a fsm.Attempt) error {
-	done, err := m.end(ctx, Abort, fsm.Abort(a))
+	done, err := m.proposeLastStep(ctx, Abort, fsm.Abort(a))
 	if done {
 		m.countFailure()
 	}
 	return err
 }
 
-// resolve determines what happens to slots after Give. It asks the map first: a target that is gone may have passed the slots on.
+// resolve determines what happens to slots after Give. It checks the map before it asks the target. The target may have taken the
+// slots, passed them on and been removed, and then the source must not take them back.
 func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	if err := m.catchUp(ctx, 0); err != nil {
 		return err
@@ -74,7 +75,7 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 		return m.retake(ctx, a, "was not asked")
 	case seeded.Bug == seeded.Drop:
 		return m.drop(ctx, o)
-	case source == nil || source.LastAttempt >= a.Number: // a group is dropped only when the map has all its slots elsewhere
+	case source == nil || source.LastAttempt >= a.Number: // a group leaves the map only after all its slots have moved
 		return m.drop(ctx, o)
 	case cm.Group(a.To) == nil || cm.IsAbandoned(a.To):
 		return m.retake(ctx, a, "is no longer in the cluster map")
@@ -82,14 +83,14 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	return m.take(ctx, o)
 }
 
-// take follows Give. It sends the target the unsent items in last, asks it to take the slots, and acts on its answer.
-func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) error {
+// take asks the target to take the slots, and acts on its answer. It runs after Give, and first sends the target any unsent items.
+func (m *Mover) take(ctx context.Context, o *fsm.Ownership, unsent ...[]byte) error {
 	a := o.Outgoing
-	replies, err := m.propose(ctx, Take, a.To, append(last, fsm.Take(a, o.Receipt))...)
+	replies, err := m.propose(ctx, Take, a.To, append(unsent, fsm.Take(a, o.Receipt))...)
 	if err != nil {
 		return err
 	}
-	reply := replies[len(last)]
+	reply := replies[len(unsent)]
 	answer, index := ownership.ParseStatus(reply)
 	switch answer {
 	case ownership.Taken:
@@ -123,13 +124,13 @@ func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
 		})
 		m.report.moved(a, keys, m.c.Map().Moving().Intersect(o.Owned).Len())
 	}
-	_, err := m.end(ctx, Drop, fsm.Drop(a))
+	_, err := m.proposeLastStep(ctx, Drop, fsm.Drop(a))
 	return err
 }
 
 // retake lets the source own the slots again. It always returns an error, so that the next attempt waits.
 func (m *Mover) retake(ctx context.Context, a fsm.Attempt, reason string) error {
-	done, err := m.end(ctx, Retake, fsm.Retake(a))
+	done, err := m.proposeLastStep(ctx, Retake, fsm.Retake(a))
 	if done {
 		m.countFailure()
 	}
@@ -168,13 +169,14 @@ func (m *Mover) clearArrivals(ctx context.Context) (worked bool, err error) {
 }
 
 // leftBehind returns a pending arrival that the map does not plan. If there is none but keys are left to delete, it returns an arrival that
-// already has an outcome. CancelArrival does not affect such an arrival, but each entry deletes some of the keys.
+// already has an outcome. CancelArrival does not change that outcome, but it adds an entry to the log, and every entry of the group deletes
+// another batch of the leftover keys.
 func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	o, cm := m.c.Machine.Ownership(), m.c.Map()
 	for i := range o.Arrivals {
 		arrival := &o.Arrivals[i]
 		switch {
-		case arrival.Outcome == ownership.Pending && !expects(cm, &arrival.Attempt):
+		case arrival.Outcome == ownership.Pending && !mayBeInProgress(cm, &arrival.Attempt):
 			return arrival.Attempt, true
 		case arrival.Outcome != ownership.Pending && !o.Leftover.IsEmpty():
 			a, found = arrival.Attempt, true
@@ -183,9 +185,9 @@ func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	return a, found
 }
 
-// expects reports whether an attempt may still be under way, as far as the map can tell. The source may already have aborted it. In that
-// case the move is still planned, and the next attempt replaces the arrival.
-func expects(cm *clustermap.Map, a *fsm.Attempt) bool {
+// mayBeInProgress reports whether an attempt may still be running, as far as the map can tell. The source may already have aborted it.
+// In that case the move is still planned, and the next attempt replaces the arrival.
+func mayBeInProgress(cm *clustermap.Map, a *fsm.Attempt) bool {
 	source := cm.Group(a.From)
 	switch {
 	case source == nil:

@@ -19,11 +19,11 @@ func (c *Conn) ReadPipeline() (full bool) {
 		return false
 	}
 	before, limit := c.received.Load(), c.options.Limits.Load().MaxQuery
-	c.readUpTo(min(limit, int64(c.unread())+maxReadAhead))
+	c.readUpTo(min(limit, int64(c.pendingBytes())+maxReadAhead))
 	if c.received.Load()/writeChunk > before/writeChunk && !c.overflowed {
 		c.restartTimeout()
 	}
-	return int64(c.unread()) >= limit
+	return int64(c.pendingBytes()) >= limit
 }
 
 // DropPipeline gives up on a client that is waiting for room in a full query buffer. The commands that Commands has not returned are
@@ -50,8 +50,8 @@ func (c *Conn) refuseInput() error {
 func (c *Conn) overflow(contents string) {
 	f := &c.framer
 	f.fail("the query buffer limit was reached")
-	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.unread(), contents, c.options.Limits.Load().MaxQuery)
-	kept := f.start + min(c.unread(), maxErrorQuery)
+	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.pendingBytes(), contents, c.options.Limits.Load().MaxQuery)
+	kept := f.start + min(c.pendingBytes(), maxErrorQuery)
 	bigbuf.Free(c.buf[kept:])
 	c.buf = c.buf[:kept]
 	f.line = f.start

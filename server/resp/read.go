@@ -27,8 +27,8 @@ func (c *Conn) ReadAhead() (gone bool) {
 	return c.readUpTo(limit)
 }
 
-// unread returns the number of bytes in the query buffer that Commands has not returned.
-func (c *Conn) unread() int { return len(c.buf) - c.framer.start }
+// pendingBytes returns the number of bytes in the query buffer that Commands has not returned.
+func (c *Conn) pendingBytes() int { return len(c.buf) - c.framer.start }
 
 // readUpTo is like ReadAhead, but stops at limit bytes.
 func (c *Conn) readUpTo(limit int64) (gone bool) {
@@ -37,7 +37,7 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 	}
 	c.lent = true
 	defer func() { c.lent = false }()
-	for int64(c.unread()) < limit {
+	for int64(c.pendingBytes()) < limit {
 		n, _, err := c.receive()
 		if n == 0 || err != nil {
 			return err != nil
@@ -50,7 +50,7 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 // up to 256 KiB, so that a pipeline is not cut where the query buffer happens to end. After an error it reports that there is more, and the
 // next call of Receive returns the error.
 func (c *Conn) ReceiveRest() (more bool) {
-	for c.authenticated.Load() && c.unread() < maxBuffer {
+	for c.authenticated.Load() && c.pendingBytes() < maxBuffer {
 		more, err := c.Receive()
 		if !more || err != nil {
 			return err != nil
@@ -62,7 +62,7 @@ func (c *Conn) ReceiveRest() (more bool) {
 // ReceiveAhead is like Receive, but for use while the commands that Commands has returned are still in use. It reads only into the free
 // part of the query buffer. After an error it reports that there is more, and the next call of Receive returns the error.
 func (c *Conn) ReceiveAhead() (more bool) {
-	if len(c.buf) == cap(c.buf) || c.overflowed || int64(c.unread()) >= c.options.Limits.Load().MaxQuery {
+	if len(c.buf) == cap(c.buf) || c.overflowed || int64(c.pendingBytes()) >= c.options.Limits.Load().MaxQuery {
 		return true
 	}
 	c.lent = true
@@ -84,7 +84,7 @@ func (c *Conn) Backlog() int {
 // start. end is the number of bytes that have been read.
 func (c *Conn) Offsets() (next, end int64) {
 	received := c.received.Load()
-	return received - int64(c.unread()), received
+	return received - int64(c.pendingBytes()), received
 }
 
 // receive reads from the socket once. It returns the number of bytes read. full is true if they fill the space offered to the read, or if
@@ -94,7 +94,7 @@ func (c *Conn) receive() (n int, full bool, err error) {
 	if c.readErr != nil {
 		return 0, false, c.readErr
 	}
-	if c.overflowed || int64(c.unread()) > c.options.Limits.Load().MaxQuery {
+	if c.overflowed || int64(c.pendingBytes()) > c.options.Limits.Load().MaxQuery {
 		return 0, false, c.refuseInput()
 	}
 	c.makeRoom(c.size)
@@ -121,7 +121,7 @@ func (c *Conn) receive() (n int, full bool, err error) {
 
 // noteBuffer records the size of the query buffer.
 func (c *Conn) noteBuffer() {
-	c.used.Store(int64(c.unread()))
+	c.used.Store(int64(c.pendingBytes()))
 	c.free.Store(int64(cap(c.buf) - len(c.buf)))
 }
 
@@ -160,7 +160,7 @@ func (c *Conn) fitSize(n, freeBytes int) {
 // the buffer if it is still full. It allocates a new buffer if the current buffer is much larger than needed, or if it is full and must not
 // change because its commands are still in use.
 func (c *Conn) makeRoom(size int) {
-	live := c.unread()
+	live := c.pendingBytes()
 	alreadyCompact := live > 0 && c.framer.start == 0
 	if len(c.buf) < cap(c.buf) && (c.lent || alreadyCompact) {
 		return
@@ -193,7 +193,7 @@ const trustFactor = 16
 // grownSize returns the next size of a full buffer: twice its size, or enough for a long argument once enough of the command has arrived
 // (see trustFactor).
 func (c *Conn) grownSize() int {
-	live := c.unread()
+	live := c.pendingBytes()
 	size := 2 * live
 	if announced := c.framer.end - c.framer.start; live >= maxBuffer && announced/trustFactor <= live {
 		size = max(size, announced+minBuffer)

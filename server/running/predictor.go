@@ -9,14 +9,14 @@ import (
 // Predictor predicts whether a script will write, from earlier attempts to run it as a read. A script that usually writes is proposed
 // immediately. A wrong prediction only costs time. Any goroutine may use it. The zero value is ready to use.
 type Predictor struct {
-	mu    sync.Mutex
-	known map[string]int  // a score for each script name: +1 for a run that wrote, -1 for a run that did not; see also Writes
-	wrote map[string]bool // the scripts that have written at least once
+	mu     sync.Mutex
+	scores map[string]int  // a score for each script name: +1 for a run that wrote, -1 for a run that did not; see also Writes
+	wrote  map[string]bool // the scripts that have written at least once
 }
 
 const (
 	maxKnown         = 1024 // number of remembered scripts at which Record forgets all of them
-	writeThreshold   = 4    // value of Predictor.known at which a script is expected to write
+	writeThreshold   = 4    // value of Predictor.scores at which a script is expected to write
 	retryAsReadAfter = 64   // about how many times a script is proposed directly before it is tried as a read again
 )
 
@@ -26,13 +26,13 @@ func (p *Predictor) Writes(name string) bool {
 	name = stats.Truncate(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := p.known[name]
+	n := p.scores[name]
 	if n < writeThreshold {
 		return false
 	}
-	p.known[name] = n + 1
+	p.scores[name] = n + 1
 	if n == writeThreshold+retryAsReadAfter {
-		p.known[name] = writeThreshold - 1
+		p.scores[name] = writeThreshold - 1
 	}
 	return true
 }
@@ -50,14 +50,14 @@ func (p *Predictor) Record(name string, wrote bool) {
 	name = stats.Truncate(name) // clients can send any name, of any length
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.known == nil || len(p.known) >= maxKnown {
-		p.known = map[string]int{}
+	if p.scores == nil || len(p.scores) >= maxKnown {
+		p.scores = map[string]int{}
 		p.wrote = map[string]bool{}
 	}
 	if wrote {
 		p.wrote[name] = true
-		p.known[name] = min(p.known[name]+1, writeThreshold)
+		p.scores[name] = min(p.scores[name]+1, writeThreshold)
 	} else {
-		p.known[name] = max(p.known[name]-1, -writeThreshold)
+		p.scores[name] = max(p.scores[name]-1, -writeThreshold)
 	}
 }

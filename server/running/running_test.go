@@ -81,9 +81,9 @@ func TestPredictor(t *testing.T) {
 	if p.Writes(name) {
 		t.Error("Writes returned true for a script that does not write any more")
 	}
-	for known := range p.known {
-		if len(known) > stats.MaxText {
-			t.Errorf("a name of %d bytes was stored", len(known))
+	for stored := range p.scores {
+		if len(stored) > stats.MaxText {
+			t.Errorf("a name of %d bytes was stored", len(stored))
 		}
 	}
 }

@@ -68,10 +68,12 @@ func (s *Snapshotter) bytesLeft() int64 {
 // snapshot is written.
 func (s *Snapshotter) ExpectedSize() int64 {
 	const overhead = 64 << 10
-	size := s.Stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
+	lastSize := s.Stores.Snapshots.Newest().Size
+	size := lastSize + s.sinceSnapshot.bytes.Load()
 	if s.DataBytes != nil {
 		data := s.DataSize()
-		size = min(data, max(size, s.Stores.Snapshots.Newest().Size+data-s.sinceSnapshot.data.Load()))
+		dataGrowth := data - s.sinceSnapshot.data.Load()
+		size = min(data, max(size, lastSize+dataGrowth))
 	}
 	return size + size/8 + overhead
 }

@@ -32,7 +32,7 @@ func (s *Stores) Close() error {
 	return err
 }
 
-// Hanging returns how long a write of the log, a term or a vote has been under way.
+// Hanging returns the age of the oldest unfinished write to the log or to the stable store, or 0 if there is no such write.
 func (s *Stores) Hanging() time.Duration { return max(s.Log.Hanging(), s.Stable.Hanging()) }
 
 // LastTimestamp returns the timestamp of the last command in the log, or 0 if it cannot be decoded. found is false if the log
@@ -50,8 +50,8 @@ func (s *Stores) LastTimestamp() (timestamp int64, found bool, err error) {
 	return timestamp, found, nil
 }
 
-// UndoUnfinishedBootstrap resets the term if the node crashed after the library had written the term of a new cluster, and before it had
-// written the first entry. Otherwise the library would mistake that term for the state of an existing cluster.
+// UndoUnfinishedBootstrap resets the term if the node crashed after hashicorp/raft had written the term of a new cluster, and before it had
+// written the first entry. Otherwise hashicorp/raft would mistake that term for the state of an existing cluster.
 func (s *Stores) UndoUnfinishedBootstrap() error {
 	last, err := s.Log.LastIndex()
 	if err != nil || last > 0 {
@@ -71,11 +71,11 @@ func (s *Stores) CheckOlderSnapshot() error {
 	return fmt.Errorf("an older snapshot lacks what the newest has, of index %d, and the log ends at %d", newest, last)
 }
 
-// SnapshotsNotNeeded reports whether Raft may be started again without a snapshot, after it has failed to load one. That is the case if no
-// snapshot is readable, and the log goes back to the first entry. storage.FindDamage has checked that the log reaches as far as the
-// snapshots did. A second start is needed because the library refuses to start while it sees unreadable snapshots, and the store hides them
-// only after the first failure.
-func (s *Stores) SnapshotsNotNeeded() bool {
+// CanStartFromLog reports whether Raft can start from the log alone, after it has failed to load a snapshot. That is the case if no snapshot
+// is readable, and the log goes back to the first entry. storage.FindDamage has checked that the log reaches as far as the snapshots did.
+//
+// hashicorp/raft refuses to start while it sees only unreadable snapshots. The store hides them after that failure, so a retry can succeed.
+func (s *Stores) CanStartFromLog() bool {
 	usable, err := s.Snapshots.List()
 	if err != nil || len(usable) > 0 {
 		return false

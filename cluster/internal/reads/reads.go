@@ -235,9 +235,9 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, minVotes i
 	defer hedge.Stop()
 	askAll := false
 	pending := 0
-	for len(voters) > 0 || pending > 0 || minVotes <= 0 {
-		if minVotes <= 0 {
-			return true
+	for minVotes > 0 {
+		if len(voters) == 0 && pending == 0 {
+			return false
 		}
 		for len(voters) > 0 && (askAll || pending < minVotes) {
 			v := voters[0]
@@ -260,7 +260,7 @@ func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, minVotes i
 			askAll = true
 		}
 	}
-	return false
+	return true
 }
 
 // sortByResponse moves the voters that did not confirm the term when they were last asked to the end.

@@ -223,8 +223,10 @@ func (s *Service) pruneFormerGroups(now time.Time, dir string) {
 	keep := s.options.KeepArchive()
 	groups, _ := os.ReadDir(dir) // ignore the error: the archive of group 0 uses dir too, and reports it
 	for _, g := range groups {
-		number, isGroup := strings.CutPrefix(g.Name(), groupDirPrefix)
-		if group, err := strconv.Atoi(number); keep == 0 || !isGroup || err != nil || s.archive(group) != nil {
+		number, hasPrefix := strings.CutPrefix(g.Name(), groupDirPrefix)
+		group, err := strconv.Atoi(number)
+		isGroupDir := hasPrefix && err == nil
+		if keep == 0 || !isGroupDir || s.archive(group) != nil {
 			continue
 		}
 		path := filepath.Join(dir, g.Name())

@@ -60,7 +60,11 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 		seen := map[uint64]bool{}
 		for _, h := range files.histories {
 			for _, kept := range h.Flushes {
-				if s := (&flushStep{group: group, KeptFlush: kept}); !seen[kept.Index] && json.Unmarshal(kept.Details, &s.Flush) == nil {
+				if seen[kept.Index] {
+					continue
+				}
+				s := &flushStep{group: group, KeptFlush: kept}
+				if err := json.Unmarshal(kept.Details, &s.Flush); err == nil {
 					steps = append(steps, s)
 					seen[kept.Index] = true
 				}

@@ -82,8 +82,9 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	if target.Index != 0 {
 		target = Target{Time: initial.Time}
 	}
-	for _, target.Group = range slices.Sorted(maps.Keys(r.Catalog.groups)) {
-		if target.Group != initial.Group {
+	for _, group := range slices.Sorted(maps.Keys(r.Catalog.groups)) {
+		target.Group = group
+		if group != initial.Group {
 			r.add(ctx, s, target, nil)
 		}
 	}

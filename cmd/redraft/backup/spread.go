@@ -27,11 +27,13 @@ import (
 //
 //  1. Each snapshot is taken after the backup has started, and records which slots its group owned at that moment. It therefore has all
 //     writes to those slots that were acknowledged before the backup started.
-//  2. A slot that moves in the meantime may be in two snapshots, or in none. If it is in none, its group is asked for another snapshot.
-//  3. Each slot is copied from the newest snapshot that owns it. A snapshot also contains hidden keys of slots that it does not own.
+//  2. A slot that moves in the meantime may be in two snapshots, or in none. If no snapshot has it, the group that owns it by then is
+//     asked for another snapshot.
+//  3. Each slot is copied from the newest snapshot that owns it. A snapshot may also contain keys of slots that its group did not own,
+//     which are skipped.
 
 const (
-	// collectRounds is how many times groups are asked for snapshots, and collectFailures is how many of these rounds may fail.
+	// collect gives up after collectRounds rounds of asking groups for snapshots, or once collectFailures rounds have failed.
 	collectRounds   = 20
 	collectFailures = 3
 	// collectPause is the pause after the first round. It grows with each round.
@@ -44,8 +46,8 @@ const (
 type groupSnapshot struct {
 	file   io.Closer
 	size   int64
-	source struct{ io.Reader } // the input of the reader in; copyTo inserts a buffer here
-	in     *snapshot.Reader
+	source struct{ io.Reader } // the input of reader, wrapped so that copyTo can insert a buffer later
+	reader *snapshot.Reader
 	next   snapshot.Entry // the first entry that is not an auxiliary field
 
 	fields [][2]string // the auxiliary fields that a backup keeps
@@ -59,10 +61,10 @@ type groupSnapshot struct {
 func readHead(r io.Reader) (p *groupSnapshot, err error) {
 	p = &groupSnapshot{owned: slots.All()}
 	p.source.Reader = r
-	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
-	p.in.AcceptModules(func(snapshot.ModuleID) bool { return true }) // their values are only copied
+	p.reader = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
+	p.reader.AcceptModules(func(snapshot.ModuleID) bool { return true }) // their values are only copied
 	for {
-		p.next, err = p.in.Next()
+		p.next, err = p.reader.Next()
 		if err != nil || p.next.Op != snapshot.OpAux {
 			return p, err
 		}
@@ -75,9 +77,9 @@ func readHead(r io.Reader) (p *groupSnapshot, err error) {
 			}
 			p.group, p.owned = o.Group, o.Owned
 		case name == auxClock:
-			p.clock, _ = strconv.ParseInt(string(p.next.Value), 10, 64) // the checksum covers it
+			p.clock, _ = strconv.ParseInt(string(p.next.Value), 10, 64) // the error is ignored: a corrupt value fails the checksum later
 		}
-		if p.group == 0 && keepsField(name) || name == auxIndexes {
+		if name == auxIndexes || (p.group == 0 && keepsField(name)) {
 			p.fields = append(p.fields, [2]string{name, string(p.next.Value)})
 		}
 	}
@@ -209,7 +211,9 @@ func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 // groupsToAsk returns the numbers of the groups that own any of the wanted slots. If needsRoot is set, it always includes group 0.
 func groupsToAsk(m *clustermap.Map, wanted slots.Set, needsRoot bool) (numbers []int) {
 	for i := range m.Groups {
-		if g := &m.Groups[i]; g.Number == 0 && needsRoot || !g.Slots.Intersect(wanted).IsEmpty() {
+		g := &m.Groups[i]
+		ownsWanted := !g.Slots.Intersect(wanted).IsEmpty()
+		if ownsWanted || (needsRoot && g.Number == 0) {
 			numbers = append(numbers, g.Number)
 		}
 	}
@@ -250,8 +254,8 @@ func (s *Service) openSnapshot(ctx context.Context, number int) (*groupSnapshot,
 }
 
 // write writes the backup. The backup has the auxiliary fields and the functions of group 0, and the latest clock of all snapshots. If
-// group 0 is missing, the first snapshot takes its place. more holds additional fields.
-func (all groupSnapshots) write(w io.Writer, cluster string, more ...[2]string) error {
+// group 0 is missing, the first snapshot takes its place. extraFields are written as further auxiliary fields.
+func (all groupSnapshots) write(w io.Writer, cluster string, extraFields ...[2]string) error {
 	root := cmp.Or(all.root(), all[0])
 	clock := int64(0)
 	groups := map[int]bool{}
@@ -264,7 +268,7 @@ func (all groupSnapshots) write(w io.Writer, cluster string, more ...[2]string) 
 	out.Header()
 	out.Aux(auxCluster, []byte(cluster))
 	out.Aux(auxGroups, strconv.AppendInt(nil, int64(len(groups)), 10))
-	for _, field := range slices.Concat(more, root.fields) {
+	for _, field := range slices.Concat(extraFields, root.fields) {
 		if field[0] == auxClock {
 			field[1] = strconv.FormatInt(clock, 10)
 		}
@@ -273,7 +277,8 @@ func (all groupSnapshots) write(w io.Writer, cluster string, more ...[2]string) 
 	others := slices.DeleteFunc(slices.Clone(all), func(p *groupSnapshot) bool { return p == root })
 	for _, p := range append(groupSnapshots{root}, others...) {
 		if err := p.copyTo(out, p == root, checked); err != nil {
-			return fmt.Errorf("the snapshot of group %d: %v", p.group, err) // without %w, so that it does not look like the end
+			// Not %w, so that the reader of the backup cannot mistake a wrapped io.EOF for the end of the backup.
+			return fmt.Errorf("the snapshot of group %d: %v", p.group, err)
 		}
 	}
 	return out.Close()
@@ -315,13 +320,13 @@ func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, dest *checkedW
 				kept = isRoot
 			}
 			if kept {
-				err = p.in.CopyKey(e, out)
+				err = p.reader.CopyKey(e, out)
 			} else {
-				err = p.in.CopyKey(e, nil)
+				err = p.reader.CopyKey(e, nil)
 			}
 		}
 		if err == nil {
-			e, err = p.in.Next()
+			e, err = p.reader.Next()
 		}
 		if err != nil {
 			return err

@@ -168,13 +168,13 @@ func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 // copyChangedIfMany copies the changed keys of a master in the middle of a pass, if their names would soon fill their keySet.
 func (im *importer) copyChangedIfMany(ctx context.Context, master *server) error {
 	if w := im.watchers[master]; w != nil && w.changed.filling() {
-		return im.copyAll(ctx, master, w.changed.take())
+		return im.copyNamedKeys(ctx, master, w.changed.take())
 	}
 	return nil
 }
 
-// copyAll copies the given keys from a master. keys holds their names by database, as keySet.take returns them.
-func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]map[string]bool) error {
+// copyNamedKeys copies the given keys from a master. keys holds their names by database, as keySet.take returns them.
+func (im *importer) copyNamedKeys(ctx context.Context, master *server, keys map[int]map[string]bool) error {
 	for db, names := range keys {
 		if err := im.visitChunks(ctx, im.pair(master, db), slices.Collect(maps.Keys(names)), im.copyKeys); err != nil {
 			return err
@@ -233,7 +233,7 @@ func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context,
 	}
 	if err == nil && im.watchers != nil {
 		err = inParallel(ctx, im.masters, len(im.masters), func(ctx context.Context, m *server) error {
-			return im.copyAll(ctx, m, im.watchers[m].changed.take())
+			return im.copyNamedKeys(ctx, m, im.watchers[m].changed.take())
 		})
 	}
 	if err != nil {

@@ -84,9 +84,9 @@ func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
 	return from, to, err
 }
 
-// defines reports whether other, an index of the target, has the same definition as x. It ignores the values of options that the
+// sameDefinition reports whether other, an index of the target, has the same definition as x. It ignores the values of options that the
 // source hides.
-func (x index) defines(other index) bool {
+func (x index) sameDefinition(other index) bool {
 	if len(x.Args) != len(other.Args) {
 		return false
 	}
@@ -112,7 +112,7 @@ func (s *sides) indexDifferences(ctx context.Context) (found []string, err error
 		other, atTarget := to[x.Name]
 		switch {
 		case x.Problem != nil && s.SkipUnsupported: // skipped, so not a difference
-		case !atSource || !atTarget || !x.defines(other):
+		case !atSource || !atTarget || !x.sameDefinition(other):
 			found = append(found, x.String()+": "+missingOr(atSource, atTarget, "the definition differs"))
 		case !x.hidesAliases && !slices.Equal(x.Aliases, other.Aliases):
 			found = append(found, x.String()+": the aliases differ")
@@ -145,7 +145,7 @@ func (im *importer) copyIndexes(ctx context.Context) error {
 		case x.Problem != nil:
 			im.progress.say("warning: redraft cannot build %v, and keeps the index that it has", x)
 			delete(from, old.Name)
-		case !wanted || !x.defines(old):
+		case !wanted || !x.sameDefinition(old):
 			removals = append(removals, command{"FT.DROPINDEX", old.Name})
 			delete(to, old.Name)
 		case !x.hidesAliases:

@@ -42,11 +42,11 @@ func TestHiddenTuningIsNoDifference(t *testing.T) {
 	const head = "SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 "
 	source := indexOf(strings.Fields(head + "M 16"))
 	tuned := indexOf(strings.Fields(head + "EF_RUNTIME 99"))
-	if source.defines(tuned) {
+	if source.sameDefinition(tuned) {
 		t.Error("EF_RUNTIME is not compared")
 	}
 	source.hidden = []string{"EF_RUNTIME"}
-	if !source.defines(tuned) || source.defines(indexOf(strings.Fields(head+"M 4"))) {
+	if !source.sameDefinition(tuned) || source.sameDefinition(indexOf(strings.Fields(head+"M 4"))) {
 		t.Error("not only EF_RUNTIME is left out")
 	}
 }

@@ -60,7 +60,7 @@ func open(ctx context.Context, o Options) (*sides, error) {
 	}
 	err = s.openSource(ctx)
 	if err == nil {
-		err = checkAllKeys(ctx, s.target)
+		err = checkShowsAllKeys(ctx, s.target)
 	}
 	if err != nil {
 		s.close()
@@ -89,12 +89,12 @@ func (s *sides) openSource(ctx context.Context) error {
 	if err := s.findMasters(ctx); err != nil {
 		return fmt.Errorf("connecting to the other server: %w", s.Source.advise(err))
 	}
-	return checkAllKeys(ctx, s.masters...)
+	return checkShowsAllKeys(ctx, s.masters...)
 }
 
-// checkAllKeys returns an error for a node of a sharded cluster in cluster mode. Such a node shows only the keys of the groups that it
+// checkShowsAllKeys returns an error for a node of a sharded cluster in cluster mode. Such a node shows only the keys of the groups that it
 // leads.
-func checkAllKeys(ctx context.Context, nodes ...*server) error {
+func checkShowsAllKeys(ctx context.Context, nodes ...*server) error {
 	for _, node := range nodes {
 		if node.clusterID == "" {
 			continue
@@ -190,15 +190,15 @@ func (s *server) readOwners(ctx context.Context) ([]string, error) {
 
 // checkOwners returns an error if keys of either side may have been missed; see checkSource.
 func (s *sides) checkOwners(ctx context.Context) error {
-	if err := checkAllKeys(ctx, s.target); err != nil {
+	if err := checkShowsAllKeys(ctx, s.target); err != nil {
 		return err
 	}
 	return s.checkSource(ctx)
 }
 
-// checkSource returns an error if a slot of the source has a different master than at the start, or if a master fails checkAllKeys.
+// checkSource returns an error if a slot of the source has a different master than at the start, or if a master fails checkShowsAllKeys.
 func (s *sides) checkSource(ctx context.Context) error {
-	if err := checkAllKeys(ctx, s.masters...); err != nil || s.owners == nil {
+	if err := checkShowsAllKeys(ctx, s.masters...); err != nil || s.owners == nil {
 		return err
 	}
 	now, err := s.masters[0].readOwners(ctx)

@@ -14,7 +14,7 @@ func Random(args []*Argument, pick func(n int) int, customValue func(a *Argument
 	Walk(args, "", func(a *Argument, _ string) {
 		if a.Type == Key && a.Multiple && a.Optional {
 			g.keys = pick(3) // as in EVAL, where numkeys may be 0
-			g.loose = true
+			g.keysOptional = true
 		}
 	})
 	g.row(args, false)
@@ -23,12 +23,12 @@ func Random(args []*Argument, pick func(n int) int, customValue func(a *Argument
 
 // generator generates one invocation.
 type generator struct {
-	pick  func(n int) int
-	value func(a *Argument) []byte
-	keys  int  // length of the list of keys, and of each list that has one element per key
-	loose bool // the list of keys may be empty
-	count int  // length of the next list if a count was written before it; else 0
-	out   [][]byte
+	pick         func(n int) int
+	value        func(a *Argument) []byte
+	keys         int  // length of the list of keys, and of each list that has one element per key
+	keysOptional bool // the list of keys may be empty
+	count        int  // length of the next list if a count was written before it; else 0
+	out          [][]byte
 }
 
 func (g *generator) word(w string) { g.out = append(g.out, []byte(w)) }
@@ -95,7 +95,7 @@ func (a *Argument) counted() bool { return a.Name == "weight" }
 // argument writes one argument, or omits it if it is optional.
 func (g *generator) argument(a *Argument, paired bool) {
 	isKeyList := a.Type == Key && a.Multiple
-	if a.Optional && !(isKeyList && g.loose) && g.pick(2) == 0 {
+	if a.Optional && !(isKeyList && g.keysOptional) && g.pick(2) == 0 {
 		return
 	}
 	n := 1

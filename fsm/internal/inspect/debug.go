@@ -36,7 +36,7 @@ func DebugDigestWith(m *machine.Machine, shares [][]byte) string {
 	for _, share := range shares {
 		keys.Xor(share)
 	}
-	if keys != all { // compares with the zero digest: true if database 0 has keys
+	if keys != (keyspace.Digest{}) { // database 0 has keys
 		all.Mix(make([]byte, 4)) // the number of the database
 		all.Xor(keys[:])
 	}

@@ -2,5 +2,5 @@
 
 package machinetest
 
-// Poisoned reports whether freed memory is overwritten, which the build tag poison causes.
+// Poisoned reports whether freed memory is overwritten. It is true in builds with -tags poison.
 const Poisoned = true

@@ -17,8 +17,9 @@ type Digest struct {
 	OfState string
 }
 
-// HashSnapshot hashes the snapshot of the state, so it covers whatever snapshots contain. It adds the size of the data, which Apply depends
-// on and each node calculates for itself. The hash is cryptographic because the state has passwords. The caller holds the write lock.
+// HashSnapshot hashes the snapshot of the state, so it covers whatever snapshots contain. The hash also covers DataBytes: each node
+// calculates that figure itself, and Apply depends on it, so a mismatch must be detected. The hash is cryptographic because the state has
+// passwords. The caller holds the write lock.
 func (st *State) HashSnapshot() string {
 	v := st.Freeze()
 	defer v.ReleaseAll()
@@ -35,18 +36,18 @@ func (st *State) HashSnapshot() string {
 // Sum returns the digest of the keys of all databases.
 func (st *State) Sum() keyspace.Digest { return st.SumFrom(0, keyspace.Digest{}) }
 
-// SumFrom adds the keys of the databases from first on to a digest.
-func (st *State) SumFrom(first int, all keyspace.Digest) keyspace.Digest {
+// SumFrom returns digest with the keys of database firstDB and all higher databases mixed in.
+func (st *State) SumFrom(firstDB int, digest keyspace.Digest) keyspace.Digest {
 	for i, db := range st.Databases {
-		if i >= first && db.Len() > 0 {
-			all.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
-			st.Digester().AddAll(&all, db)
+		if i >= firstDB && db.Len() > 0 {
+			digest.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
+			st.Digester().AddAll(&digest, db)
 		}
 	}
-	return all
+	return digest
 }
 
-// Digester returns a Digester that matches the value of redis-version.
+// Digester returns a Digester that calculates digests as the version of Redis in the parameter redis-version does.
 func (st *State) Digester() keyspace.Digester {
 	return keyspace.Digester{AppendScore: st.Settings.Data.Version.Dialect().SortedSets.AppendDigested}
 }

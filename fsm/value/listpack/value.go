@@ -15,7 +15,7 @@ import (
 // The bytes point into the memory that the value was read from. They are valid until that memory changes. The zero
 // Value is the number 0.
 type Value struct {
-	text   []byte // nil: the value is number
+	text   []byte // nil if the value is held in the field number
 	number int64
 }
 
@@ -34,7 +34,7 @@ func Number(n int64) Value { return Value{number: n} }
 // are digits.
 func (v Value) Int() (n int64, ok bool) { return v.number, v.text == nil }
 
-// ParseInt returns the integer of which the value's text is the canonical decimal form, however the value is held.
+// ParseInt returns the value as an integer, whichever way it is held. ok is false unless its text is a canonical decimal integer.
 func (v Value) ParseInt() (n int64, ok bool) {
 	if v.text == nil {
 		return v.number, true
@@ -42,8 +42,8 @@ func (v Value) ParseInt() (n int64, ok bool) {
 	return number.ParseInt(v.text)
 }
 
-// Bytes returns the value's text. It is the value's own memory, or digits written to scratch[:0]. With 20
-// bytes of capacity in scratch it does not allocate.
+// Bytes returns the value's text. The result aliases the memory that the value was read from or, for an integer, is written to
+// scratch[:0]. With 20 bytes of capacity in scratch, Bytes does not allocate.
 func (v Value) Bytes(scratch []byte) []byte {
 	if v.text != nil {
 		return v.text
@@ -98,10 +98,10 @@ func Matcher(b []byte) func(v Value) bool {
 	return func(v Value) bool { return v.equalParsed(b, n, ok) }
 }
 
-// equalParsed reports whether the value's text is text, which number.ParseInt has read as n and isInt.
-func (v Value) equalParsed(text []byte, n int64, isInt bool) bool {
+// equalParsed is like Equal. n and isInt must be the results of number.ParseInt(b).
+func (v Value) equalParsed(b []byte, n int64, isInt bool) bool {
 	if v.text != nil {
-		return bytes.Equal(v.text, text)
+		return bytes.Equal(v.text, b)
 	}
 	return isInt && v.number == n
 }

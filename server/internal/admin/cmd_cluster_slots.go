@@ -317,7 +317,10 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 		return nil, errors.New(errs.SlotsGathering)
 	case home == nil:
 		return nil, errPending
-	case set.Minus(home.Slots.Minus(m.Moving())).Minus(home.Incoming).IsEmpty():
+	}
+	staying := home.Slots.Minus(m.Moving())
+	missing := set.Minus(staying).Minus(home.Incoming)
+	if missing.IsEmpty() {
 		return nil, nil
 	}
 	return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: home.Number}}}, nil

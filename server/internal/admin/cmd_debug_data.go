@@ -203,7 +203,7 @@ const populateBatch = 256 // keys that one entry of DEBUG POPULATE stores
 // for all of them.
 func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.Sink) {
 	prefix, size := "key", int64(0)
-	count, ok := positive(args[2], out)
+	count, ok := parseNonNegative(args[2], out)
 	if !ok {
 		return
 	}
@@ -211,7 +211,7 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 		prefix = string(args[3])
 	}
 	if len(args) > 4 {
-		size, ok = positive(args[4], out)
+		size, ok = parseNonNegative(args[4], out)
 		if !ok {
 			return
 		}
@@ -253,8 +253,8 @@ func (dbg *Debug) populate(caller session.Caller, prefix string, size, start, en
 	return problem
 }
 
-// positive parses an integer that is at least 0. For any other input, it writes an error to out and returns false.
-func positive(arg []byte, out reply.Sink) (int64, bool) {
+// parseNonNegative parses an integer that is at least 0. For any other input, it writes an error to out and returns false.
+func parseNonNegative(arg []byte, out reply.Sink) (int64, bool) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil || n < 0 {
 		out.Error(errs.NotPositive)

@@ -49,8 +49,14 @@ func (hk *HotKeys) start(caller session.Caller, args [][]byte, out reply.Sink) {
 	for problem == "" && len(rest) > 0 {
 		rest, problem = hk.parseOption(caller, &o, rest)
 	}
-	if keys.Active() || problem == "" && !keys.Start(o) {
+	switch {
+	case keys.Active(): // this error takes precedence over a wrong option
 		problem = errs.HotActive
+	case problem == "":
+		started := keys.Start(o)
+		if !started {
+			problem = errs.HotActive
+		}
 	}
 	okOrError(out, problem)
 }

@@ -11,7 +11,7 @@ import (
 // memory holds the figures for INFO and MEMORY STATS, in bytes.
 type memory struct {
 	use     fsm.MemoryUse
-	used    int64 // used memory: startup, clients, and what use counts
+	used    int64 // startup + clients + the machine's memory, including what it has yet to free
 	startup int64
 	clients int64
 	peak    int64
@@ -39,14 +39,16 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	}
 	metrics.Read(sample)
 	at := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
-	m.allocated = at(0)
-	m.active = at(0) + at(1)
-	m.mapped = at(2) - at(3)
+	objects, unused, reserved, released := at(0), at(1), at(2), at(3)
+	m.allocated = objects
+	m.active = objects + unused
+	m.mapped = reserved - released
 	resident, total := systemMemory()
-	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // estimated if the system reports no RSS
+	m.resident = cmp.Or(resident, m.mapped+m.use.Used()) // estimated if the system reports no RSS
+	m.total = total                                      // 0 if unknown
 	m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage()
-	if m.cgroupLimit > 0 {
-		m.total = min(m.cgroupLimit, cmp.Or(total, m.cgroupLimit))
+	if m.cgroupLimit > 0 && (total == 0 || m.cgroupLimit < total) {
+		m.total = m.cgroupLimit
 	}
 	return m
 }

@@ -100,7 +100,7 @@ func (s *session) keep() bool {
 
 // hasState reports whether the session has state that cannot be passed on to the next server.
 func (s *session) hasState() bool {
-	return s.multi.open || s.client.Watches() || s.quiet() || s.replica.isReplica() || s.client.Tracks != nil || s.replyMode.silent ||
+	return s.multi.open || s.client.Watches() || s.isListening() || s.replica.isReplica() || s.client.Tracks != nil || s.replyMode.silent ||
 		s.replyMode.skip > 0 || s.db != 0 || s.auth.provisional || s.client.Options.Level != consistency.Level{}
 }
 

@@ -36,7 +36,7 @@ func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 		case s.limit.overdue(now):
 			s.writer.refused.Store(f.waiting)
 			s.cutOff()
-		case idleLimit > 0 && !s.turnLock.busy() && !s.quiet() && now.UnixMilli()-s.status.active.Load() > idleLimit+maxClockAge:
+		case idleLimit > 0 && !s.turnLock.busy() && !s.isListening() && now.UnixMilli()-s.status.active.Load() > idleLimit+maxClockAge:
 			s.killSoon()
 		}
 		if s.life.killed.Load() {

@@ -9,7 +9,8 @@ type receiver struct{ s *session }
 func (r receiver) Write(b []byte) (int, error) {
 	n, err := r.s.conn.Write(b)
 	if err != nil {
-		r.Disconnect() // resp.Conn closes the connection of a client that does not read, after which the event loop gets no events for it
+		// resp.Conn may have closed the connection because the client stopped reading. The event loop would not notice, so end the session here.
+		r.Disconnect()
 	}
 	return n, err
 }
@@ -54,8 +55,10 @@ func (r receiver) Invalidate(m *push.Message, redirected bool) {
 // setProtocol changes the version of the protocol. Messages in the old version are sent first, except inside EXEC, where they wait because
 // they would interrupt its reply.
 func (s *session) setProtocol(version int) {
-	s.out.Writer.WriteRaw(s.outbox.SetProtocol(version, !s.batch.inExec))
-	if !s.batch.inExec && s.outbox.Active() {
+	sendNow := !s.batch.inExec
+	pending := s.outbox.SetProtocol(version, sendNow)
+	s.out.Writer.WriteRaw(pending)
+	if sendNow && s.outbox.Active() {
 		s.flush()
 	}
 	s.out.SetProtocol(version)

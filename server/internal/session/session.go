@@ -99,7 +99,7 @@ func (s *session) reset() {
 	s.auth.forgetUser()
 }
 
-// quiet reports whether the client may stay silent without counting as idle, because it is a subscriber or a monitor.
-func (s *session) quiet() bool {
+// isListening reports whether the client may stay silent without counting as idle, because it is a subscriber or a monitor.
+func (s *session) isListening() bool {
 	return s.subs.subscriber.Subscribed() || s.status.shown.Load().monitor
 }

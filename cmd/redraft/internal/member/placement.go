@@ -77,8 +77,9 @@ func incomplete(c *overview.Cluster, g overview.Group) error {
 	return nil
 }
 
-// workOr returns unplaced(c), or a more general waiting error if that is nil.
-func workOr(c *overview.Cluster, format string, args ...any) error {
+// waitReason returns an error that says what a subcommand is waiting for: the unfinished placement work if there is any, and otherwise
+// the given message.
+func waitReason(c *overview.Cluster, format string, args ...any) error {
 	if err := unplaced(c); err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (o *Operator) leaveGroups(ctx context.Context, c *overview.Cluster, nodes .
 	}
 	for _, n := range nodes {
 		if len(groupsOf(c, n.ID)) > 0 {
-			return workOr(c, "%s to leave its groups", n.Name())
+			return waitReason(c, "%s to leave its groups", n.Name())
 		}
 	}
 	return nil
@@ -140,7 +140,7 @@ func (o *Operator) Gather(ctx context.Context) (string, error) {
 		case overview.Spread:
 			return refusal("another client has spread the slots meanwhile")
 		case overview.Gathering:
-			return workOr(c, "the data groups to be dropped")
+			return waitReason(c, "the data groups to be dropped")
 		}
 		for _, n := range c.Nodes {
 			if n.Up && !hasCaughtUp(c, n.ID) {

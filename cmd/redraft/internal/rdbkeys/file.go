@@ -1,8 +1,8 @@
 // Package rdbkeys reads the keys of an RDB file as payloads for RESTORE. It reads the files of redraft, Redis and Valkey.
 //
 // The bytes of a value in a file are not always a complete payload. redraft writes the TTLs of fields and some state of streams after the
-// value, and a Redis hash may refer to a template. So each key is decoded into a scratch database, and encoded again. Only one key is in
-// memory at a time.
+// value, and a Redis hash may keep its field names in a template elsewhere in the file. So each key is decoded into a scratch database,
+// and encoded again. Only one key is in memory at a time.
 package rdbkeys
 
 import (
@@ -42,7 +42,8 @@ func Open(path string) (*File, error) {
 // Close closes the file.
 func (f *File) Close() { _ = f.file.Close() } // it was only read
 
-// A Visitor receives the content of a file. Only Key must be set. Reading stops if one of the functions returns an error.
+// A Visitor receives the content of a file. Key is required, and the other functions may be nil.
+// Reading stops if one of the functions returns an error.
 type Visitor struct {
 	// Key is called for each key, whether it has expired or not.
 	Key func(Key) error
@@ -98,8 +99,12 @@ func (k Key) Payload(now int64) []byte {
 		return nil
 	}
 	const step = 1 << 16 // limits the memory for the names of the fields
-	for more := true; more; {
-		more = k.scratch.ExpireFields(now, step, func([]byte, [][]byte, bool) {}) > 0
+	ignore := func([]byte, [][]byte, bool) {}
+	for {
+		expired := k.scratch.ExpireFields(now, step, ignore)
+		if expired == 0 {
+			break
+		}
 	}
 	ref, found := k.scratch.Find(k.Name)
 	if !found {

@@ -140,7 +140,7 @@ func parseAdd(ctx *call.Context, isXadd bool) (o addOptions, at int, ok bool) {
 	for at, ok = 2, true; ok && at < len(ctx.Args); at++ {
 		switch arg, rest := ctx.Args[at], ctx.Args[at+1:]; {
 		case isXadd && string(arg) == "*":
-			return o, at, finishTrim(ctx, &o, isXadd)
+			return o, at, checkTrimOptions(ctx, &o, isXadd)
 		case len(rest) > 0 && (command.IsWord(arg, "MAXLEN") || command.IsWord(arg, "MINID")):
 			at, ok = parseThreshold(ctx, &o, at)
 		case len(rest) > 0 && command.IsWord(arg, "LIMIT"):
@@ -159,11 +159,11 @@ func parseAdd(ctx *call.Context, isXadd bool) (o addOptions, at int, ok bool) {
 			at += 2
 			ok = o.message.parse(ctx, "IDMP", rest[:2])
 		default:
-			ok = parseGivenID(ctx, &o, arg) && finishTrim(ctx, &o, isXadd)
+			ok = parseGivenID(ctx, &o, arg) && checkTrimOptions(ctx, &o, isXadd)
 			return o, at, ok
 		}
 	}
-	ok = ok && finishTrim(ctx, &o, isXadd)
+	ok = ok && checkTrimOptions(ctx, &o, isXadd)
 	return o, at, ok
 }
 
@@ -216,8 +216,8 @@ func parseThreshold(ctx *call.Context, o *addOptions, pos int) (lastPos int, ok 
 	return pos, ok
 }
 
-// finishTrim checks that the trimming options are compatible, or replies with an error. It also fills in the default LIMIT.
-func finishTrim(ctx *call.Context, o *addOptions, isXadd bool) bool {
+// checkTrimOptions checks that the trimming options are compatible, or replies with an error. It also fills in the default LIMIT.
+func checkTrimOptions(ctx *call.Context, o *addOptions, isXadd bool) bool {
 	switch {
 	case o.trim.Limit != 0 && !o.trims:
 		ctx.Out.Error(errTrimLimitAlone)

@@ -97,7 +97,8 @@ func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 // flood returns the nodes within radius that can be reached from starts without leaving the radius, in no particular order.
 func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 	w.begin(starts, len(starts))
-	for i, fresh := 0, starts; ; i, fresh = i+1, w.expand(found[i].id, 0) {
+	fresh := starts
+	for i := 0; ; i++ {
 		for _, c := range fresh {
 			if c.distance <= radius {
 				found = append(found, c)
@@ -106,6 +107,7 @@ func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 		if i == len(found) || w.exhausted() {
 			return found
 		}
+		fresh = w.expand(found[i].id, 0)
 	}
 }
 
