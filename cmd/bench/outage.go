@@ -61,9 +61,12 @@ func measureRestart(o *options, c *cluster) error {
 		})
 		untilRead = time.Since(began)
 	})
+	if failed != nil {
+		return failed
+	}
 	fmt.Printf("%s: kill -9 of all nodes with %d keys: a key is read after %.2f s, no write for %.2f s\n",
 		c.label, o.keys, untilRead.Seconds(), gap.Seconds())
-	return failed
+	return nil
 }
 
 // measureJoin adds an empty node, and prints how long it takes to get all keys.

@@ -35,14 +35,19 @@ func NewPipeline(t *T, p *Node, tag string) Pipeline {
 // Send encodes each line as a RESP command, and sends them all in one write.
 func (c Pipeline) Send(lines ...string) {
 	c.t.Helper()
+	if err := c.send(lines); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c Pipeline) send(lines []string) error {
 	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 	var b []byte
 	for _, line := range lines {
 		b = appendCommand(b, strings.ReplaceAll(line, "@", c.Tag))
 	}
-	if _, err := c.Write(b); err != nil {
-		c.t.Fatal(err)
-	}
+	_, err := c.Write(b)
+	return err
 }
 
 // Encode returns commands in RESP. Spaces separate their words, and _ stands for a space within a word.
@@ -103,14 +108,16 @@ func (c Pipeline) Run(pairs ...string) {
 	c.Expect(replies...)
 }
 
-// Check is like Run, but returns a wrong reply as an error, so that other goroutines can use it. A failure to send is still fatal to the
-// test. An expected reply of "" means that the command gets no reply.
+// Check is like Run, but returns an error instead of failing the test, so that other goroutines can use it. An expected reply of "" means
+// that the command gets no reply.
 func (c Pipeline) Check(pairs ...string) error {
 	var lines []string
 	for pair := range slices.Chunk(pairs, 2) {
 		lines = append(lines, pair[0])
 	}
-	c.Send(lines...)
+	if err := c.send(lines); err != nil {
+		return err
+	}
 	for pair := range slices.Chunk(pairs, 2) {
 		if pair[1] == "" {
 			continue
