@@ -75,7 +75,7 @@ func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
 // openPayload checks the version and the checksum at the end of a payload, and returns a Reader for the bytes before them.
 func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	version := PayloadVersion(b)
-	if len(b) < payloadTail || version != 0 && !readable(version) {
+	if len(b) < payloadTail || (version != 0 && !readable(version)) {
 		return nil, false
 	}
 	// Versions of Redis that have templates send payloads without a checksum to their replicas.

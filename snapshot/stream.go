@@ -157,7 +157,7 @@ func (r *Reader) streamNodes(totals *StreamTotals, visitor StreamParts) error {
 	if _, later := visitor.(LaterStreamParts); later && nodes > 0 {
 		totals.Length = min(totals.Length, check.live)
 	}
-	if totals.Length != check.live || check.live > 0 && totals.Last.Compare(check.last) < 0 {
+	if totals.Length != check.live || (check.live > 0 && totals.Last.Compare(check.last) < 0) {
 		return r.corrupt("a stream whose totals are not those of its entries")
 	}
 	if err := visitor.Totals(*totals); err != nil {

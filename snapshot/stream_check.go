@@ -79,7 +79,7 @@ func (c *streamCheck) entry(p *listpackCursor, key StreamID, names int64) (gone 
 	if flags&streamDeleted != 0 {
 		return true, nil
 	}
-	if id.Compare(key) < 0 || c.live > 0 && id.Compare(c.last) <= 0 {
+	if id.Compare(key) < 0 || (c.live > 0 && id.Compare(c.last) <= 0) {
 		return false, streamError("its entries are out of order")
 	}
 	c.last = id

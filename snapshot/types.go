@@ -115,7 +115,7 @@ func (t Type) Kind() Kind {
 
 // HasFieldDeadlines reports whether the type is a hash whose fields may have deadlines.
 func (t Type) HasFieldDeadlines() bool {
-	return TypeHashMetadataPreGA <= t && t <= TypeHashListpackEx || t == TypeValkeyHash
+	return (TypeHashMetadataPreGA <= t && t <= TypeHashListpackEx) || t == TypeValkeyHash
 }
 
 // String returns the name of the data type, and the number in the file.

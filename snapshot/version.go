@@ -36,7 +36,7 @@ func readable(version int) bool {
 
 // writable reports whether a Writer can write a version.
 func writable(version int) bool {
-	return oldestWritten <= version && version <= VersionProducers || version == VersionValkey
+	return (oldestWritten <= version && version <= VersionProducers) || version == VersionValkey
 }
 
 // parseHeader returns the version in the first headerLen bytes of a file. It fails for versions that cannot be read.

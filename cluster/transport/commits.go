@@ -66,7 +66,7 @@ func (rc *receiver) learn(id, addr string, c Commit) {
 	}
 	cm := &rc.commits
 	cm.mu.Lock()
-	isNewer := c.Term > cm.newest.Term || c.Term == cm.newest.Term && c.Index > cm.newest.Index
+	isNewer := c.Term > cm.newest.Term || (c.Term == cm.newest.Term && c.Index > cm.newest.Index)
 	if isNewer {
 		cm.newest = c
 		cm.leader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)}

@@ -93,7 +93,7 @@ func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
 		return false
 	}
 	has, err := in.storage.HasSnapshot(request.LastLogIndex, request.LastLogTerm)
-	return has && err == nil || in.currentTerm() > request.Term
+	return (has && err == nil) || in.currentTerm() > request.Term
 }
 
 // discard reads a snapshot to its end, and answers with success if its leader's term is still the current one.

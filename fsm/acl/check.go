@@ -131,7 +131,7 @@ func (s *selector) check(a *invocation) Decision {
 			return v
 		}
 	}
-	if a.budget < 0 || !a.spec.Is(command.NoAuth) && !s.allows(a.spec, a.args) {
+	if a.budget < 0 || (!a.spec.Is(command.NoAuth) && !s.allows(a.spec, a.args)) {
 		return Decision{Reason: DeniedCommand}
 	}
 	if !s.allKeys && a.spec.HasKeys() {

@@ -109,7 +109,7 @@ func (d *databases) check(a *invocation) Decision {
 	}
 	allowedCount, _ := slices.BinarySearch(d.numbers, a.place.Databases) // how many of the existing databases are allowed
 	needsAllButLacksOne := a.spec.Spread.Scope == command.ScopeAllDatabases && allowedCount < a.place.Databases
-	if needsAllButLacksOne || usesSelected(a.spec) && !d.has(a.place.DB) {
+	if needsAllButLacksOne || (usesSelected(a.spec) && !d.has(a.place.DB)) {
 		return Decision{Reason: DeniedDatabase}
 	}
 	return Decision{}
@@ -130,5 +130,5 @@ func (a *invocation) databaseAt(i int) (number int, ok bool) {
 // databases that they name.
 func usesSelected(spec *command.Spec) bool {
 	const onData = command.CatKeyspace | command.CatRead | command.CatWrite
-	return spec.HasKeys() || !spec.Spread.NamesDatabases && spec.AllCategories()&onData != 0
+	return spec.HasKeys() || (!spec.Spread.NamesDatabases && spec.AllCategories()&onData != 0)
 }

@@ -238,7 +238,7 @@ func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 				off++
 			}
 		}
-		better := off < bestOff || off == bestOff && on > bestOn
+		better := off < bestOff || (off == bestOff && on > bestOn)
 		if on > off && (!ok || better) {
 			best = c
 			bestOff = off

@@ -58,7 +58,7 @@ const acceptedLevel = 5
 // needsHigherLevel reports whether a word names a command or a category of a higher feature level. A node of an earlier version
 // would store the rule, but could not start with it in its ACL file.
 func (n Notation) needsHigherLevel(word string) bool {
-	if word[0] != '+' && word[0] != '-' || word[1:] == all {
+	if (word[0] != '+' && word[0] != '-') || word[1:] == all {
 		return false
 	}
 	if category, ok := strings.CutPrefix(word[1:], "@"); ok {

@@ -48,7 +48,7 @@ func (s *selector) readsAllOf(other *selector) bool {
 		}
 	}
 	lost := func(p pattern) bool { return p.read && !readable[p.text] }
-	return readable["*"] || !other.allKeys && !slices.ContainsFunc(other.keys, lost)
+	return readable["*"] || (!other.allKeys && !slices.ContainsFunc(other.keys, lost))
 }
 
 // allowsPrefix reports whether s grants the access in flags to every key with the prefix. It looks for a pattern that matches the prefix

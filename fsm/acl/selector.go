@@ -202,7 +202,7 @@ func (r *rule) covers(spec *command.Spec) bool {
 		return true
 	case r.isCategory():
 		inCategory := (spec.AllCategories()|parentCategories(parent))&r.category != 0
-		return inCategory || spec.InModule() && spec.Group == r.name[1:]
+		return inCategory || (spec.InModule() && spec.Group == r.name[1:])
 	case parent != nil && r.name == parent.Name:
 		return true
 	}

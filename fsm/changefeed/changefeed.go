@@ -58,7 +58,7 @@ type Place struct {
 }
 
 // Before reports whether p comes before q.
-func (p Place) Before(q Place) bool { return p.DB < q.DB || p.DB == q.DB && p.Cursor < q.Cursor }
+func (p Place) Before(q Place) bool { return p.DB < q.DB || (p.DB == q.DB && p.Cursor < q.Cursor) }
 
 // A Page is one portion of a copy of the existing keys. It holds the keys between two places, as they were at one offset in their group's
 // feed.

@@ -280,7 +280,7 @@ func (m *Map) setMembers(s *SetMembers) error {
 	switch {
 	case g == nil:
 		return ErrNoGroup
-	case !areNodes(s.Members) || s.Home != "" && !slices.Contains(s.Members, s.Home):
+	case !areNodes(s.Members) || (s.Home != "" && !slices.Contains(s.Members, s.Home)):
 		return errStep
 	case other != nil && other != g:
 		return errHasHome

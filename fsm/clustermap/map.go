@@ -206,7 +206,7 @@ func Decode(b []byte) (*Map, error) {
 	var all slots.Set
 	count := 0
 	for i, g := range m.Groups {
-		if g.Number > m.LastGroup || i > 0 && g.Number <= m.Groups[i-1].Number {
+		if g.Number > m.LastGroup || (i > 0 && g.Number <= m.Groups[i-1].Number) {
 			return nil, errInvalid
 		}
 		all = all.Union(g.Slots)

@@ -44,7 +44,7 @@ func (s *Spec) checkText() error {
 		return errors.New("a name must have 1 to 64 bytes")
 	}
 	for _, c := range []byte(s.Name) {
-		alphanumeric := 'a' <= c && c <= 'z' || '0' <= c && c <= '9'
+		alphanumeric := ('a' <= c && c <= 'z') || ('0' <= c && c <= '9')
 		if !alphanumeric && c != '-' && c != '_' && c != '.' {
 			return fmt.Errorf("a name must not contain %q", c)
 		}
@@ -78,7 +78,7 @@ func (k *KeySpec) check(d *derived) error {
 	}
 	switch k.Begin.Kind {
 	case BeginIndex:
-		if k.Begin.Index < words || maxArgs != usage.Unbounded && k.Begin.Index >= words+maxArgs {
+		if k.Begin.Index < words || (maxArgs != usage.Unbounded && k.Begin.Index >= words+maxArgs) {
 			return fmt.Errorf("no argument has index %d", k.Begin.Index)
 		}
 	case BeginKeyword:

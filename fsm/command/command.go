@@ -225,7 +225,7 @@ func (s *Spec) AcceptsAt(level uint64, n int) bool {
 	return s.Accepts(n)
 }
 
-func matchesArity(arity, n int) bool { return arity == n || arity < 0 && n >= -arity }
+func matchesArity(arity, n int) bool { return arity == n || (arity < 0 && n >= -arity) }
 
 // Arguments returns the arguments in the usage line as COMMAND DOCS shows them. The result is shared; callers must
 // not change it.
@@ -266,7 +266,7 @@ func (s *Spec) IsWrite() bool { return s.Is(Write) }
 
 // IsLogged reports whether the command goes through the log: it is a write, or it has to reach the other nodes for
 // another reason (EVAL, PUBLISH).
-func (s *Spec) IsLogged() bool { return s.IsWrite() || s.Is(MayReplicate) && !s.IsRead() }
+func (s *Spec) IsLogged() bool { return s.IsWrite() || (s.Is(MayReplicate) && !s.IsRead()) }
 
 // IsRead reports whether the command reads data without changing it. A command that neither reads nor writes
 // (PING, CONFIG …) is handled by the session.

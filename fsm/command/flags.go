@@ -107,7 +107,7 @@ var flagWords = [...]struct {
 func (f Flags) words(movable bool) []string {
 	words := []string{}
 	for _, w := range flagWords {
-		if w.flag == 0 && movable || f&w.flag != 0 {
+		if (w.flag == 0 && movable) || f&w.flag != 0 {
 			words = append(words, w.word)
 		}
 	}

@@ -74,7 +74,7 @@ func sortDynamicOption(args [][]byte, ownSlotAllowed bool) (option string) {
 		slot = int(Slot(args[1]))
 	}
 	isDenied := func(pattern []byte) bool {
-		return !ownSlotAllowed || string(pattern) != "#" && PatternSlot(pattern) != slot
+		return !ownSlotAllowed || (string(pattern) != "#" && PatternSlot(pattern) != slot)
 	}
 	for i := 2; i+1 < len(args); i++ {
 		word, pattern := args[i], args[i+1]

@@ -38,5 +38,5 @@ func (s *Spec) CategoryWords() []string {
 // InCategory reports whether a name is among CategoryWords. It ignores case.
 func (s *Spec) InCategory(name string) bool {
 	c, _ := Category(name)
-	return s.AllCategories()&c != 0 || s.InModule() && strings.EqualFold(name, s.Group)
+	return s.AllCategories()&c != 0 || (s.InModule() && strings.EqualFold(name, s.Group))
 }

@@ -52,11 +52,11 @@ func (r *Renames) add(from, to []byte, table *Table) error {
 		return !strings.Contains(real, "|") && (table.Named(real) != nil || Absent(real) != nil)
 	}
 	next := rename{r.realName(from), upperASCII(to)}
-	if next.real == "" || table != nil && !exists(next.real) {
+	if next.real == "" || (table != nil && !exists(next.real)) {
 		return fmt.Errorf("No such command in rename-command: %.64q", from)
 	}
 	if other := r.realName(to); other != "" && other != next.real {
-		taken := other != next.given || table != nil && exists(other)
+		taken := other != next.given || (table != nil && exists(other))
 		if taken {
 			return fmt.Errorf("Target command name already exists, in the line for %.64s", next.real)
 		}

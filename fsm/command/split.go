@@ -36,7 +36,7 @@ func splitWord(dst, line []byte, i int) (word []byte, end int, ok bool) {
 			return dst, i, true
 		case '"', '\'':
 			dst, i, ok = splitQuoted(dst, line, i+1, c)
-			if !ok || i < len(line) && !IsSpace(line[i]) {
+			if !ok || (i < len(line) && !IsSpace(line[i])) {
 				return dst, i, false
 			}
 			return dst, i, true
@@ -107,4 +107,4 @@ func hexDigit(c byte) int {
 }
 
 // IsSpace reports whether c is white space according to C's isspace.
-func IsSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func IsSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }

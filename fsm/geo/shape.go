@@ -120,16 +120,16 @@ func (c cell) rangesAround(bounds area) []Range {
 	a := c.area()
 	all := c.step == 1 // with only four cells, all are searched
 	reached := func(east, north int) bool {
-		beyondLatitude := north < 0 && a.south < bounds.south || north > 0 && a.north > bounds.north
-		beyondLongitude := east < 0 && a.west < bounds.west || east > 0 && a.east > bounds.east
-		return all || !beyondLatitude && !beyondLongitude
+		beyondLatitude := (north < 0 && a.south < bounds.south) || (north > 0 && a.north > bounds.north)
+		beyondLongitude := (east < 0 && a.west < bounds.west) || (east > 0 && a.east > bounds.east)
+		return all || (!beyondLatitude && !beyondLongitude)
 	}
 	var ranges []Range
 	lastAdded := 0 // index in cells of the neighbour that was added last; a neighbour equal to it is skipped
 	var cells [9]cell
 	for i, side := range [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}} {
 		cells[i] = c.neighbour(side[0], side[1])
-		if !reached(side[0], side[1]) || lastAdded > 0 && cells[i] == cells[lastAdded] {
+		if !reached(side[0], side[1]) || (lastAdded > 0 && cells[i] == cells[lastAdded]) {
 			continue
 		}
 		low, high := cells[i].scores()

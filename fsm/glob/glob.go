@@ -51,7 +51,7 @@ func MatchFoldWithin(pattern, s []byte, limit int) (ok bool, cost int) {
 
 func match(pattern, s []byte, fold bool, limit int) (matches bool, cost int) {
 	if len(s) == 0 {
-		return len(pattern) == 0 || len(pattern) == 1 && pattern[0] == '*', 0
+		return len(pattern) == 0 || (len(pattern) == 1 && pattern[0] == '*'), 0
 	}
 	p, i := 0, 0
 	// The atoms after the last star begin at pattern[afterStar]. They are being compared with s[start:].
@@ -164,7 +164,7 @@ func inRange(a, b, c byte, fold bool) bool {
 }
 
 func equalByte(a, b byte, fold bool) bool {
-	return a == b || fold && lower(a) == lower(b)
+	return a == b || (fold && lower(a) == lower(b))
 }
 
 // lower converts an ASCII letter to lower case.

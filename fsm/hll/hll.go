@@ -68,7 +68,7 @@ func IsSketch(b []byte) bool {
 	if len(b) < headerSize || string(b[:len(magic)]) != magic {
 		return false
 	}
-	return b[formAt] == sparse || b[formAt] == dense && len(b) == denseSize
+	return b[formAt] == sparse || (b[formAt] == dense && len(b) == denseSize)
 }
 
 // TooLong reports whether a sparse sketch is longer than any valid sequence of runs, which means that it is corrupt.

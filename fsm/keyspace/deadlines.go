@@ -82,7 +82,7 @@ func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.re
 // slot counts until Expire or ExpireFields has skipped it. It counts again after the database is restored from a snapshot.
 func (db *Database) NextDeadline(after int64) int64 {
 	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a

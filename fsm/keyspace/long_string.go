@@ -66,7 +66,7 @@ func (db *Database) compactStrings() (more bool) {
 
 // compactLater remembers object n for compactStrings if it is a paged string that has, or may get, copied pages.
 func (db *Database) compactLater(n uint32) {
-	if _, paged := db.objects.items[n].value.(*value.PagedString); !paged || !db.mem.Frozen && len(db.forked) == 0 {
+	if _, paged := db.objects.items[n].value.(*value.PagedString); !paged || (!db.mem.Frozen && len(db.forked) == 0) {
 		return
 	}
 	if i, found := slices.BinarySearch(db.forked, n); !found {

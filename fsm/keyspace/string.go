@@ -123,7 +123,7 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	end := offset + len(v)
 	canGrow := ref.has(flagObject) && end < value.LongString
 	// Give up if the string has to grow but cannot, or if v itself is a long string.
-	if end > len(b) && !canGrow || len(v) >= value.LongString {
+	if (end > len(b) && !canGrow) || len(v) >= value.LongString {
 		return false
 	}
 	b = value.Splice(b, offset, v)

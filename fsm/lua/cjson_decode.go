@@ -241,7 +241,7 @@ func (d *jsonDecoder) number() {
 	rest := d.text[d.at:]
 	f, n := clib.Strtod(rest)
 	d.engine.countStepsLevel1(d.L, n/scannedBytesPerStep)
-	if n == 0 || d.settings.decodeInvalid == 0 && isInvalidNumber(rest) {
+	if n == 0 || (d.settings.decodeInvalid == 0 && isInvalidNumber(rest)) {
 		d.invalid("invalid number")
 		return
 	}

@@ -102,7 +102,7 @@ func compute(event string, a, b float64, portable bool) float64 {
 		return math.Pow(a, b)
 	}
 	r := math.Mod(a, b)
-	signsDiffer := b > 0 && r < 0 || b < 0 && r > 0
+	signsDiffer := (b > 0 && r < 0) || (b < 0 && r > 0)
 	if signsDiffer {
 		r += b
 	}

@@ -370,13 +370,13 @@ func inClass(c, class byte) bool {
 	case 'p':
 		member = '!' <= c && c <= '~' && !clib.IsAlpha(c) && !clib.IsDigit(c)
 	case 's':
-		member = c == ' ' || '\t' <= c && c <= '\r'
+		member = c == ' ' || ('\t' <= c && c <= '\r')
 	case 'u':
 		member = 'A' <= c && c <= 'Z'
 	case 'w':
 		member = clib.IsAlpha(c) || clib.IsDigit(c)
 	case 'x':
-		member = clib.IsDigit(c) || 'a' <= clib.ToLower(c) && clib.ToLower(c) <= 'f'
+		member = clib.IsDigit(c) || ('a' <= clib.ToLower(c) && clib.ToLower(c) <= 'f')
 	case 'z':
 		member = c == 0
 	default:

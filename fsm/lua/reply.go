@@ -106,7 +106,7 @@ func (e *Engine) countReplyKeys(t *lua.LTable, depth int, withValues bool) bool 
 		e.steps -= 2 * int64(len(in.Array)/visitedValuesPerStep+in.Keys())
 	}
 	for k, v := range vm.All(t) {
-		if !e.countReply(k, depth+1) || withValues && !e.countReply(v, depth+1) {
+		if !e.countReply(k, depth+1) || (withValues && !e.countReply(v, depth+1)) {
 			return false
 		}
 	}

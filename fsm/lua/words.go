@@ -19,7 +19,7 @@ func splitWords(line string) (words []string, ok bool) {
 				continue
 			}
 			unquoted, rest, closed := unquoteWord(line)
-			if !closed || rest != "" && clib.SkipSpace(rest) == 0 {
+			if !closed || (rest != "" && clib.SkipSpace(rest) == 0) {
 				return nil, false
 			}
 			word = append(word, unquoted...)

@@ -44,7 +44,7 @@ func answersTwice(words []string) bool {
 	var hasGet, badDigest bool
 	for i := 3; i < len(words) && strings.EqualFold(words[0], "set"); i++ {
 		hasGet = hasGet || strings.EqualFold(words[i], "GET")
-		badDigest = badDigest || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
+		badDigest = badDigest || (strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16)
 	}
 	return hasGet && badDigest
 }

@@ -129,7 +129,7 @@ func (s *segment) overloaded() bool {
 // underused reports whether the segment is empty, or has more than four places and uses less than a third of them.
 func (s *segment) underused() bool {
 	n := cap(s.places)
-	return s.count == 0 || n > 4 && int(s.count)*3 < n
+	return s.count == 0 || (n > 4 && int(s.count)*3 < n)
 }
 
 func (s *segment) copy(epoch uint32) segment {

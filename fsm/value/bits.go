@@ -100,13 +100,13 @@ type BitField struct {
 
 // ParseBitField reads a type as BITFIELD spells it, such as "i8" or "u63".
 func ParseBitField(b []byte) (f BitField, ok bool) {
-	if len(b) == 0 || b[0] != 'i' && b[0] != 'u' {
+	if len(b) == 0 || (b[0] != 'i' && b[0] != 'u') {
 		return f, false
 	}
 	f.Signed = b[0] == 'i'
 	n, ok := number.ParseInt(b[1:])
 	f.Bits = uint64(n)
-	fits := n <= 63 || n == 64 && f.Signed
+	fits := n <= 63 || (n == 64 && f.Signed)
 	return f, ok && n >= 1 && fits
 }
 
@@ -166,13 +166,13 @@ func (f BitField) Add(n, delta int64, onOverflow Overflow) (result int64, fits b
 func (f BitField) overflows(n, delta, lowest, highest int64) (over, under bool) {
 	up, down := highest-n, lowest-n
 	if !f.Signed {
-		over = uint64(n) > uint64(highest) || delta > 0 && delta > up
+		over = uint64(n) > uint64(highest) || (delta > 0 && delta > up)
 		return over, !over && delta < 0 && delta < down
 	}
 	// With 64 bits, up and down are reliable only if n and delta have the same sign.
-	upIsValid := f.Bits != 64 || n >= 0 && delta > 0
-	downIsValid := f.Bits != 64 || n < 0 && delta < 0
-	over = n > highest || upIsValid && delta > up
-	under = n < lowest || downIsValid && delta < down
+	upIsValid := f.Bits != 64 || (n >= 0 && delta > 0)
+	downIsValid := f.Bits != 64 || (n < 0 && delta < 0)
+	over = n > highest || (upIsValid && delta > up)
+	under = n < lowest || (downIsValid && delta < down)
 	return over, under && !over
 }

@@ -44,12 +44,12 @@ func parseScoreBound(b []byte) (f float64, exclusive, ok bool) {
 
 // StartsAfter reports whether a score is below the interval.
 func (in ScoreInterval) StartsAfter(_ []byte, score float64) bool {
-	return score < in.Min || in.MinExclusive && score == in.Min
+	return score < in.Min || (in.MinExclusive && score == in.Min)
 }
 
 // EndsBefore reports whether a score is above the interval.
 func (in ScoreInterval) EndsBefore(_ []byte, score float64) bool {
-	return score > in.Max || in.MaxExclusive && score == in.Max
+	return score > in.Max || (in.MaxExclusive && score == in.Max)
 }
 
 // ByScore returns true.
@@ -104,13 +104,13 @@ func (b *lexBound) compare(member []byte) int {
 // StartsAfter reports whether a member is before the interval.
 func (in LexInterval) StartsAfter(member []byte, _ float64) bool {
 	c := in.min.compare(member)
-	return c < 0 || in.min.exclusive && c == 0
+	return c < 0 || (in.min.exclusive && c == 0)
 }
 
 // EndsBefore reports whether a member is after the interval.
 func (in LexInterval) EndsBefore(member []byte, _ float64) bool {
 	c := in.max.compare(member)
-	return c > 0 || in.max.exclusive && c == 0
+	return c > 0 || (in.max.exclusive && c == 0)
 }
 
 // ByScore returns false.

@@ -71,7 +71,7 @@ func (m *Memory) Free(r arena.Ref, born uint32) {
 // far too large.
 func (m *Memory) nextScratch(oldValue []byte, n int) []byte {
 	b := m.scratch[1-m.last]
-	if sameMemory(b, oldValue) || cap(b) > maxScratch && n < maxScratch {
+	if sameMemory(b, oldValue) || (cap(b) > maxScratch && n < maxScratch) {
 		return nil
 	}
 	return b[:0]

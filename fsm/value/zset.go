@@ -278,7 +278,7 @@ func (z *ZSet) insert(member []byte, score float64) {
 	for e, ok := z.pack.First(); ok; {
 		next, _ := z.pack.Next(e)
 		other := scoreIn(next)
-		if score < other || score == other && bytes.Compare(member, e.Bytes(digits[:])) < 0 {
+		if score < other || (score == other && bytes.Compare(member, e.Bytes(digits[:])) < 0) {
 			z.setPack(z.pack.Insert(scratch, e.Offset, member, text))
 			return
 		}

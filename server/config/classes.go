@@ -56,9 +56,9 @@ func (d *Directive) markInvalid(err error) {
 func (d *Directive) String() string {
 	p := d.Parameter
 	switch {
-	case p == nil || d.written == "" && d.Class == Invalid:
+	case p == nil || (d.written == "" && d.Class == Invalid):
 		return d.Name
-	case p.Is(parameter.Secret) && p.Name != includeDirective || p.Is(parameter.Sensitive):
+	case (p.Is(parameter.Secret) && p.Name != includeDirective) || p.Is(parameter.Sensitive):
 		return d.Name + " …"
 	}
 	return formatLine(d.Name, d.written)

@@ -84,7 +84,7 @@ func (c *Config) TLS() (*TLS, error) {
 	}
 	authModes := map[string]identity.Auth{"no": identity.AuthNone, "optional": identity.AuthOptional, "yes": identity.AuthRequired}
 	auth := authModes[c.Get("tls-auth-clients")]
-	verifiesPeers := cluster || clients && auth != identity.AuthNone
+	verifiesPeers := cluster || (clients && auth != identity.AuthNone)
 	hasCA := c.Get("tls-ca-cert-file") != "" || c.Get("tls-ca-cert-dir") != ""
 	switch {
 	case replication && !cluster:

@@ -141,7 +141,7 @@ const minMaxLogBytes = 8 << 20
 var errMaxLog = fmt.Errorf("argument must be 0, or %d at least", minMaxLogBytes)
 
 func checkMaxLog(value string) (string, error) {
-	if bytes, err := strconv.ParseInt(value, 10, 64); err != nil || bytes != 0 && bytes < minMaxLogBytes {
+	if bytes, err := strconv.ParseInt(value, 10, 64); err != nil || (bytes != 0 && bytes < minMaxLogBytes) {
 		return "", errMaxLog
 	}
 	return value, nil
@@ -194,7 +194,7 @@ func checkHost(host string) (string, error) {
 // AnnouncedPort returns the client port that this node announces to other nodes and their clients. As in Redis, it is the TLS port if that
 // is the only one, or if tls-replication is set and there is a TLS port.
 func (c *Config) AnnouncedPort() int64 {
-	if c.Int("port") == 0 || c.Bool("tls-replication") && c.Int("tls-port") != 0 {
+	if c.Int("port") == 0 || (c.Bool("tls-replication") && c.Int("tls-port") != 0) {
 		return c.Int("tls-port")
 	}
 	return c.Int("port")

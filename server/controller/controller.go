@@ -237,7 +237,7 @@ func (c *Controller) Run(ctx context.Context) {
 				h.round(ctx)
 			}
 		}
-		timed := active || m.LastGroup > 0 && !p.slowest()
+		timed := active || (m.LastGroup > 0 && !p.slowest())
 		p.wait(ctx, c.wake, elected, timed)
 	}
 }

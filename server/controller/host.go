@@ -103,7 +103,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		case h.lost(g):
 			steps = append(steps, clustermap.Step{DropUnsealed: &g.Number})
 		case h.copies.byGroup[g.Number] != nil:
-		case g.Founder == 0 || g.Founder == h.Incarnation && g.Home == h.NodeID:
+		case g.Founder == 0 || (g.Founder == h.Incarnation && g.Home == h.NodeID):
 			h.start(ctx, g.Number, g.Founder != 0)
 		}
 	}

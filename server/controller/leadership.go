@@ -171,7 +171,7 @@ func (c *Controller) isMaster(m *clustermap.Map, id string) bool {
 		if g.Slots.IsEmpty() {
 			return false
 		}
-		return g.Status.Leader == id || g.Number == 0 && c.View(0).Leader == id
+		return g.Status.Leader == id || (g.Number == 0 && c.View(0).Leader == id)
 	})
 }
 

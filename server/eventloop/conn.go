@@ -104,7 +104,7 @@ func (c *Conn) Defer() bool {
 	l := c.loop
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.PollsSockets() || l.round <= 0 && l.deferred.length == 0 { // without a poller, a round may never end
+	if !l.PollsSockets() || (l.round <= 0 && l.deferred.length == 0) { // without a poller, a round may never end
 		return false
 	}
 	l.deferred.push(c)

@@ -74,7 +74,7 @@ func (f *Frame) Decode(b []byte) error {
 	for range n {
 		f.Items = append(f.Items, r.Bytes())
 	}
-	if !r.Done() || f.Protocol != 2 && f.Protocol != 3 {
+	if !r.Done() || (f.Protocol != 2 && f.Protocol != 3) {
 		return errFrame
 	}
 	return nil

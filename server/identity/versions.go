@@ -47,7 +47,7 @@ func ParseProtocols(list string) (Protocols, error) {
 // An empty list, and DEFAULT alone, return nil, which leaves the choice to crypto/tls.
 func ParseCiphers(list string) ([]uint16, error) {
 	words := strings.FieldsFunc(list, func(r rune) bool { return r == ':' || r == ',' || r == ' ' })
-	if len(words) == 0 || len(words) == 1 && words[0] == "DEFAULT" {
+	if len(words) == 0 || (len(words) == 1 && words[0] == "DEFAULT") {
 		return nil, nil
 	}
 	byName, secure := suites()

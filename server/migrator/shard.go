@@ -23,7 +23,7 @@ const (
 // the source does not say whether it is such a node.
 func (l *link) checkAllSlots() (modeKnown bool, err error) {
 	clustered, modeKnown, err := l.inCluster()
-	if err != nil || modeKnown && !clustered {
+	if err != nil || (modeKnown && !clustered) {
 		return modeKnown, err
 	}
 	answer, err := l.askUpTo(nodesBytes, "CLUSTER", "NODES")

@@ -38,7 +38,7 @@ func (l *link) beginTransfer() (*transfer, error) {
 // Read implements io.Reader.
 func (t *transfer) Read(p []byte) (n int, err error) {
 	switch {
-	case t.ended || t.mark == nil && t.read == t.total:
+	case t.ended || (t.mark == nil && t.read == t.total):
 		return 0, io.EOF
 	case t.mark == nil:
 		n, err = t.in.Read(p[:min(int64(len(p)), t.total-t.read)])

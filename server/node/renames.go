@@ -33,7 +33,7 @@ func (r renaming) differences() (onlyHere, onlyCluster string) {
 // restrictions without rename-command-override.
 func (r renaming) replaces() bool {
 	onlyHere, onlyCluster := r.differences()
-	allowed := r.config.Bool("rename-command-override") || r.wasAlone && onlyCluster == ""
+	allowed := r.config.Bool("rename-command-override") || (r.wasAlone && onlyCluster == "")
 	return onlyHere+onlyCluster != "" && allowed && r.machine.HasLevel(fsm.LevelRedis8)
 }
 

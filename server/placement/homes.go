@@ -126,7 +126,7 @@ func (p *planner) adopter(g *clustermap.Group) string {
 	free := filter(ids(p.nodes), func(id string) bool {
 		role, own := p.m.Role(id), p.m.HomeGroup(id)
 		replicatesOther := role.ReplicaOf != 0 && role.ReplicaOf != g.Number
-		homeIsEmpty := own == nil || own.Slots.IsEmpty() && own.Incoming.IsEmpty()
+		homeIsEmpty := own == nil || (own.Slots.IsEmpty() && own.Incoming.IsEmpty())
 		return p.up(id) && p.usable(id) && role.Claim.IsEmpty() && !replicatesOther && homeIsEmpty
 	})
 	return cheapest(free, func(id string) []int {
@@ -137,5 +137,5 @@ func (p *planner) adopter(g *clustermap.Group) string {
 // homesPending reports whether a node that is up is about to get a home group.
 func (p *planner) homesPending() bool {
 	return slices.ContainsFunc(p.nodes, func(n Node) bool { return n.Up && WantsHome(p.m, n) }) ||
-		slices.ContainsFunc(p.groups(), func(g *clustermap.Group) bool { return g.Founder != 0 && p.up(g.Home) || p.adopter(g) != "" })
+		slices.ContainsFunc(p.groups(), func(g *clustermap.Group) bool { return (g.Founder != 0 && p.up(g.Home)) || p.adopter(g) != "" })
 }

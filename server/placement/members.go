@@ -48,7 +48,7 @@ func (p *planner) loads() map[string]int {
 
 // pinned reports whether a node is meant to be a member of this particular group.
 func (p *planner) pinned(g *clustermap.Group, id string) bool {
-	return id == g.Home || p.usable(id) && p.m.Role(id).ReplicaOf == g.Number
+	return id == g.Home || (p.usable(id) && p.m.Role(id).ReplicaOf == g.Number)
 }
 
 // repairMembers adds or removes one member of each group that has too few, too many, or the wrong ones.
@@ -71,7 +71,7 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 		// The group is not changing, so a member without a vote is down or not usable. Such a member stays only if it is usable, is needed
 		// for the group's size, and no other node can replace it.
 		dispensable := !p.usable(id) || newcomer != "" || len(g.Members) > p.size
-		if p.gone(id) || !isVoter(g, id) && dispensable {
+		if p.gone(id) || (!isVoter(g, id) && dispensable) {
 			if newcomer != "" && len(g.Members) <= p.size && slices.ContainsFunc(g.Leaving, p.up) {
 				return with(without(g.Members, id), newcomer) // in one change, so that the leaving voter stays until the newcomer is a voter
 			}

@@ -15,7 +15,7 @@ func (p *planner) planMoves() {
 		return // claims (Role.Claim) wait too; if they were planned now, the later rebalance would not know about them
 	}
 	claimed := p.planClaims()
-	if !ready || p.options.PauseMoves && claimed.IsEmpty() {
+	if !ready || (p.options.PauseMoves && claimed.IsEmpty()) {
 		return
 	}
 	if p.m.Balancing {

@@ -86,7 +86,7 @@ func (w waiting) ofMembers(g *clustermap.Group) string {
 	if len(g.Leaving) > 0 {
 		return "its leader to remove " + w.name(g.Leaving[0]) + w.advice(g.Members...)
 	}
-	staying := count(g.Members, func(id string) bool { return w.usable(id) || w.emptying(g) && !w.gone(id) })
+	staying := count(g.Members, func(id string) bool { return w.usable(id) || (w.emptying(g) && !w.gone(id)) })
 	switch {
 	case staying < w.size && w.newcomer(g) == "":
 		return "another member, and no node that could be one is up"

@@ -10,7 +10,7 @@ import (
 // Observer returns a function that turns keyspace events into messages, or nil if filter selects no events. For each selected event, the
 // function calls publish with the messages, unless hasSubscribers returns false.
 func Observer(filter fsm.EventFilter, hasSubscribers func() bool, publish func(fsm.Publication)) fsm.Observer {
-	if filter.Classes == "" || !filter.ByKey && !filter.ByEvent {
+	if filter.Classes == "" || (!filter.ByKey && !filter.ByEvent) {
 		return nil
 	}
 	return func(class fsm.EventClass, event string, db int, key []byte) {

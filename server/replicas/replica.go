@@ -118,7 +118,7 @@ func (r *Replica) lastHeard() time.Time {
 
 // silence returns how long the replica has shown no sign of life, or 0 if none is expected. The caller holds the mutex.
 func (r *Replica) silence(now time.Time) time.Duration {
-	if r.state == Waiting || r.state == Online && !r.request.PSYNC {
+	if r.state == Waiting || (r.state == Online && !r.request.PSYNC) {
 		return 0
 	}
 	return now.Sub(r.lastHeard())

@@ -166,7 +166,7 @@ func (r *Reader) argument() ([]byte, error) {
 func (r *Reader) length(mark byte) (int, error) {
 	at := r.offset
 	line, err := r.line()
-	if len(line) == 0 || err != nil && !errors.Is(err, io.EOF) {
+	if len(line) == 0 || (err != nil && !errors.Is(err, io.EOF)) {
 		return 0, err
 	}
 	n, end := 0, 1

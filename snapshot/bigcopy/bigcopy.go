@@ -56,7 +56,7 @@ func Clone[B ~[]byte](b B) B {
 // copied. v must not overlap b.
 func Replace(b []byte, from, to int, v []byte) []byte {
 	size := len(b) - (to - from) + len(v)
-	if size <= piece || size <= cap(b) && len(b)-from+len(v) <= piece {
+	if size <= piece || (size <= cap(b) && len(b)-from+len(v) <= piece) {
 		return slices.Replace(b, from, to, v...)
 	}
 	return Append(Append(Append(Grow(nil, size), b[:from]), v), b[to:])

@@ -35,7 +35,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	n, err := r.buffer.Read(p[:min(int64(len(p)), r.left)])
 	_, _ = r.sum.Write(p[:n]) // never fails
 	r.left -= int64(n)
-	if err != nil || r.left == 0 && !bytes.Equal(r.sum.Sum(nil), r.want) {
+	if err != nil || (r.left == 0 && !bytes.Equal(r.sum.Sum(nil), r.want)) {
 		if err == nil || err == io.EOF {
 			err = fmt.Errorf("%s is damaged", r.file.Name())
 		}

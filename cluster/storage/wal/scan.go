@@ -90,7 +90,7 @@ func (w *window) fill(size int) (bool, error) {
 		w.bytes = slices.Grow(w.bytes, max(readSize-len(w.bytes), more))
 		n, err := w.file.ReadAt(w.bytes[len(w.bytes):cap(w.bytes)], w.offset+int64(len(w.bytes)))
 		w.bytes = w.bytes[:len(w.bytes)+n]
-		if n == 0 || err != nil && !errors.Is(err, io.EOF) {
+		if n == 0 || (err != nil && !errors.Is(err, io.EOF)) {
 			if errors.Is(err, io.EOF) {
 				err = nil
 			}

@@ -194,7 +194,7 @@ func (g *monotonicValue) checkSessions() {
 			continue
 		}
 		_, limited := maxStaleness(e.Level)
-		hasSession := e.Level == "session" || limited && !strings.HasPrefix(e.Level, "bounded")
+		hasSession := e.Level == "session" || (limited && !strings.HasPrefix(e.Level, "bounded"))
 		if e.reads() && hasSession && size < maxSize[e.Conn] {
 			g.fault("its own connection had seen %d before %v", maxSize[e.Conn], e)
 		}

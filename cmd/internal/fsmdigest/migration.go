@@ -40,7 +40,7 @@ func (m *migration) advance() {
 	switch {
 	case !source.Following() || source.Stopped != "" || m.oneIn(100):
 		m.propose(fsm.FollowSource(sourceAddr))
-	case source.Stage == fsm.SourceWaiting || lostStream && m.oneIn(3):
+	case source.Stage == fsm.SourceWaiting || (lostStream && m.oneIn(3)):
 		m.propose(source.Load(m.newGeneration(), 1000))
 	case m.oneIn(150):
 		m.propose(source.Stop("the source has gone"))

@@ -64,7 +64,7 @@ func (n *node) header(c invocation) logitem.Header {
 
 // database returns the number of a database, which is usually 0.
 func (n *node) database() int {
-	if n.group == 0 && n.oneIn(5) || n.oneIn(50) {
+	if (n.group == 0 && n.oneIn(5)) || n.oneIn(50) {
 		return 1 + n.IntN(2)
 	}
 	return 0

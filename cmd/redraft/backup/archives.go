@@ -162,7 +162,7 @@ func (a *groupArchive) maintain(now time.Time, status archive.Status) {
 		return hasNewEntries && (unconnected || old)
 	}
 	neverWritten := status == (archive.Status{}) // false if the Writer has failed, because it may need the space that pruning frees
-	if neverWritten || !needsBase() && now.Before(r.pruneAt) {
+	if neverWritten || (!needsBase() && now.Before(r.pruneAt)) {
 		return
 	}
 	r.attempt(now, func() error {

@@ -182,7 +182,7 @@ func (r *Replay) explain(reached Result, err error) error {
 		}
 		return fmt.Errorf("no undamaged backup is old enough for the target, and the archive does not begin with the cluster: %w. "+
 			"The files are of cluster %s", err, r.Catalog.describe())
-	case err == nil || ended && r.Target.isLatest():
+	case err == nil || (ended && r.Target.isLatest()):
 		return nil
 	case ended:
 		return fmt.Errorf("the archive ends with %s, before the target: add the archives of other nodes with --from, "+

@@ -117,7 +117,7 @@ func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
 		words := strings.SplitN(rest, "-", 4)
 		inSeries := isRDB && len(words) == 4 && words[0] == r.kind && name.Type().IsRegular()
-		if !inSeries || ownOnly && words[3] != r.node {
+		if !inSeries || (ownOnly && words[3] != r.node) {
 			continue
 		}
 		began, timeErr := time.Parse(nameTime, words[1])

@@ -72,7 +72,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 		return refuse("There is no such command. " + help(""))
 	case prompt.EffectOf(spec) == prompt.NeedsConnection:
 		return refuse(prompt.Name(spec) + " needs a persistent connection or cluster mode. The prompt has neither; use redis-cli.")
-	case !spec.Accepts(len(args)) || spec.Container() && len(args) > 1:
+	case !spec.Accepts(len(args)) || (spec.Container() && len(args) > 1):
 		return refuse("The arguments are not valid for this command.\n" + help(prompt.Name(spec)))
 	case prompt.EffectOf(spec) == prompt.Looks: // a read-only command needs no confirmation
 	case !p.Writes:

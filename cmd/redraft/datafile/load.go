@@ -59,7 +59,7 @@ func loadRDB(loader *fsm.Loader, f file, p *progress) (end int64, err error) {
 		return 0, errors.New("it is compressed with gzip: unpack it first")
 	}
 	end, err = loader.ReadRDB(p.reader(f, 0))
-	if end < 0 || err == nil && isEndMark(f, end) {
+	if end < 0 || (err == nil && isEndMark(f, end)) {
 		end = f.size
 	}
 	return end, err

@@ -225,7 +225,7 @@ func (c *Conn) read(maxBytes int64, depth int) (v value, err error) {
 		return value{kind: ReplyKind(kind), text: text}, nil
 	case kind == '-':
 		return value{kind: ErrorReply, err: Refusal(text)}, nil
-	case err != nil || kind != '$' && kind != '*':
+	case err != nil || (kind != '$' && kind != '*'):
 		return v, errProtocol
 	case n < 0: // null
 		return v, nil

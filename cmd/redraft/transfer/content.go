@@ -226,7 +226,7 @@ func eachByID(readPage func(from string) any, visit func(entry any)) {
 // 6.2.
 func nextID(id string) string {
 	var ms, seq uint64
-	if _, err := fmt.Sscanf(id, "%d-%d", &ms, &seq); err != nil || ms == math.MaxUint64 && seq == math.MaxUint64 {
+	if _, err := fmt.Sscanf(id, "%d-%d", &ms, &seq); err != nil || (ms == math.MaxUint64 && seq == math.MaxUint64) {
 		return ""
 	}
 	seq++

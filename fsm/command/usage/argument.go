@@ -132,7 +132,7 @@ func Walk(args []*Argument, outerToken string, visit func(a *Argument, token str
 func HasToken(args []*Argument, token string) bool {
 	found := false
 	Walk(args, "", func(a *Argument, _ string) {
-		found = found || a.HasToken() && a.Token == token
+		found = found || (a.HasToken() && a.Token == token)
 	})
 	return found
 }

@@ -108,13 +108,13 @@ func (s *scanner) node(depth int) (node, error) {
 		}
 		n.label = name
 		n.text = rest
-		if IsToken(name) || rest != "=" && strings.Contains(rest, "=") {
+		if IsToken(name) || (rest != "=" && strings.Contains(rest, "=")) {
 			return n, s.fail("a name must be one lower-case word")
 		}
 		if rest != "" {
 			return n.finish(), nil
 		}
-		if s.at == len(s.line) || s.line[s.at] != '[' && s.line[s.at] != '<' {
+		if s.at == len(s.line) || (s.line[s.at] != '[' && s.line[s.at] != '<') {
 			return n, s.fail("there is nothing after a name")
 		}
 	}

@@ -19,7 +19,7 @@ func (ctx *Context) FindsExpired() bool {
 // copiesOtherServer reports whether the command replays a write from another server. In that case, that server's clock decides what
 // expires.
 func (ctx *Context) copiesOtherServer() bool {
-	return ctx.State.Foreign || ctx.Access.Imports && ctx.Parameters.ImportMode
+	return ctx.State.Foreign || (ctx.Access.Imports && ctx.Parameters.ImportMode)
 }
 
 // HasPassed reports whether a deadline that a command is about to set has already passed, so that the key or the field should be deleted

@@ -39,7 +39,7 @@ func (ctx *Context) ParseDraw(word string) (count int64, hasWord, ok bool) {
 	switch {
 	case count == math.MinInt64:
 		ctx.Out.Error(ErrBetween(-math.MaxInt64, math.MaxInt64))
-	case len(ctx.Args) > 4 || len(ctx.Args) == 4 && !hasWord:
+	case len(ctx.Args) > 4 || (len(ctx.Args) == 4 && !hasWord):
 		ctx.Out.Error(ErrSyntax)
 	case hasWord && max(count, -count) > math.MaxInt64/2:
 		ctx.Out.Error(ErrOutOfRange)

@@ -170,7 +170,7 @@ func (w *valueWriter) element(name string, words ...value.Value) bool {
 	// least as long as the key.
 	outweighsKey := len(w.text) >= len(w.change.Key)
 	full := len(w.words) > batchWords || len(w.text) >= batchBytes
-	if hasLongWord || full && outweighsKey {
+	if hasLongWord || (full && outweighsKey) {
 		w.endElements(name)
 	}
 	return true

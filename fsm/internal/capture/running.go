@@ -164,14 +164,14 @@ const maxRenewed = 16 << 10
 // endWithOneKey records the commands that were sent, or leaves the key to WriteChanged.
 func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 	c, commands := &r.running, &ctx.State.Sent.Commands
-	if commands.Size() == 0 || !complete && len(c.changed) > 0 {
+	if commands.Size() == 0 || (!complete && len(c.changed) > 0) {
 		c.key = nil
 		return
 	}
 	if !replacesValue(commands) {
 		ref, found := ctx.DB.Find(c.key)
 		renewed := c.deadline != 0 && (ref.Deadline() == 0 || ref.Deadline() > c.deadline)
-		if !found || renewed && ctx.DB.Size(ref) <= maxRenewed {
+		if !found || (renewed && ctx.DB.Size(ref) <= maxRenewed) {
 			r.Changed(ctx.DBNumber, c.key)
 			return
 		}
@@ -194,7 +194,7 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 	c := &r.running
 	whole := c.changed[:0]
 	for _, k := range c.changed {
-		if !complete || effects.byKey[string(k.name)] == nil && !c.wasRecordedEarly(ctx, k.name) {
+		if !complete || (effects.byKey[string(k.name)] == nil && !c.wasRecordedEarly(ctx, k.name)) {
 			whole = append(whole, k)
 			delete(effects.byKey, bigcopy.String(k.name))
 		}

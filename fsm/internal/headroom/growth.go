@@ -71,7 +71,7 @@ func UnwrapGrowth(item []byte) ([]byte, Growth) {
 	limits := r.Bytes()
 	refusal := r.Bytes()
 	inner := r.Bytes()
-	if !r.Done() || len(limits) != 8 && len(limits) != 16 {
+	if !r.Done() || (len(limits) != 8 && len(limits) != 16) {
 		return item, Growth{} // malformed; Apply will report that it cannot run the item
 	}
 	g := Growth{Limit: int64(binary.BigEndian.Uint64(limits)), refusal: string(refusal)}

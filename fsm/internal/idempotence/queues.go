@@ -33,12 +33,12 @@ func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
 func newQueues() *queues {
 	return &queues{
 		byName: newTree(func(a, b producer) bool { return a.name < b.name }),
-		byAge:  newTree(func(a, b producer) bool { return a.since < b.since || a.since == b.since && a.name < b.name }),
+		byAge:  newTree(func(a, b producer) bool { return a.since < b.since || (a.since == b.since && a.name < b.name) }),
 		byMessage: newTree(func(a, b *record) bool {
-			return a.producer < b.producer || a.producer == b.producer && a.Message < b.Message
+			return a.producer < b.producer || (a.producer == b.producer && a.Message < b.Message)
 		}),
 		inOrder: newTree(func(a, b *record) bool {
-			return a.producer < b.producer || a.producer == b.producer && a.number < b.number
+			return a.producer < b.producer || (a.producer == b.producer && a.number < b.number)
 		}),
 	}
 }

@@ -11,7 +11,7 @@ const ExpirePerEntry = 1000
 
 // Earlier returns the earlier of two times, where 0 means never.
 func Earlier(a, b int64) int64 {
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a

@@ -110,7 +110,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 }
 
 // mayContinue reports whether read may begin another command.
-func (r *reader) mayContinue() bool { return r.together || r.ctx.Budget > 0 && r.view == nil }
+func (r *reader) mayContinue() bool { return r.together || (r.ctx.Budget > 0 && r.view == nil) }
 
 // run runs one command. It returns false if the command has exceeded its budget and must start again, or if Unload has stopped it.
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {

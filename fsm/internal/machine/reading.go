@@ -99,7 +99,7 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 		if b.tooLarge {
 			m.readSome(&b, true)
 		}
-		if b.refused || b.done > 0 && calls[b.done-1].enough() {
+		if b.refused || (b.done > 0 && calls[b.done-1].enough()) {
 			break
 		}
 	}

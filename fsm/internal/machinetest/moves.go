@@ -226,7 +226,7 @@ func CommandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []s
 		switch {
 		case a.Type == usage.Key:
 			key := fmt.Sprintf("{x}%s:%d", group, rnd.IntN(2))
-			if all := LargeKeys(); !slices.Contains(all, key) && !spec.InModule() || rnd.IntN(30) == 0 {
+			if all := LargeKeys(); (!slices.Contains(all, key) && !spec.InModule()) || rnd.IntN(30) == 0 {
 				key = all[rnd.IntN(len(all))]
 			}
 			keys = append(keys, key)

@@ -292,7 +292,7 @@ func soonTime(rnd *rand.Rand, name string) []byte {
 
 // RandomKeyOf returns a random key. Usually it is one of the keys that are set aside for the data type of the given command group.
 func RandomKeyOf(rnd *rand.Rand, group string) []byte {
-	if (IsZSetGroup(group) || group == "generic" && rnd.IntN(5) == 0) && rnd.IntN(30) != 0 {
+	if (IsZSetGroup(group) || (group == "generic" && rnd.IntN(5) == 0)) && rnd.IntN(30) != 0 {
 		return randomZSetKey(rnd)
 	}
 	const keysPerType = 8 // keys per type; the remaining keys are strings
@@ -386,7 +386,7 @@ func UnknownToRedis70(s *command.Spec) bool {
 		return true
 	}
 	major, minor, _ := strings.Cut(s.Since, ".")
-	return len(major) > 1 || major > "7" || major == "7" && !strings.HasPrefix(minor, "0.")
+	return len(major) > 1 || major > "7" || (major == "7" && !strings.HasPrefix(minor, "0."))
 }
 
 // RandomEncodings returns an item that sets redis-version, and the limits on which the encodings of lists and sets depend.
@@ -473,7 +473,7 @@ func StreamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 	if a.Type == usage.Key {
 		return fmt.Appendf(nil, "stream:%d", rnd.IntN(6))
 	}
-	if a.Type != usage.String || a.Name != "start" && a.Name != "end" {
+	if a.Type != usage.String || (a.Name != "start" && a.Name != "end") {
 		return nil
 	}
 	if rnd.IntN(3) == 0 {

@@ -137,7 +137,7 @@ type arguments = [][]byte
 func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) bool {
 	q, db := r.queue, c.State.Databases[0]
 	ref, found := db.Find(key)
-	if t := q.byKey[string(key)]; !found || t != nil && t.effects == nil {
+	if t := q.byKey[string(key)]; !found || (t != nil && t.effects == nil) {
 		return false
 	}
 	t := q.taskOf(key)

@@ -202,7 +202,7 @@ var errDamaged = errors.New("the record of a token is damaged")
 // returns an error, it may have added some of the records.
 func (s *Store) Load(records []byte, allowed *slots.Set) error {
 	for len(records) > 0 {
-		if !beginsWithRecord(records) || allowed != nil && !record(records).token().in(allowed) {
+		if !beginsWithRecord(records) || (allowed != nil && !record(records).token().in(allowed)) {
 			return errDamaged
 		}
 		var r record

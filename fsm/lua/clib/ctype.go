@@ -6,10 +6,10 @@ import "strings"
 func IsDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // IsHexDigit reports whether c is a hexadecimal digit.
-func IsHexDigit(c byte) bool { return IsDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'f' }
+func IsHexDigit(c byte) bool { return IsDigit(c) || ('a' <= c|0x20 && c|0x20 <= 'f') }
 
 // IsAlnum reports whether c is an ASCII letter or a digit.
-func IsAlnum(c byte) bool { return IsDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' }
+func IsAlnum(c byte) bool { return IsDigit(c) || ('a' <= c|0x20 && c|0x20 <= 'z') }
 
 // IsAlpha reports whether c is an ASCII letter.
 func IsAlpha(c byte) bool { return 'a' <= ToLower(c) && ToLower(c) <= 'z' }
@@ -33,7 +33,7 @@ func ToUpper(c byte) byte {
 // SkipSpace returns the number of bytes of white space at the beginning of s.
 func SkipSpace(s string) int {
 	n := 0
-	for n < len(s) && (s[n] == ' ' || '\t' <= s[n] && s[n] <= '\r') {
+	for n < len(s) && (s[n] == ' ' || ('\t' <= s[n] && s[n] <= '\r')) {
 		n++
 	}
 	return n

@@ -54,7 +54,7 @@ func coarsestDecimal(low, exact, high uint64, places int) (n uint64, power int) 
 		spacing *= 10
 		power++
 	}
-	for gap > width || gap == width && power < 0 {
+	for gap > width || (gap == width && power < 0) {
 		gap *= 10
 		target *= 10
 		width *= 10

@@ -52,7 +52,7 @@ func scan(b []byte) (n numeral, ok bool) {
 		n.negative = b[0] == '-'
 		b = b[1:]
 	}
-	if len(b) == 3 && bytes.EqualFold(b, []byte("inf")) || len(b) == 8 && bytes.EqualFold(b, []byte("infinity")) {
+	if (len(b) == 3 && bytes.EqualFold(b, []byte("inf"))) || (len(b) == 8 && bytes.EqualFold(b, []byte("infinity"))) {
 		n.infinite = true
 		return n, true
 	}
@@ -80,7 +80,7 @@ func scan(b []byte) (n numeral, ok bool) {
 // scanDigits splits the leading digits off b.
 func (n *numeral) scanDigits(b []byte) (digits, rest []byte) {
 	i := 0
-	for i < len(b) && (b[i]-'0' <= 9 || n.hex && b[i]|0x20-'a' <= 5) {
+	for i < len(b) && (b[i]-'0' <= 9 || (n.hex && b[i]|0x20-'a' <= 5)) {
 		i++
 	}
 	return b[:i], b[i:]

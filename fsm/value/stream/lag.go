@@ -29,7 +29,7 @@ func (s *Stream) Position(id ID) int64 {
 	switch {
 	case added == 0:
 		return 0
-	case cmpLast == 0 || s.length == 0 && cmpLast < 0:
+	case cmpLast == 0 || (s.length == 0 && cmpLast < 0):
 		return added
 	case cmpLast > 0:
 		return ReadUnknown
@@ -75,7 +75,7 @@ func (g *Group) LagOverGaps(s *Stream) (lag int64, ok bool) {
 	if s.EntriesAdded == 0 {
 		return 0, true
 	}
-	if s.length == 0 || g.LastID.Compare(s.FirstID) < 0 && s.MaxDeletedID.Compare(s.FirstID) < 0 {
+	if s.length == 0 || (g.LastID.Compare(s.FirstID) < 0 && s.MaxDeletedID.Compare(s.FirstID) < 0) {
 		return int64(s.length), true
 	}
 	read := g.EntriesRead

@@ -87,7 +87,7 @@ func (d deliveries) remove(p *Pending) {
 // must be writable, but visit must not change it.
 func (g *Group) EachIdle(visit func(id ID, delivered int64) bool) {
 	if g.byTime.tree == nil {
-		earlier := func(a, b delivery) bool { return a.at < b.at || a.at == b.at && a.id.Compare(b.id) < 0 }
+		earlier := func(a, b delivery) bool { return a.at < b.at || (a.at == b.at && a.id.Compare(b.id) < 0) }
 		g.byTime.tree = btree.NewBTreeGOptions(earlier, btree.Options{NoLocks: true})
 		g.pending.ascend(Pending{}, func(p Pending) bool {
 			g.byTime.add(&p)

@@ -16,7 +16,7 @@ func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 	var removed int64
 	for {
 		n, ok := s.nodes.Min()
-		if !ok || !t.ByID && s.length <= uint64(t.Max) {
+		if !ok || (!t.ByID && s.length <= uint64(t.Max)) {
 			break
 		}
 		h := n.counts()

@@ -193,7 +193,7 @@ func newImport(t topology.Map, set, moving slots.Set) (*slotjobs.Job, error) {
 	source := -1
 	for slot := range set.Slots() {
 		shard := t.GroupOf(slot)
-		if shard < 0 || source >= 0 && shard != source {
+		if shard < 0 || (source >= 0 && shard != source) {
 			return nil, errors.New(errs.ImportSources)
 		}
 		source = shard

@@ -198,7 +198,7 @@ func (k *SlotKeys) scanPage(caller session.Caller, cursor router.Cursor, options
 	if oneSlot {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != cursor.Slot })
 	}
-	if next == (router.Cursor{}) || oneSlot && next.Slot != cursor.Slot {
+	if next == (router.Cursor{}) || (oneSlot && next.Slot != cursor.Slot) {
 		return edgeCursor, keys, problem
 	}
 	return k.formatCursor(next), keys, problem

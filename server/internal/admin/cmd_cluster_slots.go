@@ -152,7 +152,7 @@ func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []cluster
 		return nil, nil
 	case role.ReplicaOf != 0 || role.Draining || cl.Node.Config.Bool("replica"):
 		return nil, errors.New(errs.ReplicaSlots)
-	case m.Balancing || !m.IsSpread() && cl.holdsKeys():
+	case m.Balancing || (!m.IsSpread() && cl.holdsKeys()):
 		free = slots.Set{}
 	case !m.IsSpread():
 		steps = spreadSteps()

@@ -285,7 +285,7 @@ const waitsTimeout = 100 * time.Millisecond
 // nodes are down.
 func (rf *Raft) planWaits(caller session.Caller) []placement.Wait {
 	ctl := rf.Groups.Controller.Load()
-	if ctl == nil || len(ctl.Waits()) == 0 && rf.Node.ClusterMap().Moving().IsEmpty() {
+	if ctl == nil || (len(ctl.Waits()) == 0 && rf.Node.ClusterMap().Moving().IsEmpty()) {
 		return nil
 	}
 	rf.Leaders.AskMembers() // runs in the background with a longer timeout, which is needed to detect a node that hangs

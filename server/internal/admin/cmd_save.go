@@ -78,7 +78,7 @@ func (ps *Persistence) inBackground(out reply.Sink, status string) {
 
 func (ps *Persistence) bgsaveCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 	switch {
-	case len(args) == 1 || len(args) == 2 && command.IsWord(args[1], "SCHEDULE"):
+	case len(args) == 1 || (len(args) == 2 && command.IsWord(args[1], "SCHEDULE")):
 		ps.inBackground(out, "Background saving started")
 	case len(args) > 2 || !command.IsWord(args[1], "CANCEL"):
 		out.Error(errs.Syntax)
@@ -170,7 +170,7 @@ func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out
 		}
 		*option = true
 	}
-	if save && nosave || abort && len(args) > 2 {
+	if (save && nosave) || (abort && len(args) > 2) {
 		out.Error(errs.Syntax)
 		return
 	}

@@ -140,7 +140,7 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 			return nil
 		default:
 			// Stop when BLOCK has expired, or after CLIENT UNBLOCK, which shows up as a timeout that came early.
-			isLastRead = time.Since(began) >= o.block || why == groups.EndTimeout && time.Since(start) < limit
+			isLastRead = time.Since(began) >= o.block || (why == groups.EndTimeout && time.Since(start) < limit)
 		}
 	}
 }

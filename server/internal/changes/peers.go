@@ -83,7 +83,7 @@ func (s *Service) mayStillGet(group int, offset uint64) bool {
 		return h.End <= offset
 	}
 	g := s.node.ClusterMap().Group(group)
-	return !s.node.Ready.Load() || g != nil && slices.Contains(g.Members, s.node.ID)
+	return !s.node.Ready.Load() || (g != nil && slices.Contains(g.Members, s.node.ID))
 }
 
 func (s *Service) answerHead(ctx context.Context, group int, after uint64) ([]byte, error) {
@@ -131,7 +131,7 @@ func (s *Service) peers(group int, includeOthers bool) (ids []string) {
 	slices.SortStableFunc(nodes, func(a, b core.Member) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, m := range nodes {
 		switch {
-		case m.ID == s.node.ID || !includeOthers && !slices.Contains(members, m.ID):
+		case m.ID == s.node.ID || (!includeOthers && !slices.Contains(members, m.ID)):
 		case m.Down:
 			down = append(down, m.ID)
 		default:

@@ -86,7 +86,7 @@ func (c *Conn) peek() (unread, ended bool) {
 	c.withSocket(func(fd int) {
 		n, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		unread = n > 0
-		ended = n == 0 && err == nil || err == syscall.ECONNRESET
+		ended = (n == 0 && err == nil) || err == syscall.ECONNRESET
 	})
 	return unread, ended
 }
@@ -95,7 +95,7 @@ func (c *Conn) peek() (unread, ended bool) {
 func (c *Conn) Received() bool {
 	unread, _ := c.peek()
 	pumped, ok := c.Socket().(*pump.Conn)
-	return unread || ok && pumped.State().Unread
+	return unread || (ok && pumped.State().Unread)
 }
 
 // HasEnded reports whether the client has closed the connection, or its sending side. It reads ahead, because the end of the input may come

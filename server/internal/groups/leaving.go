@@ -122,5 +122,5 @@ func (s *Set) takesPassed(p fsm.Publication) bool {
 	}
 	mapped := s.node.ClusterMap().Group(p.From)
 	stays := mapped != nil && slices.Contains(mapped.Members, s.node.ID)
-	return p.Index <= hosted.told.Load() || !stays && hosted.source.takesPassed(p.Index)
+	return p.Index <= hosted.told.Load() || (!stays && hosted.source.takesPassed(p.Index))
 }

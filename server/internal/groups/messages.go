@@ -97,7 +97,7 @@ func (g *Copy) audience(p fsm.Publication) (to pubsub.Audience) {
 		to = pubsub.Everyone
 	}
 	if p.Event && g.node.ClusterMode != nil && g.node.ClusterMap().IsSpread() {
-		belongsToOtherMaster := p.From != 0 || !g.Leads() && g.set.leadsDataGroup()
+		belongsToOtherMaster := p.From != 0 || (!g.Leads() && g.set.leadsDataGroup())
 		if belongsToOtherMaster {
 			to &^= pubsub.Clustered
 		}
@@ -127,7 +127,7 @@ func (s *Set) ApplyEvents(value string) error {
 
 // observeEvents makes the machine report the keyspace events that notify-keyspace-events selects.
 func (g *Copy) observeEvents() {
-	wanted := func() bool { return g.node.Hub.Len() > 0 || g.Number != core.RootGroup && g.node.Peers.Any() }
+	wanted := func() bool { return g.node.Hub.Len() > 0 || (g.Number != core.RootGroup && g.node.Peers.Any()) }
 	g.Machine.Observe(func(value string, ok bool) fsm.Observer {
 		if !ok {
 			value = *g.set.ownEvents.Load()

@@ -51,7 +51,7 @@ func (l *leaderSearches) of(g *clustermap.Group) leaderSearch {
 // SearchLeaders begins a round in the background, if the cluster is sharded or in cluster mode. The server calls it every second.
 func (v *View) SearchLeaders(now time.Time) {
 	m := v.node.ClusterMap()
-	if v.node.Cluster() == nil || !m.IsSpread() && v.node.ClusterMode == nil {
+	if v.node.Cluster() == nil || (!m.IsSpread() && v.node.ClusterMode == nil) {
 		return
 	}
 	v.node.StartTask(&v.searches.running, func() {
@@ -90,7 +90,7 @@ func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.T
 			result.missing = now
 		}
 		mayInherit := v.searches.rounds.Load() < inheritingRounds
-		result.inherited = v.searches.of(g).inherited || mayInherit && v.isLostElsewhere(g.Number)
+		result.inherited = v.searches.of(g).inherited || (mayInherit && v.isLostElsewhere(g.Number))
 	}
 	return result
 }

@@ -132,7 +132,7 @@ func (o *Buffer) reserve(n int) bool {
 
 // allows reports whether n more bytes are within the limit.
 func (o *Buffer) allows(n int) bool {
-	o.Overflowed = o.Overflowed || o.OverLimit != nil && o.OverLimit(int64(len(o.Buf)+n))
+	o.Overflowed = o.Overflowed || (o.OverLimit != nil && o.OverLimit(int64(len(o.Buf)+n)))
 	return !o.Overflowed
 }
 

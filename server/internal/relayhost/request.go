@@ -96,7 +96,7 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 	if problem == "" {
 		var ok bool
 		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks)
-		if !ok || t.open && e.Route == commands.OnSession {
+		if !ok || (t.open && e.Route == commands.OnSession) {
 			problem = commandinfo.UnknownCommand(args)
 		}
 	}

@@ -25,7 +25,7 @@ func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, consume func(w
 		}
 	}
 	home := m.HomeGroup(f.node.ID)
-	isMaster := len(led) > 0 || home != nil && home.Slots.IsEmpty()
+	isMaster := len(led) > 0 || (home != nil && home.Slots.IsEmpty())
 	if !isMaster || !m.Moving().IsEmpty() {
 		return errShardChanges
 	}

@@ -76,7 +76,7 @@ func awaitEnding(ctx context.Context, conn Conn, b *groups.Blocked, done <-chan 
 // mayNotBlock reports whether a blocking command that pops an element must not start, because nobody might receive the element: the node is
 // stopping, or the client was kept waiting and has disconnected.
 func (c *Client) mayNotBlock() bool {
-	return c.node.Stopping.Load() || c.Delays.Ever && c.conn.HasLeft()
+	return c.node.Stopping.Load() || (c.Delays.Ever && c.conn.HasLeft())
 }
 
 // blockingWrite is the Task of a command that may wait in the replicated state, such as BLPOP. This node's machine writes the reply, no

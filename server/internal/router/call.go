@@ -137,7 +137,7 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 		return taskCall(e, db, command.NoSlot, args, readWithOwnership), true
 	}
 	call = c.plainCall(e, db, args, remember)
-	if e.Spec.Is(command.WholeDatabase) || e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil {
+	if e.Spec.Is(command.WholeDatabase) || (e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil) {
 		call.traits |= partial
 	}
 	return call, true

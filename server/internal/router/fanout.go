@@ -31,7 +31,7 @@ func SpreadRefusal(m *fsm.Machine, spec *command.Spec, db int, args [][]byte, qu
 
 // usesAllKeys reports whether a command in the database db uses all keys of database 0.
 func usesAllKeys(spec *command.Spec, db int) bool {
-	return spec.Spread.Scope == command.ScopeAllDatabases || spec.Spread.Scope == command.ScopeAllKeys && db == 0
+	return spec.Spread.Scope == command.ScopeAllDatabases || (spec.Spread.Scope == command.ScopeAllKeys && db == 0)
 }
 
 // needsSplit reports whether no single group can run a call.

@@ -63,14 +63,14 @@ func (o *ordering) postpones(call *Call) bool {
 	if !o.spread {
 		return o.postponesInOneGroup(call)
 	}
-	followsOthers := o.several || o.write != nil && o.write.slot != call.slot
+	followsOthers := o.several || (o.write != nil && o.write.slot != call.slot)
 	followsScript := o.rootScript && call.group != core.RootGroup
 	hasNoSlot := call.DB == 0 && call.slot < 0
 	followsWrites := followsOthers && (call.hasMessage() || hasNoSlot)
 	waits := o.waiting[call.slot] || followsScript || followsWrites
 	if call.has(writes) {
 		waits = waits || o.followsLeaderless(call)
-		o.rootScript = o.rootScript || call.group == core.RootGroup && call.hasWritingScript()
+		o.rootScript = o.rootScript || (call.group == core.RootGroup && call.hasWritingScript())
 		if !call.is(command.PubSub) {
 			o.write = call
 			o.several = followsOthers

@@ -85,7 +85,7 @@ func (t *copyTarget) takeReplies() {
 	// The machine refuses calls for a moving slot in the same way as the rest of a pipeline that has used up its work budget. So retry the
 	// first refused call without a pause, which tells the two cases apart: a read then runs outside the log, and a write is the first item
 	// of its proposal, where the budget cannot be the cause.
-	if firstRefused > 0 || firstRefused == 0 && t.sent[0].kind == readKind {
+	if firstRefused > 0 || (firstRefused == 0 && t.sent[0].kind == readKind) {
 		t.sent[firstRefused].traits |= stays
 		t.sent[firstRefused].refuse("")
 	}
@@ -123,7 +123,7 @@ func (t *copyTarget) afterEntry() {
 	// Three things require this node to apply the entry first. Monitors must see the commands that a script calls before the client's next
 	// command. Invalidations must precede a read that sees the change. And a later read must not see older data than a read that travelled
 	// in the proposal, even if its consistency level does not wait.
-	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
+	readsMatter := c.Outbox.Active() || (forwarded && c.ReadLevel(false).Kind < consistency.Session)
 	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
 	monitored := c.node.Monitors.Count.Load() > 0
 	hintsOutdated := forwarded && t.outdatesHints()

@@ -88,7 +88,7 @@ func (r *Request) runsAlone(call *Call, spread bool) bool {
 	if r.rules.whole {
 		return false
 	}
-	return call.Waits() || spread && r.concernsOtherGroups(call)
+	return call.Waits() || (spread && r.concernsOtherGroups(call))
 }
 
 // failIfBarred fails a call that has no result and is no longer allowed to run.
@@ -247,6 +247,6 @@ func (r *Request) concernsOtherGroups(call *Call) bool {
 	}
 	m := r.client.node.Machine
 	return r.needsSplit(call) || call.anyCommand(func(c *Call) bool {
-		return c.is(command.AllGroups) || c.Spec.Script == command.BySource && !m.FindScript(fsm.ScriptDigest(c.Args[1])).Found
+		return c.is(command.AllGroups) || (c.Spec.Script == command.BySource && !m.FindScript(fsm.ScriptDigest(c.Args[1])).Found)
 	})
 }

@@ -167,7 +167,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 		}
 		size += call.size
 		switch {
-		case i > 0 && size > proposalBytes || call.state == answered:
+		case (i > 0 && size > proposalBytes) || call.state == answered:
 			return calls[:end]
 		case node.NeedsParts(call.size):
 			t.startUpload(call, bare)

@@ -23,7 +23,7 @@ func (c *Client) Mixes(remember bool) bool {
 }
 
 // caches reports whether the client may cache the reply to a call.
-func (c *Client) caches(remember bool) bool { return remember || c.Tracks != nil && c.Tracks.Bcast }
+func (c *Client) caches(remember bool) bool { return remember || (c.Tracks != nil && c.Tracks.Bcast) }
 
 // AppendPushes writes the messages that precede the next reply.
 func (c *Client) AppendPushes() {

@@ -82,7 +82,7 @@ func (r *Request) Writes() bool { return r.writes > 0 }
 
 // IsFull reports whether the request should run before more calls are added. Reads gain nothing from a long request.
 func (r *Request) IsFull() bool {
-	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsPerLock
+	return r.size >= proposalBytes || (r.writes == 0 && len(r.calls) >= readsPerLock)
 }
 
 // Run runs the request. All its commands must have arrived by the moment arrivedBy. Its reads see everything that was acknowledged before

@@ -98,7 +98,7 @@ func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bo
 //   - The node stays with one master: CLUSTER REPLICATE has formed its shard, or it is a read-only replica.
 //   - The command only reads, and the client has sent READONLY, so it expects a replica.
 func (c *Client) isFormerMaster(writes bool) bool {
-	if !c.Options.Clustered || !writes && c.Options.ReadOnly {
+	if !c.Options.Clustered || (!writes && c.Options.ReadOnly) {
 		return false
 	}
 	m, id := c.node.ClusterMap(), c.node.ID

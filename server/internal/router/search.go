@@ -21,7 +21,7 @@ func (c *Call) usesDocuments() bool {
 	if h == nil || c.DB != 0 {
 		return false
 	}
-	return h.Merge != nil || h.DeletesKeys != nil && h.DeletesKeys(c.Args)
+	return h.Merge != nil || (h.DeletesKeys != nil && h.DeletesKeys(c.Args))
 }
 
 // onIndex is the Task of a call that uses the documents of a search index, in a cluster with one group.

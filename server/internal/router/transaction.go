@@ -141,7 +141,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 	for i := range call.Queue {
 		c.setRead(&reads[i], scriptCache{c, g}.prepare(&call.Queue[i], false), out)
 	}
-	if len(reads) > 0 || c.watch.active && c.node.Cluster() != nil {
+	if len(reads) > 0 || (c.watch.active && c.node.Cluster() != nil) {
 		if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
 			out.Error(problem)
 			return

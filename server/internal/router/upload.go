@@ -98,7 +98,7 @@ func (u *upload) count(part []byte) {
 
 // end drops the parts, unless the last item has used them or may still do so. u may be nil.
 func (u *upload) end() {
-	if u == nil || u.sent == 0 && u.call.Failure != errs.NoLeader { // after NoLeader, the first part may be in the log
+	if u == nil || (u.sent == 0 && u.call.Failure != errs.NoLeader) { // after NoLeader, the first part may be in the log
 		return
 	}
 	defer u.client.node.Stats.Uploaded.Add(-int64(u.sent))

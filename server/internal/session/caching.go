@@ -51,7 +51,7 @@ func (c *caching) remembered(t *transaction) []bool {
 		case c.rules[q.Index].hooks.switchesTracking:
 			return marks
 		case c.rules[q.Index].hooks.caches != nil:
-			caching = caching || q.refused == "" && c.rules[q.Index].hooks.caches(c.client.Tracks, q.args)
+			caching = caching || (q.refused == "" && c.rules[q.Index].hooks.caches(c.client.Tracks, q.args))
 		case q.MayRead():
 			marks[i] = c.client.Tracks.Remembers(caching)
 		}

@@ -207,7 +207,7 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 	}
 	killed := 0
 	for _, other := range f.sessions() {
-		if other.life.killed.Load() || other == s && s.life.closing { // the filter may list an ID twice; count it once
+		if other.life.killed.Load() || (other == s && s.life.closing) { // the filter may list an ID twice; count it once
 			continue
 		}
 		killed++

@@ -78,7 +78,7 @@ func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, pro
 	ids, rest := leadingIntegers(args)
 	switch {
 	case !negated && !f.kills: // CLIENT LIST ID: as in Redis, any integer is valid, and the error text differs from CLIENT KILL
-		if len(ids) == 0 || len(rest) > 0 && !isFilterOption(strings.ToLower(string(rest[0]))) {
+		if len(ids) == 0 || (len(rest) > 0 && !isFilterOption(strings.ToLower(string(rest[0])))) {
 			return nil, errs.ClientID
 		}
 		f.ids = append(f.ids, ids...)

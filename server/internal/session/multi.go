@@ -74,7 +74,7 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 		return
 	}
 	if !t.broken {
-		if size > core.SmallItem || len(t.queue) == cap(t.queue) && len(t.queue) > longQueue {
+		if size > core.SmallItem || (len(t.queue) == cap(t.queue) && len(t.queue) > longQueue) {
 			s.turnLock.handOff() // copying takes a long time
 		}
 		t.size += size

@@ -94,7 +94,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, skipReply bool) {
 		s.hangUpIfUnavailable(e, failure)
 		s.recorder.countError(e, s.out.Buf[s.out.Mark:], failure)
 	}
-	if s.replyMode.silent || skipReply && !s.replyMode.forceReply {
+	if s.replyMode.silent || (skipReply && !s.replyMode.forceReply) {
 		s.out.Truncate(s.out.Mark)
 	}
 	s.client.AppendPushes() // pushed messages may serve as the reply, as with SUBSCRIBE
@@ -184,7 +184,7 @@ func isForOperators(e *commands.Info) bool {
 	if e == nil || e.Route != commands.OnSession {
 		return false
 	}
-	return e.Spec.Is(command.Admin) || e.Spec.Is(command.Own) && e.Spec.Spread.Wraps == 0
+	return e.Spec.Is(command.Admin) || (e.Spec.Is(command.Own) && e.Spec.Spread.Wraps == 0)
 }
 
 // flush sends the replies. A write error closes the connection.

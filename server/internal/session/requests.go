@@ -49,7 +49,7 @@ func (s *session) addCall(call *router.Call) {
 	if s.status.command.Load() != call.Info {
 		s.status.command.Store(call.Info)
 	}
-	if call.Waits() || call.Route == commands.AsScript && s.node.Monitors.Count.Load() > 0 {
+	if call.Waits() || (call.Route == commands.AsScript && s.node.Monitors.Count.Load() > 0) {
 		s.flushPending()
 	}
 }

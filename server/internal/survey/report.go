@@ -131,8 +131,8 @@ func (s *Survey) describeCopy(g *groups.Copy, count keyCount) record {
 // refusal returns why a group that this node leads refuses writes, or an empty string.
 func refusal(g *groups.Copy, count keyCount) string {
 	policy := g.Machine.EvictionPolicy()
-	noCandidates := count.keys == 0 || policy.Volatile() && count.expiring == 0
-	noVictims := policy == eviction.NoEviction || count.known && noCandidates
+	noCandidates := count.keys == 0 || (policy.Volatile() && count.expiring == 0)
+	noVictims := policy == eviction.NoEviction || (count.known && noCandidates)
 	switch {
 	case g.DisksFull():
 		return "disk"
@@ -156,7 +156,7 @@ func (s *Survey) consoleURL() string {
 	host, _, err := net.SplitHostPort(s.Node.ClientAddr(s.Node.ID))
 	mode := c.Get("http-console")
 	loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
-	disabled := mode == "no" || mode == "auto" && !loopback
+	disabled := mode == "no" || (mode == "auto" && !loopback)
 	if err != nil || c.Int("http-port") == 0 || disabled {
 		return ""
 	}

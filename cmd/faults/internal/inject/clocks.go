@@ -36,7 +36,7 @@ func SetWrongClocks(c *testbed.Cluster, rnd *rand.Rand) (w *WrongClocks, err err
 		offset := drawOffset(rnd)
 		c.Journal.Note("the clock of %s is off by %v", c.Nodes[at].ID, offset)
 		w.nodes = append(w.nodes, c.Nodes[at])
-		w.BeganBehind = w.BeganBehind || at == 0 && offset < 0
+		w.BeganBehind = w.BeganBehind || (at == 0 && offset < 0)
 		err = errors.Join(err, c.Nodes[at].SetClock(offset))
 	}
 	return w, err

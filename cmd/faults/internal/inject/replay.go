@@ -90,7 +90,7 @@ func (i *Injector) holdWithDeadline() *HeldMover {
 				written = first
 			}
 		}})
-		if h == nil || written != nil && written.Group == h.Group {
+		if h == nil || (written != nil && written.Group == h.Group) {
 			return h
 		}
 		i.release(pausedStep)

@@ -83,7 +83,7 @@ func (c *consumer) catchUp() error {
 		if err == nil {
 			err = c.apply(p)
 		}
-		if p.current || err != nil && !errors.Is(err, errRetry) {
+		if p.current || (err != nil && !errors.Is(err, errRetry)) {
 			return err
 		}
 		if time.Now().After(deadline) {

@@ -62,7 +62,7 @@ func checkKey(writes []write, value any, tokens bool) (doubled int, err error) {
 		size, _ = strconv.Atoi(text) // a value that is not a number counts as 0, so its writes count as lost
 	}
 	doubled = size - len(writes)
-	if doubled < 0 || doubled > 0 && tokens {
+	if doubled < 0 || (doubled > 0 && tokens) {
 		return max(doubled, 0), fmt.Errorf("%s: %d writes were applied %d times", writes[0].key, len(writes), size)
 	}
 	ids := map[int64]string{}

@@ -116,7 +116,7 @@ func (w *world) crashInstalling(i *inject.Injector) {
 	}
 	began := false // guarded by traps.mu
 	t := &trap{skip: i.Rand.IntN(24), matches: func(e event) bool {
-		began = began || e.op == simdisk.Mkdir && strings.Contains(e.path, "snapshots/")
+		began = began || (e.op == simdisk.Mkdir && strings.Contains(e.path, "snapshots/"))
 		return began && isRareChange(e)
 	}}
 	if i.Chance(40) { // the snapshot is complete, and the old log is still there

@@ -46,7 +46,7 @@ func CompareDigests(group int, copies []Digests) error {
 	for i, a := range copies {
 		for _, b := range copies[:i] {
 			bothHaveState := a.State != "" && b.State != ""
-			if a.Data != b.Data || bothHaveState && a.State != b.State {
+			if a.Data != b.Data || (bothHaveState && a.State != b.State) {
 				return fmt.Errorf("the copies of group %d have different digests: %+v and %+v", group, b, a)
 			}
 		}

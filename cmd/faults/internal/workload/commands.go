@@ -37,7 +37,7 @@ func readOf(kind, key string) []string {
 func (c *worker) draw() []string {
 	lane := c.rnd.IntN(4)
 	linearizable := c.conn.level[0] == 'l'
-	if c.rnd.IntN(100) < 30 || !linearizable && c.rnd.IntN(100) < 60 {
+	if c.rnd.IntN(100) < 30 || (!linearizable && c.rnd.IntN(100) < 60) {
 		return c.grow(lane)
 	}
 	return c.textOrHash(lane)
@@ -57,7 +57,7 @@ func (c *worker) textOrHash(lane int) []string {
 	}
 	for {
 		words := draw(key)
-		if !c.load.NoExpiry || words[0] != "PEXPIRE" && !slices.Contains(words, "PX") {
+		if !c.load.NoExpiry || (words[0] != "PEXPIRE" && !slices.Contains(words, "PX")) {
 			return words
 		}
 	}

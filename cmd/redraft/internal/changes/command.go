@@ -157,7 +157,7 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 		} else if err != nil {
 			return advise(err, file)
 		}
-		if len(b.changes) > 0 || o.progress && b.position != previous {
+		if len(b.changes) > 0 || (o.progress && b.position != previous) {
 			if err := out.print(b); err != nil {
 				return fmt.Errorf("the output has failed, so the cursor was not advanced: %w", err)
 			}

@@ -126,7 +126,7 @@ func (s *source) connect(ctx context.Context, addr string) error {
 	err := s.contacts.learn(ctx, addr)
 	s.reached = s.reached || err == nil || code(err) != ""
 	switch {
-	case code(err) == "NOPERM" || code(err) == "ERR" && isRefusal(err): // INFO is forbidden or renamed, or the server is not redraft
+	case code(err) == "NOPERM" || (code(err) == "ERR" && isRefusal(err)): // INFO is forbidden or renamed, or the server is not redraft
 		if !s.warned {
 			s.note("warning: cannot learn the other nodes from %s, for a failover: %v", addr, err)
 		}

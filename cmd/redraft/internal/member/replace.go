@@ -17,7 +17,7 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 		return "", err
 	}
 	n, err := find(o.cluster, successor)
-	namesOldNode := successor == name || err == nil && n.ID == old.ID
+	namesOldNode := successor == name || (err == nil && n.ID == old.ID)
 	if successor == "" || namesOldNode {
 		return o.replaceInPlace(ctx, old)
 	}
@@ -26,7 +26,7 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 		return "", err
 	}
 	needsVoter := old.ID != "" && (old.Voter || len(groupsOf(o.cluster, old.ID)) > 0)
-	if next.Draining || needsVoter && next.Role == overview.Replica {
+	if next.Draining || (needsVoter && next.Role == overview.Replica) {
 		return "", fmt.Errorf("refused: %s is drained or a read-only replica, and cannot take the place of %s", next.Name(), old.Name())
 	}
 	// Put the successor into service before removing the old node, so that it gets the slots, and the cluster never has fewer copies.

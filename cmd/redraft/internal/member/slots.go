@@ -59,7 +59,7 @@ func homesAdded() goal {
 		fresh := filter(c.Nodes, func(n overview.Node) bool { return n.Up && takesGroups(n) && len(groupsOf(c, n.ID)) == 0 })
 		spread := c.Mode == overview.Spread
 		for _, n := range fresh {
-			if !hasCaughtUp(c, n.ID) || spread && !n.Ready {
+			if !hasCaughtUp(c, n.ID) || (spread && !n.Ready) {
 				homeless.while(false) // reset the stopwatch
 				return catchingUp(c, &n)
 			}

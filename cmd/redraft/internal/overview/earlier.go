@@ -118,7 +118,7 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 	if err != nil {
 		return nil, err
 	}
-	if id, isRedraft := info["raft_node_id"]; !isRedraft || id != "" && id != node["id"] {
+	if id, isRedraft := info["raft_node_id"]; !isRedraft || (id != "" && id != node["id"]) {
 		return nil, errOtherNode
 	}
 	_, err = conn.Do("RAFT", "READY")

@@ -109,7 +109,7 @@ func isBehind(j *judgement, n *Node) bool {
 // hasOldAddress reports whether n has changed its address, and the asked node may still know it by the old address.
 func hasOldAddress(j *judgement, n *Node) bool {
 	r := j.node(n.ID)
-	return r.is("moving") || r["own_addr"] != "" && r["own_addr"] != n.Addr
+	return r.is("moving") || (r["own_addr"] != "" && r["own_addr"] != n.Addr)
 }
 
 // isDemoted reports whether a node remains a non-voter until the operator promotes it. A sharded cluster chooses its voters itself.

@@ -30,7 +30,7 @@ func checkLeaders(j *judgement) {
 		return
 	}
 	for _, g := range j.Groups {
-		if !g.isNeeded() || g.Leader != "" && !g.Abandoned {
+		if !g.isNeeded() || (g.Leader != "" && !g.Abandoned) {
 			continue
 		}
 		subject, lastResort := "The cluster", "`redraft recover`"

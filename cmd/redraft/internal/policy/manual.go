@@ -39,7 +39,7 @@ func loadManual(root fs.FS) (manual, error) {
 			return err
 		case d.IsDir() && slices.Contains([]string{".git", ".cache", "data", "dist"}, name): // the last three are output of make
 			return fs.SkipDir
-		case d.IsDir() || !isPage && !strings.HasPrefix(name, "docs/deploy/"):
+		case d.IsDir() || (!isPage && !strings.HasPrefix(name, "docs/deploy/")):
 			return nil
 		}
 		text, err := fs.ReadFile(root, name)
@@ -94,7 +94,7 @@ func (m manual) brokenLinks() (broken []string) {
 	for _, name := range m.names {
 		for _, link := range m.files[name].links {
 			file, anchor := resolveLink(name, link)
-			if _, err := fs.Stat(m.root, file); err != nil || anchor != "" && !slices.Contains(m.files[file].anchors, anchor) {
+			if _, err := fs.Stat(m.root, file); err != nil || (anchor != "" && !slices.Contains(m.files[file].anchors, anchor)) {
 				broken = append(broken, name+": "+link)
 			}
 		}

@@ -67,7 +67,7 @@ func widens(actual, listed string) bool {
 		if subject, limit, ok := strings.Cut(listed, words); ok && strings.HasPrefix(actual, subject+words) {
 			listedLimit, _ := strconv.ParseInt(limit, 10, 64)
 			actualLimit, _ := strconv.ParseInt(strings.TrimPrefix(actual, subject+words), 10, 64)
-			return sign > 0 && actualLimit > listedLimit || sign < 0 && actualLimit < listedLimit
+			return (sign > 0 && actualLimit > listedLimit) || (sign < 0 && actualLimit < listedLimit)
 		}
 	}
 	return false

@@ -43,6 +43,25 @@ func TestHiddenActions(t *testing.T) {
 	}
 }
 
+// TestMixedConditions checks that a condition with both && and || has parentheses, so that readers need not think about precedence.
+func TestMixedConditions(t *testing.T) {
+	for _, p := range listPackages(t) {
+		for _, f := range parsePackage(t, p) {
+			for n := range ast.Preorder(f.syntax) {
+				or, ok := n.(*ast.BinaryExpr)
+				if ok && or.Op == token.LOR && (isAnd(or.X) || isAnd(or.Y)) {
+					t.Errorf("%s: give the operand with && a name, or put it in parentheses", f.at(or))
+				}
+			}
+		}
+	}
+}
+
+func isAnd(e ast.Expr) bool {
+	binary, ok := e.(*ast.BinaryExpr)
+	return ok && binary.Op == token.LAND
+}
+
 // hiddenActions returns the statements in the heads of if and switch statements that do more than declare variables or set err or ok.
 func hiddenActions(f *ast.File) (found []ast.Stmt) {
 	ast.Inspect(f, func(n ast.Node) bool {

@@ -82,7 +82,7 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)
 	encodedTokens, spent, err := s.fill(p, maxBytes)
 	s.release(spent)
-	if err != nil || p.Empty() && encodedTokens == nil {
+	if err != nil || (p.Empty() && encodedTokens == nil) {
 		return nil, err
 	}
 	file, access, records, err := p.Close()

@@ -23,7 +23,7 @@ func repeatedLoad(ctx *machine.Context) bool {
 }
 
 func repeatedRestore(ctx *machine.Context) bool {
-	if len(ctx.Args) > 4 || len(ctx.Args) == 4 && !command.IsWord(ctx.Args[3], "APPEND") {
+	if len(ctx.Args) > 4 || (len(ctx.Args) == 4 && !command.IsWord(ctx.Args[3], "APPEND")) {
 		return false
 	}
 	same := true

@@ -268,7 +268,7 @@ func isFlushMode(word []byte) bool {
 }
 
 func scriptFlushCommand(ctx *machine.Context) {
-	if len(ctx.Args) > 3 || len(ctx.Args) == 3 && !isFlushMode(ctx.Args[2]) {
+	if len(ctx.Args) > 3 || (len(ctx.Args) == 3 && !isFlushMode(ctx.Args[2])) {
 		ctx.Out.Error(errScriptFlush)
 		return
 	}

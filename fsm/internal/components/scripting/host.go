@@ -64,7 +64,7 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	db := h.db // SELECT changes it
 	h.execute(spec, args, out)
 	mustExpire := h.inner.Result.Unfinished && !h.ctx.Parameters.ActiveExpire && h.ctx.HasRedis8() // nothing else deletes the key
-	if h.inner.Again || mustExpire && !h.readOnly {
+	if h.inner.Again || (mustExpire && !h.readOnly) {
 		return false // the script runs again, with a larger budget or as an item
 	}
 	h.reportCall(spec, db, args, false, out.Failed())
@@ -98,7 +98,7 @@ func (h *Host) find(args [][]byte) (spec *command.Spec, problem string) {
 
 // forbids reports whether the flag NoScript keeps the script from calling a command.
 func (h *Host) forbids(spec *command.Spec) bool {
-	if !spec.Is(command.NoScript) || h.ctx.Dialect().Scripts.CallsBlocking && onlyWaits(spec) {
+	if !spec.Is(command.NoScript) || (h.ctx.Dialect().Scripts.CallsBlocking && onlyWaits(spec)) {
 		return false
 	}
 	return h.ctx.State.Settings.Int(ParamAllowScripts) != 1 || spec.Group == "scripting"
@@ -106,7 +106,7 @@ func (h *Host) forbids(spec *command.Spec) bool {
 
 // onlyWaits reports whether a command has the flag NoScript only because it can wait, for keys or for replicas.
 func onlyWaits(spec *command.Spec) bool {
-	return spec.Is(command.Blocking) || spec.InScript != nil && !spec.Is(command.Admin)
+	return spec.Is(command.Blocking) || (spec.InScript != nil && !spec.Is(command.Admin))
 }
 
 // refusal returns the error for a command that the user may run, but not in this script or not now. Otherwise it returns an empty string.

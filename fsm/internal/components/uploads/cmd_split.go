@@ -120,7 +120,7 @@ func (u *Upload) Last(watched []byte) []byte {
 // call.LevelProduction that error is UploadIncomplete, which an uploaded script could also return. From that level on, the upload's ID
 // follows the text.
 func (u *Upload) IsIncomplete(errText string) bool {
-	return errText == incompleteUpload(u.id) || !u.named && errText == UploadIncomplete
+	return errText == incompleteUpload(u.id) || (!u.named && errText == UploadIncomplete)
 }
 
 func formatChecksum(sum uint32) string { return strconv.FormatUint(uint64(sum), 10) }

@@ -17,7 +17,7 @@ func (w *Waiting) signal(key blocked.Key) {
 		return
 	}
 	ref, found := st.Databases[key.DB].Find([]byte(key.Name))
-	if found && canUnblock(ref.Type()) || st.Blocked.Needed(key) {
+	if (found && canUnblock(ref.Type())) || st.Blocked.Needed(key) {
 		st.Blocked.Ready.Add(key)
 	}
 }

@@ -69,7 +69,7 @@ func expiresLazily(ctx *call.Context, h *value.Hash, ref keyspace.Ref) bool {
 		return false
 	}
 	kept := ctx.Parameters.ImportMode || ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref)
-	return call.MayChange(ctx.Spec) || !ctx.Parameters.ActiveExpire && !kept
+	return call.MayChange(ctx.Spec) || (!ctx.Parameters.ActiveExpire && !kept)
 }
 
 // expireNamed deletes those of the given fields that have expired, if expiresLazily says so. A read outside a log entry cannot delete

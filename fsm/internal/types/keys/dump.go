@@ -53,7 +53,7 @@ func dumpCommand(ctx *call.Context) {
 	if ref.Type() == keyspace.TypeStream {
 		version = ctx.Parameters.DumpVersionOfStream(ctx.DB.StreamAt(ref))
 	}
-	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
+	if version < snapshot.Version || (version >= snapshot.VersionFieldDeadlines && deadlines > 0) {
 		const bytesConverted = 8 // bytes per unit of work, if each element must be converted
 		ctx.Spend(ctx.DB.Size(ref) / bytesConverted)
 	}
@@ -102,7 +102,7 @@ func checkBetween(arg []byte, limit int64, errRange string) (problem string) {
 	switch {
 	case !ok:
 		return call.ErrNotInteger
-	case n < 0 || limit >= 0 && n > limit:
+	case n < 0 || (limit >= 0 && n > limit):
 		return errRange
 	}
 	return ""
@@ -245,7 +245,7 @@ func readPayload(ctx *call.Context, payload []byte, onValue func(scratch *keyspa
 // openPayload checks the version and the checksum of a payload. It accepts a checksum of 0, which means that there is none, if the dialect
 // allows that, or if another server has already accepted the payload and ctx.HasRedis8 is true.
 func openPayload(ctx *call.Context, payload []byte) (*snapshot.Reader, snapshot.Type, bool) {
-	if ctx.Dialect().Keys.OptionalChecksum || ctx.State.Foreign && ctx.HasRedis8() {
+	if ctx.Dialect().Keys.OptionalChecksum || (ctx.State.Foreign && ctx.HasRedis8()) {
 		return snapshot.OpenPayloadOptionalSum(payload)
 	}
 	return snapshot.OpenPayload(payload)

@@ -15,7 +15,7 @@ func deleteCommands() []*command.Spec {
 
 func deleteCommand(ctx *call.Context) {
 	switch options := ctx.Args[3:]; {
-	case len(options) > 1 || len(options) == 1 && !command.IsWord(options[0], "DD"):
+	case len(options) > 1 || (len(options) == 1 && !command.IsWord(options[0], "DD")):
 		ctx.Out.Error(errArgument)
 	case indexesFor(ctx).Find(string(ctx.Args[1])) == nil:
 		ctx.Out.Error(errUnknownIndex)

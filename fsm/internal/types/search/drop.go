@@ -29,7 +29,7 @@ func drop(ctx *call.Context) {
 	x := lookup(ctx, ctx.Args[1], errDropUnknownIndex)
 	switch {
 	case x == nil:
-	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py may send an empty string instead of DD
+	case len(ctx.Args) == 2 || (len(ctx.Args) == 3 && len(ctx.Args[2]) == 0): // redis-py may send an empty string instead of DD
 		remove(ctx, x)
 	case !deletesKeys(ctx.Args):
 		ctx.Out.Error(errArgument)

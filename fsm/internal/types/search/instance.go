@@ -111,7 +111,7 @@ func readShared(ctx *machine.Context, r *wire.Reader, level uint64) (adopt func(
 
 // fork adds a frozen copy of the indexes to a view (a copy of the state for long reads), if any of the calls may search them.
 func (s *Search) fork(fork *state.State, calls []machine.Call) {
-	maySearch := func(c machine.Call) bool { return c.Spec.Script != 0 || c.Spec.InModule() && !c.Spec.HasKeys() }
+	maySearch := func(c machine.Call) bool { return c.Spec.Script != 0 || (c.Spec.InModule() && !c.Spec.HasKeys()) }
 	if slices.ContainsFunc(calls, maySearch) {
 		*indexesOf(fork) = s.indexes().Freeze()
 	}

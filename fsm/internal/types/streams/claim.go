@@ -72,7 +72,7 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 		acknowledge(ctx, c.group, ctx.Args[2], id)
 		countChange(ctx)
 		return true
-	case !exists || !pending && !c.force:
+	case !exists || (!pending && !c.force):
 		return false
 	case !pending:
 		p = stream.Pending{ID: id, DeliveryCount: 1}
@@ -194,7 +194,7 @@ func parseClaim(ctx *call.Context, c *claim, args [][]byte) (lastID stream.ID, o
 			return lastID, false
 		}
 	}
-	if c.delivered < 0 || c.delivered > ctx.Now && !ctx.State.Foreign { // the clock of another server may be ahead
+	if c.delivered < 0 || (c.delivered > ctx.Now && !ctx.State.Foreign) { // the clock of another server may be ahead
 		c.delivered = ctx.Now
 	}
 	return lastID, true

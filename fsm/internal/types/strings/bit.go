@@ -166,7 +166,7 @@ func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
 	single := len(ctx.Args) == 4
 	for i, name := range []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"} {
 		switch op := value.BitOp(i); {
-		case !command.IsWord(ctx.Args[1], name) || needsRedis8(op) && !ctx.HasRedis8():
+		case !command.IsWord(ctx.Args[1], name) || (needsRedis8(op) && !ctx.HasRedis8()):
 		case op == value.BitNot && !single:
 			return op, errBitopNot
 		case needsRedis8(op) && op != value.BitOne && single:

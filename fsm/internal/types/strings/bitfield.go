@@ -156,7 +156,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 			continue
 		}
 		wrote, changed := changeField(ctx, key, op)
-		if changed || wrote && grows {
+		if changed || (wrote && grows) {
 			changes++
 		}
 	}

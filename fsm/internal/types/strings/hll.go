@@ -179,7 +179,7 @@ func pfcountCommand(ctx *call.Context) {
 		}
 	}
 	ctx.Out.Int(int64(n))
-	if cached && ref.IsRaw() || ctx.Host.OnlySourceMayWrite() {
+	if (cached && ref.IsRaw()) || ctx.Host.OnlySourceMayWrite() {
 		return
 	}
 	if !ctx.Writing {

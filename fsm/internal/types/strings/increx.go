@@ -53,7 +53,7 @@ func (o *increxOptions) parse(args [][]byte) bool {
 			return false
 		}
 	}
-	return !o.persist || !o.enx && o.unit == ""
+	return !o.persist || (!o.enx && o.unit == "")
 }
 
 // parseValued parses an option that has a value, and reports whether it is valid.
@@ -139,7 +139,7 @@ func (o *increxOptions) write(ctx *call.Context, ref keyspace.Ref, at int64, put
 	case o.persist && old != 0:
 		put(0)
 		ctx.Event(call.EventGeneric, "persist", ctx.Args[1])
-	case at == 0 || o.enx && old != 0:
+	case at == 0 || (o.enx && old != 0):
 		put(old)
 	case !ctx.HasPassed(at):
 		put(at)
@@ -178,7 +178,7 @@ func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], p
 func (s boundedStep[N]) from(kind arithmetic[N], old N) (next N, exact bool) {
 	sum, overflow := kind.add(old, s.by)
 	switch {
-	case overflow > 0 || overflow == 0 && kind.less(s.upper, sum):
+	case overflow > 0 || (overflow == 0 && kind.less(s.upper, sum)):
 		return s.upper, false
 	case overflow < 0 || kind.less(sum, s.lower):
 		return s.lower, false

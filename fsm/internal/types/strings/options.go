@@ -88,7 +88,7 @@ func (o *setOptions) parseValued(word, operand []byte, g grammar) bool {
 	earlier := o.condition.how
 	how := comparisonOf(word)
 	o.condition = condition{how, operand}
-	conflicts := o.nx || o.xx || earlier != always && earlier != how
+	conflicts := o.nx || o.xx || (earlier != always && earlier != how)
 	return how != always && g.has(takesCondition) && !conflicts
 }
 

@@ -93,7 +93,7 @@ func geoaddCommand(ctx *call.Context) {
 		}
 		break
 	}
-	if len(rest) == 0 || len(rest)%3 != 0 || o.nx && o.xx {
+	if len(rest) == 0 || len(rest)%3 != 0 || (o.nx && o.xx) {
 		ctx.Out.Error(call.ErrSyntax)
 		return
 	}

@@ -105,7 +105,7 @@ func (o *zaddOptions) next(old float64, found bool, score float64) (next float64
 		score += old
 	}
 	// Only an increment can result in NaN. Both comparisons below are false for NaN, so it is returned, and the caller rejects it.
-	wrongDirection := o.lt && score >= old || o.gt && score <= old
+	wrongDirection := (o.lt && score >= old) || (o.gt && score <= old)
 	if o.nx || wrongDirection {
 		return 0, false
 	}

@@ -72,7 +72,7 @@ loop:
 			last, ok2 := regs[a+1].(lua.LNumber)
 			step, ok3 := regs[a+2].(lua.LNumber)
 			i += step
-			if ok1 && ok2 && ok3 && (step > 0 && i <= last || step <= 0 && i >= last) {
+			if ok1 && ok2 && ok3 && ((step > 0 && i <= last) || (step <= 0 && i >= last)) {
 				v = numbers.Value(i + 0)
 				regs[a] = v
 				a += 3
@@ -179,7 +179,7 @@ func compare(op int, x, y lua.LValue) (holds, simple bool) {
 	switch x := x.(type) {
 	case lua.LNumber:
 		if y, ok := y.(lua.LNumber); ok {
-			return op != lua.OP_EQ && x < y || op != lua.OP_LT && x == y, true
+			return (op != lua.OP_EQ && x < y) || (op != lua.OP_LT && x == y), true
 		}
 	case lua.LString:
 		if len(x) >= LongString {

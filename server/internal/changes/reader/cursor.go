@@ -216,7 +216,7 @@ func Begin(s Source, withCopy bool) (*Cursor, error) {
 				continue
 			}
 			p, err = s.Position(g.number)
-			if err == ErrDropped || err == nil && !p.On {
+			if err == ErrDropped || (err == nil && !p.On) {
 				return nil, ErrChanging
 			} else if err != nil {
 				return nil, err

@@ -71,5 +71,5 @@ var (
 
 // isFinal reports whether a retry would get the same error.
 func isFinal(err error) bool {
-	return err == ErrPattern || err != nil && strings.HasPrefix(err.Error(), lost)
+	return err == ErrPattern || (err != nil && strings.HasPrefix(err.Error(), lost))
 }

@@ -142,7 +142,7 @@ func (r *Reader) readGroups() (current bool, failure error) {
 				c.next = g.number
 			}
 			current = current && done
-			if c.partial || !done && r.isFull() || isFinal(err) {
+			if c.partial || (!done && r.isFull()) || isFinal(err) {
 				return false, cmp.Or(err, failure)
 			}
 		}

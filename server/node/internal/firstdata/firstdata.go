@@ -138,7 +138,7 @@ func (f *Loader) isOwnDump(path string) bool {
 // InDirectory reports whether the data directory has an RDB file or an AOF.
 func InDirectory(c *config.Config) bool {
 	dump, err := os.Stat(filepath.Join(c.Get("dir"), c.Get("dbfilename")))
-	return err == nil && !dump.IsDir() || findAOF(c) != ""
+	return (err == nil && !dump.IsDir()) || findAOF(c) != ""
 }
 
 // findAOF returns the path of a Redis AOF in the data directory, or "".

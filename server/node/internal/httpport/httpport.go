@@ -173,7 +173,7 @@ func safeToStopHandler(srv *server.Server) http.HandlerFunc {
 func pprofHandler(c *config.Config, profiles http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		client, _ := netip.ParseAddrPort(r.RemoteAddr)
-		if who := c.Get("http-pprof"); who == "yes" || who == "local" && client.Addr().IsLoopback() {
+		if who := c.Get("http-pprof"); who == "yes" || (who == "local" && client.Addr().IsLoopback()) {
 			profiles.ServeHTTP(w, r)
 			return
 		}

@@ -56,7 +56,7 @@ func describeCause(err error) string {
 		return "the node in --join or replicaof refuses it as a client, and its cluster port was not found"
 	case unresolved:
 		return "the name of another node cannot be resolved"
-	case inNetwork || errors.Is(err, link.ErrNotSent) && !errors.Is(err, link.ErrSelf):
+	case inNetwork || (errors.Is(err, link.ErrNotSent) && !errors.Is(err, link.ErrSelf)):
 		return "another node cannot be reached"
 	case errors.Is(err, io.EOF) || errors.Is(err, client.ErrProtocol):
 		return "--join or replicaof names a port that is not for clients, or needs TLS"

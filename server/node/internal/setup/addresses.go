@@ -93,12 +93,12 @@ func checkPlainPort(o *Options, nodePort int64) error {
 
 func isWildcard(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
+	return host == "" || (ip != nil && ip.IsUnspecified())
 }
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // IsRemote reports whether addr, host:port, has an IP address that is not a loopback address.

@@ -100,7 +100,7 @@ func Leader(t *T, nodes []*Node) int {
 			if err != nil {
 				return err
 			}
-			if a == "" || addr != "" && a != addr {
+			if a == "" || (addr != "" && a != addr) {
 				return fmt.Errorf("the nodes report the leaders %q and %q", addr, a)
 			}
 			addr = a

@@ -136,7 +136,7 @@ func (c *SpreadCluster) AwaitRemoval(p *Node) {
 	failed := false
 	redistest.Eventually(c.T, p.Name+" to be removed", func() error {
 		_, err := c.RootLeader().Ask("RAFT", "REMOVE", p.Addr)
-		if err == nil || failed && strings.Contains(err.Error(), noSuchMember) {
+		if err == nil || (failed && strings.Contains(err.Error(), noSuchMember)) {
 			return nil
 		}
 		failed = !strings.Contains(err.Error(), noSuchMember)

@@ -125,7 +125,7 @@ func (p *parser) container(tag byte, nesting int) error {
 			p.end(at)
 			return nil
 		}
-		if p.at == len(p.text) || !first && !p.accept(',') {
+		if p.at == len(p.text) || (!first && !p.accept(',')) {
 			return p.unexpected(errNoComma, errEnd)
 		}
 		p.skipSpace()
@@ -289,7 +289,7 @@ func (p *parser) decimal(digits []byte) error {
 	}
 	const longestUsual = len("-0.000012345678901234567") + 1
 	p.meter.Spend(2 * workFloat)
-	if len(digits) > longestUsual || isTiny(f) && bytes.ContainsAny(digits, "123456789") {
+	if len(digits) > longestUsual || (isTiny(f) && bytes.ContainsAny(digits, "123456789")) {
 		p.meter.Spend(workSlowFloat)
 	}
 	p.float(f)

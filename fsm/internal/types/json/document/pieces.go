@@ -86,7 +86,7 @@ func (c *cutter) Next(dst []byte, maxCost int64) (_ []byte, work int64, more boo
 func (c *cutter) write(w *pieceWriter, child entry, room int64) {
 	v := child.value
 	room -= int64(v.Size())
-	if v.tree == nil || room > 0 && v.workOfLoading() <= room {
+	if v.tree == nil || (room > 0 && v.workOfLoading() <= room) {
 		w.add(child.name, v)
 		return
 	}

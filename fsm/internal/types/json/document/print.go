@@ -119,7 +119,7 @@ func quotedLen(s []byte) int {
 // appendFloat appends the shortest digits that parse back to f, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. The result never looks like an
 // integer.
 func appendFloat(dst []byte, f float64) []byte {
-	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
+	if abs := math.Abs(f); abs == 0 || (1e-5 <= abs && abs < 1e16) {
 		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
 		if f == math.Trunc(f) {
 			dst = append(dst, ".0"...)
@@ -167,7 +167,7 @@ func (p *Printer) Overflowed() bool { return p.Len() > p.Limit }
 
 // keeps reports whether the next size bytes should be stored in Text, rather than only measured. size may be an estimate.
 func (p *Printer) keeps(size int) bool {
-	return p.Keep == 0 || !p.Measuring() && len(p.Text)+size <= p.Keep
+	return p.Keep == 0 || (!p.Measuring() && len(p.Text)+size <= p.Keep)
 }
 
 func (p *Printer) write(text ...byte) {

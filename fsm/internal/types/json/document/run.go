@@ -139,7 +139,7 @@ func sameName(a, b []byte) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	return len(a) == 0 || a[len(a)-1] == b[len(a)-1] && string(a) == string(b)
+	return len(a) == 0 || (a[len(a)-1] == b[len(a)-1] && string(a) == string(b))
 }
 
 func (r run) count(l layout) int { return r.skip(l, len(r.data)) }

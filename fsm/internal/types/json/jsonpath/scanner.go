@@ -32,7 +32,7 @@ func (s *scanner) skipSpace() {
 
 func (s *scanner) accept(token string) bool {
 	s.skipSpace()
-	if s.peek() != token[0] || len(token) > 1 && !bytes.HasPrefix(s.text[s.at:], []byte(token)) {
+	if s.peek() != token[0] || (len(token) > 1 && !bytes.HasPrefix(s.text[s.at:], []byte(token))) {
 		return false
 	}
 	s.at += len(token)
@@ -42,7 +42,7 @@ func (s *scanner) accept(token string) bool {
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 func isNameByte(c byte) bool {
-	letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 	return letter || isDigit(c) || strings.IndexByte("_-:$#%+/^`~", c) >= 0
 }
 
@@ -78,7 +78,7 @@ func (s *scanner) quoted() []byte {
 		case '\\':
 			unescaped = append(unescaped, s.text[from:i]...)
 			i++
-			if i == len(s.text) || s.text[i] != quote && s.text[i] != '\\' {
+			if i == len(s.text) || (s.text[i] != quote && s.text[i] != '\\') {
 				return nil
 			}
 			from = i

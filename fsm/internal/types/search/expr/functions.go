@@ -74,7 +74,7 @@ func (f *function) accepts(i int, v Value) bool {
 	if i >= len(f.kinds) || f.kinds[i] == '.' {
 		return true
 	}
-	return f.kinds[i] == 's' && v.kind == KindString || f.kinds[i] == 'n' && v.kind == KindNumber
+	return (f.kinds[i] == 's' && v.kind == KindString) || (f.kinds[i] == 'n' && v.kind == KindNumber)
 }
 
 func exists(_ *evaluation, args []Value) (Value, error) { return Bool(!args[0].IsMissing()), nil }

@@ -117,7 +117,7 @@ func estimate(terms, bytes int64) int64 {
 
 // countTerms returns roughly how many terms a value has.
 func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
-	if f.NoIndex || f.Kind != schema.Text && f.Kind != schema.Tag {
+	if f.NoIndex || (f.Kind != schema.Text && f.Kind != schema.Tag) {
 		return 1
 	}
 	value = value[:min(len(value), MaxBytes)]

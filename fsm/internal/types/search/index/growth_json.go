@@ -96,7 +96,7 @@ func tokenLen(json []byte) int {
 	return n
 }
 
-func beginsNumber(c byte) bool { return c == '-' || '0' <= c && c <= '9' }
+func beginsNumber(c byte) bool { return c == '-' || ('0' <= c && c <= '9') }
 
 func continuesNumber(c byte) bool {
 	return beginsNumber(c) || c == '.' || c == '+' || c == 'e' || c == 'E'

@@ -71,7 +71,7 @@ func (r *reader) hashField(name string) ([]byte, bool) {
 
 // addSelected adds a value that a path has selected. An array stands for its elements, unless it is a vector.
 func (r *reader) addSelected(v *values, f *schema.Field, n document.Node) {
-	if n.Kind() != document.Array || f.Kind == schema.Vector && !beginsWithArray(n) {
+	if n.Kind() != document.Array || (f.Kind == schema.Vector && !beginsWithArray(n)) {
 		r.addValue(v, f, n)
 		return
 	}

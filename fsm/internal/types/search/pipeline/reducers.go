@@ -219,7 +219,7 @@ func (p *Plan) firstValue(args []string) reducer {
 	if len(args) == 4 {
 		direction = text.Keyword(args[3])
 	}
-	if text.Keyword(args[1]) != "BY" || direction != "ASC" && direction != "DESC" {
+	if text.Keyword(args[1]) != "BY" || (direction != "ASC" && direction != "DESC") {
 		p.fail(errReducerArguments.With("FIRST_VALUE"))
 	}
 	key := SortKey{p.argument(args[2]), direction == "DESC"}

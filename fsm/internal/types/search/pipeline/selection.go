@@ -45,7 +45,7 @@ func (s *Selection) Add(r Row) error {
 		}
 	}
 	s.table.Total++
-	if s.needed == 0 || s.trimmed && compareRows(s.keys, r, s.table.Rows[s.needed-1]) > 0 {
+	if s.needed == 0 || (s.trimmed && compareRows(s.keys, r, s.table.Rows[s.needed-1]) > 0) {
 		s.budget.release(r)
 		return nil
 	}

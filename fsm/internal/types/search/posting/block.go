@@ -40,7 +40,7 @@ func less(a, b Block) bool {
 		return a.head < b.head
 	}
 	order := strings.Compare(a.Term, b.Term)
-	return order < 0 || order == 0 && a.high < b.high
+	return order < 0 || (order == 0 && a.high < b.high)
 }
 
 // Len returns the number of documents.

@@ -95,7 +95,7 @@ func (t *Table) Replace(doc uint32, from, to List) (work int64) {
 	}
 	for i, j := 0, 0; i < from.Len() || j < to.Len(); {
 		switch {
-		case j == to.Len() || i < from.Len() && from.Term(i) < to.Term(j):
+		case j == to.Len() || (i < from.Len() && from.Term(i) < to.Term(j)):
 			t.Remove(from.Term(i), doc)
 			i++
 			work += WorkChange

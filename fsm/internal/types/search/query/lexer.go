@@ -142,7 +142,7 @@ func (l *lexer) numberSize(s string) int {
 		return 0
 	}
 	if fraction, ok := strings.CutPrefix(rest, "."); ok {
-		if after := strings.TrimLeft(fraction, digits); len(after) < len(fraction) || valid && !l.dialect1 {
+		if after := strings.TrimLeft(fraction, digits); len(after) < len(fraction) || (valid && !l.dialect1) {
 			rest = after
 			valid = true
 		}
@@ -171,7 +171,7 @@ func wordSize(s string) (n int) {
 	for ; n < len(s); n++ {
 		if c := s[n]; beginsWithEscape(s[n:]) {
 			n++
-		} else if c == ' ' || text.IsControl(c) || text.IsPunctuation(c) && c != '_' {
+		} else if c == ' ' || text.IsControl(c) || (text.IsPunctuation(c) && c != '_') {
 			break
 		}
 	}

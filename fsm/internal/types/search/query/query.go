@@ -117,8 +117,8 @@ type Bound struct {
 
 // Contains reports whether x is in the range.
 func (r Range) Contains(x float64) bool {
-	aboveMin := x > r.Min.Value || x == r.Min.Value && !r.Min.Exclusive
-	belowMax := x < r.Max.Value || x == r.Max.Value && !r.Max.Exclusive
+	aboveMin := x > r.Min.Value || (x == r.Min.Value && !r.Min.Exclusive)
+	belowMax := x < r.Max.Value || (x == r.Max.Value && !r.Max.Exclusive)
 	return aboveMin && belowMax
 }
 

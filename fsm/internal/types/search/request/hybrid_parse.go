@@ -39,7 +39,7 @@ func decimal(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 func escape(name string) (escaped []byte) {
 	for _, c := range []byte(name) {
-		if c == ' ' || c != '_' && text.IsPunctuation(c) {
+		if c == ' ' || (c != '_' && text.IsPunctuation(c)) {
 			escaped = append(escaped, '\\')
 		}
 		escaped = append(escaped, c)

@@ -181,7 +181,7 @@ func writeField(out reply.Sink, f *schema.Field) {
 		addVectorOptions(&r, f.Vector)
 	}
 	flags := setFlags([]flag{{"CASESENSITIVE", f.CaseSensitive}, {"SORTABLE", f.Sortable},
-		{"UNF", f.Unnormalized || f.Sortable && f.Kind == schema.Numeric}, {"NOSTEM", f.NoStem}, {"NOINDEX", f.NoIndex},
+		{"UNF", f.Unnormalized || (f.Sortable && f.Kind == schema.Numeric)}, {"NOSTEM", f.NoStem}, {"NOINDEX", f.NoIndex},
 		{"WITHSUFFIXTRIE", f.WithSuffixTrie}, {"INDEXEMPTY", f.IndexEmpty}, {"INDEXMISSING", f.IndexMissing}})
 	if out.RESP3() {
 		r.words("flags", flags)

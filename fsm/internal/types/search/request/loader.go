@@ -218,7 +218,7 @@ func (l *loader) sortValue(f *schema.Field) expr.Value {
 	if !kept {
 		v = l.typed(f)
 	}
-	if v.Kind() == expr.KindNull || kept && l.stored.hasExpired(f.Source) {
+	if v.Kind() == expr.KindNull || (kept && l.stored.hasExpired(f.Source)) {
 		return expr.Value{}
 	}
 	return v

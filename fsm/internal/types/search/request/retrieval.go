@@ -85,7 +85,7 @@ func (r *retrieval) appendPartial(dst []byte) []byte {
 
 func (r *retrieval) readPartial(reader *wire.Reader) error {
 	nearest := reader.Uvarint()
-	if nearest > pipeline.MaxLimit || r.partials > 0 && int(nearest) != r.nearest {
+	if nearest > pipeline.MaxLimit || (r.partials > 0 && int(nearest) != r.nearest) {
 		return pipeline.ErrDamaged
 	}
 	t, err := r.plan.ReadTable(reader, r.budget)

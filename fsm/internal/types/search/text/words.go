@@ -59,12 +59,12 @@ func clean(word string) string {
 }
 
 func separates(c byte) bool {
-	return c == ' ' || c == '\t' || IsPunctuation(c) && c != '_' && c != '\\'
+	return c == ' ' || c == '\t' || (IsPunctuation(c) && c != '_' && c != '\\')
 }
 
 // IsPunctuation reports whether c is a visible ASCII character other than a letter or digit.
 func IsPunctuation(c byte) bool {
-	return '!' <= c && c <= '/' || ':' <= c && c <= '@' || '[' <= c && c <= '`' || '{' <= c && c <= '~'
+	return ('!' <= c && c <= '/') || (':' <= c && c <= '@') || ('[' <= c && c <= '`') || ('{' <= c && c <= '~')
 }
 
 // IsControl reports whether c is an ASCII control character.

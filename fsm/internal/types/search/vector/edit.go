@@ -190,7 +190,7 @@ func (e *editor) rescue(id uint32, nearby []candidate, layer int) {
 // offer adds a link if it can. If the source node then has too many links, it keeps only the best ones.
 func (e *editor) offer(from, to uint32, layer int) {
 	full := len(e.out(from, layer)) == e.maxOut(layer)
-	if !e.canLink(from, to, layer) || full && e.walk.exhausted() {
+	if !e.canLink(from, to, layer) || (full && e.walk.exhausted()) {
 		return
 	}
 	admitted := e.admit(from, to, layer)
