@@ -43,7 +43,8 @@ func archivedEntry(e *raft.Log) archive.Entry {
 	archived := archive.Entry{Index: e.Index, Term: e.Term, Kind: archive.NoOp}
 	switch e.Type {
 	case raft.LogCommand:
-		archived.Kind, archived.Data = archive.Command, e.Data
+		archived.Kind = archive.Command
+		archived.Data = e.Data
 	case raft.LogConfiguration:
 		archived.Kind = archive.Membership
 	}

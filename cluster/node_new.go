@@ -60,7 +60,8 @@ func newNode(o Options) (*Node, error) {
 // bind opens the cluster port.
 func (n *Node) bind() error {
 	o := n.portOptions()
-	o.ClusterID, o.ExpectedID = n.ClusterID, n.expectedID
+	o.ClusterID = n.ClusterID
+	o.ExpectedID = n.expectedID
 	o.Handle = n.handleCall
 	o.HandleSession = n.options.HandleSession
 	o.AdmitSession = n.admitsSession

@@ -89,7 +89,8 @@ func (g *group) logOptions() storage.Options {
 	o.Leads = g.state.LeadsOthers
 	o.NewestSnapshot = g.stores.Snapshots.Newest
 	o.Stored = g.options.OnLogWrite
-	o.SegmentBytes, o.Grown = g.space.SegmentBytes, g.space.Notify
+	o.SegmentBytes = g.space.SegmentBytes
+	o.Grown = g.space.Notify
 	o.WrapLog = g.options.wrapLog
 	return o
 }

@@ -164,9 +164,11 @@ func (g *group) fillSnapshotStatus(s *Status) {
 		s.SnapshotBegan = attempts.Began
 	}
 	if attempts.Tried {
-		s.SnapshotFailed, s.SnapshotTook = attempts.Failed, attempts.Took
+		s.SnapshotFailed = attempts.Failed
+		s.SnapshotTook = attempts.Took
 	}
-	s.Snapshots, s.SnapshotFailures = attempts.Count, attempts.Failures
+	s.Snapshots = attempts.Count
+	s.SnapshotFailures = attempts.Failures
 }
 
 // LogBytes returns the size of the files of a group's log. It may be more than the log holds, because some log stores create

@@ -222,7 +222,8 @@ func KeepChanges(s *Server, dir, clusterID string) {
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data from this node's disk.
 func (s *Server) Attach(c Cluster) {
 	st := c.Status(core.RootGroup)
-	s.node.ID, s.node.Incarnation = st.NodeID, st.Incarnation
+	s.node.ID = st.NodeID
+	s.node.Incarnation = st.Incarnation
 	s.groups.Root.TellAfter(st.LastIndex)
 	s.groups.Controller.Store(s.groups.NewController(c, s.leaders.AnyClusterMode))
 	s.node.Attach(c)

@@ -57,7 +57,8 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	slices.Sort(spare)
 	slices.Sort(deletes)
 	limiting := max(0, len(reported)-(voters/2+1)) // the voter with the least space among those needed for a majority
-	l.Spare, l.SpareForDeletes = spare[limiting], deletes[limiting]
+	l.Spare = spare[limiting]
+	l.SpareForDeletes = deletes[limiting]
 	return l
 }
 

@@ -107,7 +107,8 @@ func (n *Network) dial(ctx context.Context, h *Host, network, addr string) (net.
 		case !errors.Is(err, errLost):
 			return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: err}
 		}
-		pause, redial = redial, min(2*redial, maxRetransmission)
+		pause = redial
+		redial = min(2*redial, maxRetransmission)
 	}
 }
 

@@ -89,7 +89,8 @@ func following(prev *raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 	next := *prev
 	next.Entries = nil
 	if n := len(prev.Entries); n > 0 {
-		next.PrevLogEntry, next.PrevLogTerm = prev.Entries[n-1].Index, prev.Entries[n-1].Term
+		next.PrevLogEntry = prev.Entries[n-1].Index
+		next.PrevLogTerm = prev.Entries[n-1].Term
 	}
 	return next
 }

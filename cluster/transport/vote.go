@@ -58,9 +58,11 @@ func (e *elector) lacksConfirmed(request any) bool {
 	var term, index uint64
 	switch request := request.(type) {
 	case *raft.RequestVoteRequest:
-		term, index = request.LastLogTerm, request.LastLogIndex
+		term = request.LastLogTerm
+		index = request.LastLogIndex
 	case *raft.RequestPreVoteRequest:
-		term, index = request.LastLogTerm, request.LastLogIndex
+		term = request.LastLogTerm
+		index = request.LastLogIndex
 	}
 	confirmedTerm := e.options.ConfirmedTerm
 	confirmedIndex := e.options.ConfirmedIndex

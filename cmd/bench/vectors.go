@@ -151,7 +151,8 @@ func vectors(o *options, name string) error {
 		}
 		fmt.Printf("%s has indexed %d vectors of %d floats in %.1f s\n", index.name, o.keys, o.dim, took.Seconds())
 	}
-	flat, hnsw := searcherAt(n, "FLAT", queries), searcherAt(n, "HNSW", queries)
+	flat := searcherAt(n, "FLAT", queries)
+	hnsw := searcherAt(n, "HNSW", queries)
 	peer, err := startHnswlib(o)
 	if errors.Is(err, errNoHnswlib) {
 		fmt.Println(err)

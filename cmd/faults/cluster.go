@@ -141,7 +141,8 @@ func (c *cluster) connectByProxy(rnd *rand.Rand) error {
 	}
 	net24 := fmt.Sprintf("127.%d.%d.", 1+rnd.IntN(254), rnd.IntN(256))
 	for i, p := range c.processes {
-		host, front := net24+strconv.Itoa(i+1), net24+strconv.Itoa(i+101)
+		host := net24 + strconv.Itoa(i+1)
+		front := net24 + strconv.Itoa(i+101)
 		c.place(p, host, front, ports)
 		p.Args = append(p.Args, "--announce-host", front)
 		if err := proxy.Listen(net.JoinHostPort(front, strconv.Itoa(ports[1])), p.ID); err != nil {
@@ -154,7 +155,8 @@ func (c *cluster) connectByProxy(rnd *rand.Rand) error {
 // place assigns a node its addresses: the host on which it listens, and the host that it announces. ports holds the client port and the
 // Raft port.
 func (c *cluster) place(p *process, host, announced string, ports []int) {
-	client, raft := strconv.Itoa(ports[0]), strconv.Itoa(ports[1])
+	client := strconv.Itoa(ports[0])
+	raft := strconv.Itoa(ports[1])
 	p.Addr, p.Raft = net.JoinHostPort(host, client), net.JoinHostPort(host, raft)
 	p.Args = append(p.Args, "--port", client, "--raft-port", raft, "--bind", host)
 	p.Launch = func(cmd *exec.Cmd) error { return c.network.Start(p.ID, cmd) }

@@ -39,7 +39,8 @@ func (r *Run) Inconclusive() string {
 	if !r.hasBegun() {
 		return "it did not begin"
 	}
-	load, tally := r.scenario.Load, r.scenario.Injector.Tally
+	load := r.scenario.Load
+	tally := r.scenario.Injector.Tally
 	switch {
 	case r.Kind.rolling && tally.Replaced < inject.MinReplacements:
 		return fmt.Sprintf("less than %d replacements", inject.MinReplacements)

@@ -84,7 +84,8 @@ func unescape(line []byte, i int) (c byte, end int) {
 		c = '\a'
 	case 'x':
 		if i+2 < len(line) {
-			high, low := hexDigit(line[i+1]), hexDigit(line[i+2])
+			high := hexDigit(line[i+1])
+			low := hexDigit(line[i+2])
 			if high >= 0 && low >= 0 {
 				return byte(high<<4 | low), i + 3
 			}

@@ -104,7 +104,8 @@ func (c cell) area() (a area) {
 // exactly at an upper limit lies one cell past the grid; such a coordinate is not wrapped if its offset is 0.
 func (c cell) neighbour(east, north int) cell {
 	mask := uint64(1)<<c.step - 1
-	latitude, longitude := deinterleave(c.bits), deinterleave(c.bits>>1)
+	latitude := deinterleave(c.bits)
+	longitude := deinterleave(c.bits >> 1)
 	if north != 0 {
 		latitude = (latitude + uint64(int64(north))) & mask
 	}

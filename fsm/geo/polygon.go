@@ -27,7 +27,8 @@ func NewPolygon(vertices []Point) *Polygon {
 func meanDirection(points []Point) Point {
 	var x, y, z float64
 	for _, p := range points {
-		lon, lat := radians(p.Longitude), radians(p.Latitude)
+		lon := radians(p.Longitude)
+		lat := radians(p.Latitude)
 		fromAxis := elementary.Cos(lat)
 		x += float64(fromAxis * elementary.Cos(lon))
 		y += float64(fromAxis * elementary.Sin(lon))
@@ -39,7 +40,8 @@ func meanDirection(points []Point) Point {
 // Contains reports whether a point is in the polygon, and returns its distance in meters from the center of the vertices.
 // A point is inside if an odd number of edges pass east of it. The time grows with the number of vertices.
 func (g *Polygon) Contains(p Point) (distance float64, ok bool) {
-	edges, previous := 0, g.vertices[len(g.vertices)-1]
+	edges := 0
+	previous := g.vertices[len(g.vertices)-1]
 	for _, v := range g.vertices {
 		if passesEast(v, previous, p) {
 			edges++

@@ -25,7 +25,8 @@ func Distance(a, b Point) float64 {
 	if v == 0 {
 		return latitudeDistance(a.Latitude, b.Latitude)
 	}
-	latA, latB := radians(a.Latitude), radians(b.Latitude)
+	latA := radians(a.Latitude)
+	latB := radians(b.Latitude)
 	u := elementary.Sin((latB - latA) / 2)
 	h := float64(u*u) + float64(elementary.Cos(latA)*elementary.Cos(latB)*v*v)
 	return 2 * earthRadius * elementary.Asin(min(1, math.Sqrt(h))) // rounding may give slightly more than 1

@@ -81,7 +81,8 @@ func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.re
 // NextDeadline returns the earliest deadline of a key or hash field that is later than after, or 0 if there is none. A deadline in a paused
 // slot counts until Expire or ExpireFields has skipped it. It counts again after the database is restored from a snapshot.
 func (db *Database) NextDeadline(after int64) int64 {
-	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
+	a := db.keyDueAfter(after)
+	b := db.fieldDueAfter(after)
 	if a == 0 || (b != 0 && b < a) {
 		return b
 	}

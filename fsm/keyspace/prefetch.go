@@ -25,7 +25,8 @@ func (p *Prefetcher) Add(db *Database, key []byte) {
 
 // Load reads the memory that lookups of the added keys will read, and forgets the keys.
 func (p *Prefetcher) Load(db *Database) {
-	positions, cells := p.positions[:p.n], p.cells[:p.n]
+	positions := p.positions[:p.n]
+	cells := p.cells[:p.n]
 	p.n = 0
 	if db.keys == 0 {
 		return

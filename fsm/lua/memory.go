@@ -142,7 +142,8 @@ type pageBits [pageSize / 8]byte
 
 // add adds an address and reports whether it is new.
 func (a *addressSet) add(p unsafe.Pointer) bool {
-	number, offset := uintptr(p)/pageSize, uintptr(p)%pageSize
+	number := uintptr(p) / pageSize
+	offset := uintptr(p) % pageSize
 	page := a.pages[number]
 	if page == nil {
 		page = new(pageBits)

@@ -36,7 +36,8 @@ func (w *syntaxWalk) foldPower(e *ast.ArithmeticOpExpr) {
 	if !ok1 || !ok2 {
 		return
 	}
-	power, plain := elementary.Pow(a, b), math.Pow(a, b)
+	power := elementary.Pow(a, b)
+	plain := math.Pow(a, b)
 	if power != plain && !math.IsNaN(power) {
 		w.powersDiffer = true
 	}

@@ -254,7 +254,8 @@ func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
 // beforeConcat counts the string that the operator .. creates. If all operands are strings or numbers, it replaces the numbers with their
 // text in Lua's format, since gopher-lua formats them differently.
 func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
-	from, to := f.LocalBase+int(operandB(inst)), f.LocalBase+int(operandC(inst))
+	from := f.LocalBase + int(operandB(inst))
+	to := f.LocalBase + int(operandC(inst))
 	size, plain := 0, true
 	values := t.inside.Registry.Array[from : to+1]
 	for _, v := range values {

@@ -153,7 +153,8 @@ func SplitString(t testing.TB, value []byte) (s, rest []byte) {
 	case 0:
 		n, rest = int(value[0]), value[1:]
 	case 1:
-		n, rest = int(value[0]&0x3F)<<8|int(value[1]), value[2:]
+		n = int(value[0]&0x3F)<<8 | int(value[1])
+		rest = value[2:]
 	case 2:
 		n = int(value[1])<<24 | int(value[2])<<16 | int(value[3])<<8 | int(value[4])
 		rest = value[5:]

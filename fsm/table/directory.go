@@ -120,7 +120,8 @@ func (t *Table) shrink(frag uint32, epoch uint32) {
 	for t.dir != nil {
 		b := t.dir.at(frag)
 		bit := uint32(1) << (32 - b.depth)
-		left, right := t.dir.at(frag&^bit), t.dir.at(frag|bit)
+		left := t.dir.at(frag &^ bit)
+		right := t.dir.at(frag | bit)
 		if left.depth != right.depth || left.count+right.count > mergeEntries {
 			break
 		}

@@ -143,7 +143,8 @@ func (f BitField) Put(b []byte, offset uint64, n int64) {
 // Add returns n + delta, limited to the field's range. n may be outside the field's range. fits is false if the sum is out of
 // range. In that case onOverflow determines the result, which is meaningless for Fail.
 func (f BitField) Add(n, delta int64, onOverflow Overflow) (result int64, fits bool) {
-	lowest, highest := int64(0), int64(math.MaxInt64)>>(63-f.Bits)
+	lowest := int64(0)
+	highest := int64(math.MaxInt64) >> (63 - f.Bits)
 	if f.Signed {
 		highest = math.MaxInt64 >> (64 - f.Bits)
 		lowest = -highest - 1

@@ -88,7 +88,8 @@ func (s Intset) Insert(dst []byte, i int, n int64) Intset {
 
 // Delete returns a set without the integer at position i. It is built in dst[:0], which must not overlap the set.
 func (s Intset) Delete(dst []byte, i int) Intset {
-	at, next := intsetHeader+i*s.width(), intsetHeader+(i+1)*s.width()
+	at := intsetHeader + i*s.width()
+	next := intsetHeader + (i+1)*s.width()
 	dst = append(append(slices.Grow(dst[:0], len(s)), s[:at]...), s[next:]...)
 	binary.LittleEndian.PutUint32(dst[4:], uint32(s.Len()-1))
 	return dst

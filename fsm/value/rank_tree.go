@@ -180,7 +180,8 @@ func (n *rankNode) walk(from, to int, reverse bool, visit func(rankEntry) bool) 
 			k = &n.children[len(n.children)-1-i]
 			begin -= k.size
 		}
-		first, last := max(0, from-begin), min(to-begin, k.size)
+		first := max(0, from-begin)
+		last := min(to-begin, k.size)
 		if first < last && !k.node.walk(first, last, reverse, visit) {
 			return false
 		}
@@ -285,7 +286,8 @@ func (n *rankNode) mergeNext(m *Memory, k int) bool {
 	if k+1 == len(n.children) || n.children[k].node.width()+n.children[k+1].node.width() > rankWidth/2 {
 		return false
 	}
-	left, right := n.writableChild(m, k), n.children[k+1].node
+	left := n.writableChild(m, k)
+	right := n.children[k+1].node
 	left.entries = append(left.entries, right.entries...)
 	left.children = append(left.children, right.children...)
 	n.children[k] = childOf(left)

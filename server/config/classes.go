@@ -123,7 +123,8 @@ func (r *Reader) classify(d *Directive) {
 // classifyEmptySave classifies `save ""`. In Redis that line keeps all data off the disk unless `appendonly yes` is set. A node always
 // writes to disk, so the class depends on appendonly.
 func (r Report) classifyEmptySave() {
-	save, appendonly := r.last("save"), r.last("appendonly")
+	save := r.last("save")
+	appendonly := r.last("appendonly")
 	switch {
 	case save == nil || save.Class != InForce || save.value != "":
 	case appendonly == nil:

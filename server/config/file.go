@@ -204,7 +204,8 @@ func (r *Reader) include(d *Directive, pattern string) {
 	}
 	paths, err := matchingFiles(pattern)
 	if len(paths) == 0 {
-		d.Class, d.Note = NoEffect, "no file matches the pattern"
+		d.Class = NoEffect
+		d.Note = "no file matches the pattern"
 	}
 	for _, path := range paths {
 		if !r.cyclic { // otherwise files that match each other's patterns would be read in every possible order

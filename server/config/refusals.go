@@ -79,7 +79,8 @@ func announcedPort(name string, aliases ...string) *parameter.Spec {
 			"Remove the line, and set port, tls-port and raft-port to the numbers that others connect to",
 		func(value string, s parameter.Settings) bool {
 			number := func(text string) int { n, _ := strconv.Atoi(text); return n } // all of these values have been validated
-			port, tlsPort := number(s.Get("port")), number(s.Get("tls-port"))
+			port := number(s.Get("port"))
+			tlsPort := number(s.Get("tls-port"))
 			raftPort := cmp.Or(number(s.Get("raft-port")), cmp.Or(port, tlsPort)+ClusterPortOffset)
 			return !slices.Contains([]int{port, tlsPort, raftPort}, number(value))
 		})

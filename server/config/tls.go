@@ -77,8 +77,10 @@ var (
 // TLS reads the certificate, key and CA files, and returns the resulting configurations. It returns nil, and reads nothing, if no port uses
 // TLS.
 func (c *Config) TLS() (*TLS, error) {
-	cluster, replication := c.Bool("tls-cluster"), c.Bool("tls-replication")
-	clients, https := c.Int("tls-port") != 0, c.Bool("http-tls")
+	cluster := c.Bool("tls-cluster")
+	replication := c.Bool("tls-replication")
+	clients := c.Int("tls-port") != 0
+	https := c.Bool("http-tls")
 	if !clients && !https && !cluster && !replication {
 		return nil, nil
 	}

@@ -46,7 +46,8 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
-	asked, interim := hc.asked(m, g), Interim(m, g, v.Leader, v.Term)
+	asked := hc.asked(m, g)
+	interim := Interim(m, g, v.Leader, v.Term)
 	hc.claims.hurry(asked || interim)
 	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claims.due(time.Now()) {
 		return nil
@@ -148,7 +149,8 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	claimed := e.claimedIn != 0 && term == e.claimedIn+1
 	preferred := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
 	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || preferred
-	p, lastLeader := hc.promotion.Load(), g.Status.Leader
+	p := hc.promotion.Load()
+	lastLeader := g.Status.Leader
 	switch {
 	case g.Slots.IsEmpty():
 	case wanted:

@@ -39,7 +39,8 @@ func (b *batch) add(next batch) {
 // stream applies the source's stream until an error occurs. Another goroutine reads commands while this one waits for a proposal to be
 // applied. The commands that arrive meanwhile form the next batch.
 func (a *attempt) stream(ctx context.Context, db int) error {
-	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
+	q := newQueue()
+	r := &commandReader{in: a.link.in, offset: a.at.Offset}
 	a.helpers.Go(panics.Guard(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
 	for {
 		_ = a.acknowledge() // the reader notices a broken connection
@@ -152,7 +153,8 @@ func (r *commandReader) argument() error {
 	}
 	begin := len(r.buf)
 	for left := int(n) + 2; left > 0; { // 2 for the CRLF
-		have, step := len(r.buf), min(left, max(bufferBytes, len(r.buf)))
+		have := len(r.buf)
+		step := min(left, max(bufferBytes, len(r.buf)))
 		r.buf = bigcopy.Grow(r.buf, step)[:have+step]
 		if _, err := io.ReadFull(r.in, r.buf[have:]); err != nil {
 			return err

@@ -34,7 +34,8 @@ func planned(cm *clustermap.Map, from, to int) slots.Set {
 
 // nextTarget returns the group whose turn it is, and the slots that can move there now. The set is empty if there is no such group.
 func (m *Mover) nextTarget() (to int, movable slots.Set) {
-	cm, owned := m.c.Map(), m.c.Machine.Ownership().Owned
+	cm := m.c.Map()
+	owned := m.c.Machine.Ownership().Owned
 	for i := range cm.Groups {
 		number := cm.Groups[i].Number
 		if cm.Groups[i].Incoming.IsEmpty() {

@@ -175,7 +175,8 @@ func (in *instance) listen() error {
 
 // becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
 func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
-	member, wasAlone := adapter.New(in.node), isAlone(in.node)
+	member := adapter.New(in.node)
+	wasAlone := isAlone(in.node)
 	in.awaitMaster(ctx)
 	if err := ctx.Err(); err != nil {
 		return err

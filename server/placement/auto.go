@@ -93,7 +93,8 @@ func (p *planner) balanceBytes(groups []*clustermap.Group) {
 				continue
 			}
 			// Moving half of the gap would make the two groups equal. Move only a third, because the reported sizes may be out of date.
-			fromSlots, toSlots := from.Slots.Len(), to.Slots.Len()
+			fromSlots := from.Slots.Len()
+			toSlots := to.Slots.Len()
 			n := min(int(int64(fromSlots)*gap/3/from.Status.Bytes), fromSlots-low, high-toSlots)
 			if n >= minByteMove && n > fromSlots-toSlots { // the second condition is rule 1 above
 				source = from

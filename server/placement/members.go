@@ -95,7 +95,8 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 
 // newcomer returns the best node to add to a group, or "".
 func (p *planner) newcomer(g *clustermap.Group) string {
-	loads, staying := p.loads(), filter(g.Members, p.usable)
+	loads := p.loads()
+	staying := filter(g.Members, p.usable)
 	return cheapest(filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }), func(id string) []int {
 		return []int{prefer(p.pinned(g, id)), p.sharedHosts(with(staying, id)), loads[id]}
 	})

@@ -187,7 +187,8 @@ func (h *Hub) publishToPatterns(audience Audience, p fsm.Publication, budget *pu
 	if h.patterns.Len() == 0 || h.isCutOff(budget, Pattern) {
 		return 0
 	}
-	left, compared := budget.Left(push.PatternShare), 0
+	left := budget.Left(push.PatternShare)
+	compared := 0
 	for e := h.patterns.Front(); e != nil; e = e.Next() {
 		t := e.Value.(*topic)
 		matches, steps := glob.MatchWithin([]byte(t.name), p.Channel, left-compared)

@@ -18,7 +18,8 @@ func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
 	}
-	before, limit := c.received.Load(), c.options.Limits.Load().MaxQuery
+	before := c.received.Load()
+	limit := c.options.Limits.Load().MaxQuery
 	c.readUpTo(min(limit, int64(c.pendingBytes())+maxReadAhead))
 	if c.received.Load()/writeChunk > before/writeChunk && !c.overflowed {
 		c.restartTimeout()

@@ -67,7 +67,8 @@ func (c *client) login(user string, password []byte) bool {
 		return c.loginNamed(user, password)
 	}
 	wanted := c.access().Password
-	got, want := sha256.Sum256(password), sha256.Sum256([]byte(wanted))
+	got := sha256.Sum256(password)
+	want := sha256.Sum256([]byte(wanted))
 	if wanted != "" && subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
 		return false
 	}

@@ -31,7 +31,8 @@ func clientSwitch(c *client, args [][]byte) {
 
 func clientTracking(c *client, args [][]byte) {
 	for i := 3; i < len(args); i++ {
-		option, hasValue := strings.ToUpper(string(args[i])), i+1 < len(args)
+		option := strings.ToUpper(string(args[i]))
+		hasValue := i+1 < len(args)
 		switch {
 		case option == "BCAST", option == "OPTIN", option == "OPTOUT", option == "NOLOOP":
 		case option == "PREFIX" && hasValue:

@@ -139,7 +139,8 @@ func (f *fields) addMaster(st *state) {
 func (f *fields) addReplica(st *state, i instance) {
 	status, downFor := "ok", time.Duration(0)
 	if i.down {
-		status, downFor = "err", max(st.Silence, i.node.Age)
+		status = "err"
+		downFor = max(st.Silence, i.node.Age)
 	}
 	priority := 0 // for Sentinel, 0 means that the replica never becomes the master
 	if i.node.Voter {

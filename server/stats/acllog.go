@@ -54,7 +54,8 @@ func (l *ACLLog) Add(d Denial, client string, maxLen int) {
 	recent := l.entries[:min(len(l.entries), aclLogScan)]
 	if i := slices.IndexFunc(recent, func(o ACLLogEntry) bool { return o.Denial == d && e.Time.Sub(o.Time) <= aclLogWindow }); i >= 0 {
 		e.Count += l.entries[i].Count
-		e.ID, e.Created = l.entries[i].ID, l.entries[i].Created
+		e.ID = l.entries[i].ID
+		e.Created = l.entries[i].Created
 		l.entries = slices.Delete(l.entries, i, i+1)
 	} else {
 		e.ID = l.nextID

@@ -135,7 +135,8 @@ func (s *Series) Summary(now time.Time) (summary Summary) {
 	if summary.Samples == 0 {
 		return summary
 	}
-	summary.Min, summary.Max = s.Samples[0].Millis, s.Samples[0].Millis
+	summary.Min = s.Samples[0].Millis
+	summary.Max = s.Samples[0].Millis
 	for _, x := range s.Samples {
 		summary.Min = min(summary.Min, x.Millis)
 		summary.Max = max(summary.Max, x.Millis)

@@ -30,7 +30,8 @@ func ParseManifest(r io.Reader) ([]string, error) {
 	if len(text) > maxManifest {
 		return nil, fmt.Errorf("%w: it has more than %d bytes", ErrManifest, maxManifest)
 	}
-	m, number := manifest{listed: map[string]bool{}}, 0
+	m := manifest{listed: map[string]bool{}}
+	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
 		if err := m.addLine(line); err != nil {

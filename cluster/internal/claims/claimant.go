@@ -201,7 +201,8 @@ func (c *Claimant) confirmAsLeader() {
 // confirmed records the leader's confirmation, and opens the gate.
 func (c *Claimant) confirmed(response *join.Response) {
 	err := c.Dir.Save(func(id *datadir.Identity) {
-		id.ClusterAddr, id.ClientAddr = c.Self.Addr, c.ClientAddr
+		id.ClusterAddr = c.Self.Addr
+		id.ClientAddr = c.ClientAddr
 		id.Place = datadir.Place{Lock: c.Dir.LockID()}
 		if response.Index != 0 { // a leader of an earlier version names no entry
 			id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}

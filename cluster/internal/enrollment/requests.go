@@ -102,7 +102,8 @@ func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fen
 		}
 		response.Members = r.Members.Located()
 		index, term := r.Stores.LastEntry(r.State.Raft())
-		response.LastIndex, response.LastTerm = &index, term
+		response.LastIndex = &index
+		response.LastTerm = term
 		return response
 	}
 	if r.State.Leadership() == nil {
@@ -137,7 +138,8 @@ func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fen
 		err = fmt.Errorf(join.UnknownKind+" %q", request.Kind)
 	}
 	if original, ok := errors.AsType[*originalRuns](err); ok {
-		response.Verdict, response.Incumbent = fence.Duplicate, original.addr
+		response.Verdict = fence.Duplicate
+		response.Incumbent = original.addr
 	}
 	if err != nil {
 		response.Refused = err.Error()

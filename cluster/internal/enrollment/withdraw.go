@@ -40,7 +40,8 @@ func (c *newMembers) joined(id string, response *join.Response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.term != response.Term {
-		c.term, c.entries = response.Term, map[string]uint64{}
+		c.term = response.Term
+		c.entries = map[string]uint64{}
 	}
 	if response.Added {
 		c.entries[id] = response.Index

@@ -127,7 +127,8 @@ func (p *Publisher) Publish(applied Applied, upToDateAt time.Time) {
 		err = p.replaceFile(path, applied.encode(), upToDateAt)
 	}
 	if err == nil {
-		p.written.Applied, p.written.Current = applied, upToDateAt
+		p.written.Applied = applied
+		p.written.Current = upToDateAt
 	}
 }
 

@@ -54,7 +54,8 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 	}
 	last := flushes[len(flushes)-1]
 	applied := s.applied
-	applied.Last, applied.Skipped = last.Index, skipped
+	applied.Last = last.Index
+	applied.Skipped = skipped
 	if err := s.disk.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
 		return err
 	}

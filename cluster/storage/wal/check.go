@@ -167,7 +167,10 @@ func (o *Options) checkEntry(content []byte, index, minIndex uint64) (term uint6
 		}
 		numbers[i], content = n, content[size:]
 	}
-	storedIndex, storedTerm, logType, dataLen := numbers[0], numbers[1], numbers[2], numbers[3]
+	storedIndex := numbers[0]
+	storedTerm := numbers[1]
+	logType := numbers[2]
+	dataLen := numbers[3]
 	if storedIndex != index || dataLen > uint64(len(content)) {
 		return 0, damage.Errorf("entry %d: %v", index, entry.ErrIndex)
 	}

@@ -83,7 +83,8 @@ type window struct {
 func (w *window) fill(size int) (bool, error) {
 	for len(w.bytes) < size {
 		if w.start != nil {
-			w.bytes, w.start = append(w.start[:0], w.bytes...), nil
+			w.bytes = append(w.start[:0], w.bytes...)
+			w.start = nil
 		}
 		// size may come from a damaged header, so the window at most doubles before the next read.
 		more := min(size-len(w.bytes), len(w.bytes))

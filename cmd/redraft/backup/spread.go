@@ -222,7 +222,8 @@ func groupsToAsk(m *clustermap.Map, wanted slots.Set, needsRoot bool) (numbers [
 
 // openSnapshots asks groups for snapshots, all in parallel. It returns the snapshots that it got, even after an error.
 func (s *Service) openSnapshots(ctx context.Context, numbers []int) (groupSnapshots, error) {
-	opened, errs := make(groupSnapshots, len(numbers)), make([]error, len(numbers))
+	opened := make(groupSnapshots, len(numbers))
+	errs := make([]error, len(numbers))
 	var running sync.WaitGroup
 	for i, number := range numbers {
 		running.Go(func() {

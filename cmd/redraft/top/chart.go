@@ -119,7 +119,8 @@ func newPlot(width, height int) plot {
 // connect draws a straight line.
 func (p plot) connect(from, to observe.Point, colour string) {
 	bits := [4][2]rune{{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}} // the bit of each dot, by row and column
-	right, bottom := float64(2*len(p[0])-1), float64(4*len(p)-1)
+	right := float64(2*len(p[0]) - 1)
+	bottom := float64(4*len(p) - 1)
 	steps := math.Ceil(max(1, math.Abs(to.X-from.X)*right, math.Abs(to.Y-from.Y)*bottom))
 	dot := func(share, maxDot float64) int { return int(math.Round(min(max(share, 0), 1) * maxDot)) }
 	for step := 0.0; step <= steps; step++ {

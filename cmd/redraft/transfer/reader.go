@@ -75,7 +75,8 @@ func (r *reader) changed() bool {
 // readEach calls read for each key, and returns the results. If a command fails because its key was deleted or replaced meanwhile, that
 // key's result is the zero value.
 func readEach[T any](ctx context.Context, d database, keys []string, read func(r *reader) T) ([]T, error) {
-	values, readers := make([]T, len(keys)), make([]*reader, len(keys))
+	values := make([]T, len(keys))
+	readers := make([]*reader, len(keys))
 	var running []coroutine
 	for i, key := range keys {
 		r := &reader{server: d.server, key: key}

@@ -42,7 +42,8 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 	r.state = st
 	r.segment = x.segmentAt(st.Clock, keep)
 	r.unit = x.End
-	r.writer.Offset, r.writer.History = x.End, x.History
+	r.writer.Offset = x.End
+	r.writer.History = x.History
 }
 
 // EndEntry passes the entry's records to the sink, and updates the extent.

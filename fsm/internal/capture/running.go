@@ -163,7 +163,8 @@ const maxRenewed = 16 << 10
 
 // endWithOneKey records the commands that were sent, or leaves the key to WriteChanged.
 func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
-	c, commands := &r.running, &ctx.State.Sent.Commands
+	c := &r.running
+	commands := &ctx.State.Sent.Commands
 	if commands.Size() == 0 || (!complete && len(c.changed) > 0) {
 		c.key = nil
 		return

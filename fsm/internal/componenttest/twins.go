@@ -186,9 +186,11 @@ func (s *suite) difference(got, want observation) string {
 
 // snapshotDifference describes the first field in which two snapshots differ.
 func (s *suite) snapshotDifference(got, want []byte) string {
-	gotFields, wantFields := s.fieldsOf(got), s.fieldsOf(want)
+	gotFields := s.fieldsOf(got)
+	wantFields := s.fieldsOf(want)
 	for _, f := range slices.Concat(wantFields, gotFields) {
-		gotValues, wantValues := valuesOf(gotFields, f.name), valuesOf(wantFields, f.name)
+		gotValues := valuesOf(gotFields, f.name)
+		wantValues := valuesOf(wantFields, f.name)
 		if !slices.Equal(gotValues, wantValues) {
 			return fmt.Sprintf("the snapshot field %s is %.100q instead of %.100q", f.name, gotValues, wantValues)
 		}

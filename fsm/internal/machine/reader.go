@@ -53,7 +53,8 @@ func (r *reader) close() {
 		m.ReleaseDatabase(db)
 	}
 	// Drop the references now, because the garbage collection that follows Unload may run before this goroutine returns.
-	r.view.databases, r.view.state.Databases = nil, nil
+	r.view.databases = nil
+	r.view.state.Databases = nil
 }
 
 // reserve implements call.Limiter.ReserveLocally. Contexts that no reader is using, as in Machine.Check, have no limit.
@@ -123,8 +124,10 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 	ctx.Writing = false
 	ctx.Elapsed = elapsed
 	ctx.Access.Nested = r.together
-	ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
-	hits, misses := ctx.Result.Hits, ctx.Result.Misses
+	ctx.Access.Time = stamp
+	ctx.Access.NoTouch = c.NoTouch
+	hits := ctx.Result.Hits
+	misses := ctx.Result.Misses
 	if !timing.measures(c.Spec) {
 		ctx.handle(handlerOf(ctx.State, c.Spec), 0)
 	} else {
@@ -138,7 +141,8 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 		ctx.Result.Misses = misses
 		return false
 	}
-	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.Abandoned
+	c.Unfinished = ctx.Result.Unfinished
+	c.Abandoned = ctx.Abandoned
 	if r.view == nil {
 		ctx.then(c)
 	}

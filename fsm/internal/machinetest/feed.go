@@ -41,7 +41,8 @@ func (l *FeedLog) Take() []changefeed.Record {
 func RecordsIn(t testing.TB, frames []byte) (all []changefeed.Record) {
 	for joined := []byte(nil); len(frames) > 0; {
 		f, size := changefeed.NextFrame(frames)
-		joined, frames = append(joined, f.Piece...), frames[size:]
+		joined = append(joined, f.Piece...)
+		frames = frames[size:]
 		if f.Last || size == 0 {
 			var r changefeed.Record
 			if !r.Decode(joined) {

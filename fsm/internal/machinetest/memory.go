@@ -29,7 +29,8 @@ func (l *Log) Admit(item []byte, limit int64) string {
 		item = fsm.Limited(item, limit, "")
 	}
 	restored := l.Twin()
-	got, other := Replies(l, [][]byte{item}), Replies(restored, [][]byte{item})
+	got := Replies(l, [][]byte{item})
+	other := Replies(restored, [][]byte{item})
 	if got != other || l.Work() != restored.Work() || l.DataBytes() != restored.DataBytes() || !bytes.Equal(l.Image(), restored.Image()) {
 		l.T.Errorf("%.60q: a restored node differs; the replies are %.200q and %.200q", item, got, other)
 	}

@@ -182,7 +182,8 @@ func (l *Log) FillLarge() {
 // Stored returns everything that a snapshot would store for a key, even a hidden key: encoding, nodes, deadlines of fields, groups,
 // consumers and so on.
 func (l *Log) Stored(key string) []byte {
-	db, b := l.State().Databases[0], keyspace.NewBatch()
+	db := l.State().Databases[0]
+	b := keyspace.NewBatch()
 	if ref, found := db.Find([]byte(key)); found {
 		b.Add(db, ref)
 	}

@@ -44,8 +44,10 @@ func (l *SourceLog) Answer(item []byte, want string) {
 	if err := l.M.CheckItem(item); err != nil {
 		l.T.Fatal(err)
 	}
-	l.Restored.Index, l.Restored.Stamp = l.Index, l.Stamp
-	got, other := Replies(l.Log, [][]byte{item}), Replies(l.Restored, [][]byte{item})
+	l.Restored.Index = l.Index
+	l.Restored.Stamp = l.Stamp
+	got := Replies(l.Log, [][]byte{item})
+	other := Replies(l.Restored, [][]byte{item})
 	if !strings.HasPrefix(got, want) {
 		l.T.Fatalf("%.100q: got %q, want %q", item, got, want)
 	}

@@ -29,7 +29,9 @@ func (t *Target) replay(r *record) bool {
 		if err != nil || !ok || !bytes.Equal(key, r.key) || max(s.level, spec.Level) > t.Level {
 			return false
 		}
-		ctx.Spec, ctx.Args, ctx.Now = spec, args, st.Clock
+		ctx.Spec = spec
+		ctx.Args = args
+		ctx.Now = st.Clock
 		ctx.SpendUnchecked(call.WorkCommand + call.WorkWord*int64(len(args)))
 		spec.Handler.(call.Handler)(ctx)
 		ctx.UpdateSizes()

@@ -30,7 +30,8 @@ const NoSlot = command.Slots
 
 // NewToken returns a Token to which no commands have been added yet. identity is the result of acl.User.Identity.
 func NewToken(clientToken []byte, user string, identity uint64) (t Token) {
-	id, userHash := xxh3.Hash128(clientToken), xxh3.HashStringSeed(user, identity)
+	id := xxh3.Hash128(clientToken)
+	userHash := xxh3.HashStringSeed(user, identity)
 	binary.LittleEndian.PutUint64(t[:], id.Lo)
 	binary.LittleEndian.PutUint64(t[8:], id.Hi)
 	binary.LittleEndian.PutUint32(t[userAt:], uint32(userHash))

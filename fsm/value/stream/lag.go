@@ -117,7 +117,9 @@ func (s *Stream) RadixNodes() int {
 // radixNodes counts the nodes of the subtree for ids, which are sorted and share their first depth bytes. The subtree has one node for any
 // further bytes that all ids share, and one node that is a leaf or branches into smaller subtrees.
 func radixNodes(ids [][16]byte, depth int) int {
-	first, last, end := ids[0], ids[len(ids)-1], depth
+	first := ids[0]
+	last := ids[len(ids)-1]
+	end := depth
 	for end < len(first) && first[end] == last[end] {
 		end++
 	}

@@ -202,7 +202,8 @@ func (n *node) append(id ID, pairs [][]byte) {
 	h := n.counts()
 	sameFields := h.hasFields(pairs)
 	h.setCounts(h.live+1, h.deleted)
-	flags, added := int64(flagSameFields), 4+len(pairs)/2
+	flags := int64(flagSameFields)
+	added := 4 + len(pairs)/2
 	if !sameFields {
 		flags = 0
 		added = 5 + len(pairs)

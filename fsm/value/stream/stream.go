@@ -209,7 +209,8 @@ func (s *Stream) Range(from, to ID, reverse bool, visit func(e *Entry) bool) {
 		}
 		h := n.head()
 		more := h.each(reverse, func(e *Entry) bool {
-			low, high := e.ID.Compare(from) < 0, e.ID.Compare(to) > 0
+			low := e.ID.Compare(from) < 0
+			high := e.ID.Compare(to) > 0
 			switch {
 			case e.deleted():
 				return true

@@ -10,7 +10,8 @@ import (
 
 // writeUser writes the reply of ACL GETUSER.
 func writeUser(out reply.Sink, notation acl.Notation, u *acl.User) {
-	selectors, flags := selectorFields(notation, u), notation.Flags(u)
+	selectors := selectorFields(notation, u)
+	flags := notation.Flags(u)
 	out.Map(3 + len(selectors[0])/2)
 	out.Text("flags")
 	out.Set(len(flags))

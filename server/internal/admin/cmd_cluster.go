@@ -53,9 +53,11 @@ func (cl *Cluster) Commands() []*command.Spec {
 			Summary: summary, Handler: inClusterMode(run)}
 	}
 	slavesSub := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, varies, "List the replicas of a master", cl.clusterReplicas)
-	slavesSub.Deprecated, slavesSub.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
+	slavesSub.Deprecated = "5.0.0"
+	slavesSub.ReplacedBy = "`CLUSTER REPLICAS`"
 	slotsSub := sub("slots", "", "3.0.0", nodes, query, varies, "Return the nodes that serve each range of slots", cl.clusterSlots)
-	slotsSub.Deprecated, slotsSub.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
+	slotsSub.Deprecated = "7.0.0"
+	slotsSub.ReplacedBy = "`CLUSTER SHARDS`"
 	shardID := sub("myshardid", "", "7.2.0", nodes, query, varies, "Return the ID of the node's shard", cl.clusterMyShardID)
 	shardID.Level = fsm.LevelRedis8
 	replicate := sub("replicate", "master=<node-id:string | NO ONE>", "3.0.0", "O(1)", change, nil,
@@ -333,7 +335,8 @@ func (cl *Cluster) takeLeadership(caller session.Caller) string {
 	if problem := caller.AwaitCluster(); problem != "" {
 		return problem
 	}
-	c, timeout := cl.Node.Cluster(), cl.Node.Settings.RequestTimeout()
+	c := cl.Node.Cluster()
+	timeout := cl.Node.Settings.RequestTimeout()
 	if caller.AwaitLeader(core.RootGroup, timeout) != "" {
 		return errs.FailoverNoLeader
 	}

@@ -133,7 +133,8 @@ func (jc jobCommands) writeJobs(out reply.Sink, match func(*slotjobs.Job) bool, 
 func (jc jobCommands) migration(caller session.Caller, args [][]byte, out reply.Sink) {
 	isImport := command.IsWord(args[2], "IMPORT")
 	isCancel := command.IsWord(args[2], "CANCEL")
-	byID, all := command.IsWord(args[3], "ID"), command.IsWord(args[3], "ALL")
+	byID := command.IsWord(args[3], "ID")
+	all := command.IsWord(args[3], "ALL")
 	match := func(j *slotjobs.Job) bool { return all || j.ID == string(args[4]) }
 	switch {
 	case isImport && len(args)%2 == 1:

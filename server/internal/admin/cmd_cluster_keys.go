@@ -96,7 +96,8 @@ type scanOptions struct {
 
 // parseScanOptions returns the options, or an error text. It leaves it to SCAN to check the value of TYPE.
 func parseScanOptions(args [][]byte) (o scanOptions, problem string) {
-	o.slot, o.matchSlot = command.NoSlot, command.NoSlot
+	o.slot = command.NoSlot
+	o.matchSlot = command.NoSlot
 	for pair := range slices.Chunk(args, 2) {
 		n, isNumber := fsm.ParseInt(pair[len(pair)-1])
 		switch {

@@ -38,7 +38,8 @@ func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out re
 // becomeEmptyMaster is the goal of REPLICATE NO ONE. It only has to clear this node's replica role and wait: a node that is not a replica
 // of any group adds a home group automatically.
 func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, error) {
-	role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID)
+	role := m.Role(cl.Node.ID)
+	home := m.HomeGroup(cl.Node.ID)
 	homeHasSlots := home != nil && !home.Slots.IsEmpty()
 	switch {
 	case cl.Leaders.IsMaster(true):
@@ -142,7 +143,8 @@ func (cl *Cluster) ownsSlots(m *clustermap.Map) bool {
 func (cl *Cluster) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
-		t, home := cl.Leaders.Topology(), m.HomeGroup(cl.Node.ID)
+		t := cl.Leaders.Topology()
+		home := m.HomeGroup(cl.Node.ID)
 		number := m.Role(cl.Node.ID).ReplicaOf // not 0 for a replica that leads only because its master is down
 		if shard := t.ShardOf(cl.Node.ID); !began && number == 0 && shard != nil && shard.Leader == cl.Node.ID {
 			return nil, errors.New(errs.FailoverMaster)

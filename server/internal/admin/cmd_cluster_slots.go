@@ -336,7 +336,8 @@ func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
 		if !ok {
 			return nil, errors.New(errUnknownNode(target))
 		}
-		home, notMoving := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
+		home := m.HomeGroup(n.ID)
+		notMoving := set.Intersect(m.Moving()).IsEmpty()
 		atHome := home != nil && set.Minus(home.Slots).IsEmpty()
 		if notMoving && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || atHome) {
 			return nil, nil

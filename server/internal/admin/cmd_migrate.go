@@ -229,7 +229,8 @@ func (m *migration) dumpKeys(keys []*migratingKey, watchKeys bool) (problem stri
 	if problem != "" {
 		return problem
 	}
-	machine, table := m.from.Machine, m.cmd.Node.Commands.Specs
+	machine := m.from.Machine
+	table := m.cmd.Node.Commands.Specs
 	out := output.New(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {

@@ -114,7 +114,8 @@ func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
 		out.Error(problem)
 		return
 	}
-	elements, m := output.ElementsOf(answer), rf.Node.ClusterMap()
+	elements := output.ElementsOf(answer)
+	m := rf.Node.ClusterMap()
 	if len(m.Groups) == 1 || elements == nil {
 		caller.Out().WriteRaw(answer)
 		return

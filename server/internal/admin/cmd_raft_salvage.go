@@ -152,7 +152,8 @@ func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, emptySlots sl
 		return errSalvaging
 	}
 	defer rf.salvaging.Store(false)
-	machine, available := fsm.NewDataMachine(number), emptySlots
+	machine := fsm.NewDataMachine(number)
+	available := emptySlots
 	machine.SetCommandTable(rf.Node.Commands.Specs)
 	switch {
 	case !withCopy && emptySlots.IsEmpty():

@@ -53,7 +53,8 @@ func (rp *Replication) ReplicaofCommands() []*command.Spec {
 			Hooks: session.Hooks{AbortsExec: errs.ReplicaofMulti}}
 	}
 	slaveof := replicaof("slaveof", "1.0.0")
-	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"
+	slaveof.Deprecated = "5.0.0"
+	slaveof.ReplacedBy = "`REPLICAOF`"
 	return []*command.Spec{replicaof("replicaof", "5.0.0"), slaveof}
 }
 

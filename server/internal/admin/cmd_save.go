@@ -208,7 +208,8 @@ func (ps *Persistence) SaveIfDue(now time.Time) {
 	if len(points) == 0 || c == nil || !ps.Node.Ready.Load() {
 		return
 	}
-	lastSave, changes := ps.LastSave(), ps.Node.Machine.Stats().Changes
+	lastSave := ps.LastSave()
+	changes := ps.Node.Machine.Stats().Changes
 	for _, g := range ps.Groups.HostedGroups()[1:] {
 		changes += g.Machine.Stats().Changes
 	}

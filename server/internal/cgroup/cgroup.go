@@ -90,7 +90,8 @@ func hasMemory(list string) bool { return slices.Contains(strings.Split(list, ",
 // parseMount reads a line of /proc/self/mountinfo. If it is a mount of the memory hierarchy, it returns which cgroup is mounted, and where.
 func parseMount(line string, isV1 bool) (top, point string, ok bool) {
 	before, after, _ := strings.Cut(line, " - ")
-	mount, system := strings.Fields(before), strings.Fields(after)
+	mount := strings.Fields(before)
+	system := strings.Fields(after)
 	if len(mount) < 5 || len(system) < 2 {
 		return "", "", false
 	}
@@ -107,7 +108,8 @@ func parseMount(line string, isV1 bool) (top, point string, ok bool) {
 
 // Read returns the current state. Limits may change while a process runs.
 func (g Group) Read() Memory {
-	smallest, free := int64(unlimited), int64(math.MaxInt64)
+	smallest := int64(unlimited)
+	free := int64(math.MaxInt64)
 	for i, dir := range g.dirs {
 		limit := int64(unlimited)
 		for _, name := range g.limitFiles {

@@ -119,7 +119,8 @@ func (s *source) begin(arg []byte) (*reader.Cursor, error) {
 
 // collect fills the batch, and moves the cursor. With BLOCK it waits until there is something to return.
 func (s *source) collect(cursor *reader.Cursor, o options) error {
-	began, initialStatus := time.Now(), cursor.Status()
+	began := time.Now()
+	initialStatus := cursor.Status()
 	for confirmedAt, isLastRead := began, o.block == 0; ; {
 		changed := s.nextChange()
 		confirm := isLastRead || time.Since(confirmedAt) >= confirmEvery
@@ -198,7 +199,8 @@ func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spe
 // hasSameRights reports whether the client's user still has the permissions that it had in oldAccess.
 func (s *source) hasSameRights(oldAccess *fsm.Access) bool {
 	name := s.caller.Client().Rights.User
-	oldUser, newUser := oldAccess.Users.Named(name), s.node.Access().Users.Named(name)
+	oldUser := oldAccess.Users.Named(name)
+	newUser := s.node.Access().Users.Named(name)
 	if oldUser == newUser {
 		return true
 	}

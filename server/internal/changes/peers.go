@@ -144,7 +144,8 @@ func (s *Service) peers(group int, includeOthers bool) (ids []string) {
 // fetchFrames gets the frames at an offset from another node. On success, nextOffset equals offset. If no node has the frames, nextOffset
 // is the first later offset that some node has, or math.MaxUint64. The error is reader.ErrMissing only if all nodes have answered.
 func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (frames []byte, nextOffset uint64, err error) {
-	nextOffset, err = math.MaxUint64, reader.ErrMissing
+	nextOffset = math.MaxUint64
+	err = reader.ErrMissing
 	for _, id := range s.peers(group, true) {
 		answer, failure := s.ask(ctx, id, askFrames, group, offset)
 		r := wire.NewReader(answer)

@@ -96,7 +96,8 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err error) {
 	args := slices.Clone(s.args)
 	args[cursorArg] = appendNumbers(nil, uint64(from.DB), from.Cursor, uint64(count))
-	c, memory := s.caller.Client(), &pageMemory{reply: s.batch.memory}
+	c := s.caller.Client()
+	memory := &pageMemory{reply: s.batch.memory}
 	memory.reply.measure()
 	s.paging.Store(c, memory)
 	slot := int(from.Cursor >> 32) // the upper half of a SCAN cursor

@@ -87,7 +87,8 @@ const (
 // viewOf returns the Raft state of a group for the controller.
 func (s *Set) viewOf(number int) controller.View {
 	c := s.node.Cluster()
-	status, short := c.Status(number), c.Disk(number).Short
+	status := c.Status(number)
+	short := c.Disk(number).Short
 	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(short, s.node.ID)}
 	for _, m := range c.Members(number) {
 		host, _ := core.SplitAddr(m.Addr)

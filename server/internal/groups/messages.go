@@ -154,7 +154,8 @@ type passQueue struct {
 // not need keyspace events from other nodes. The leader does not know the mode of a subscriber, so it assumes that all nodes have the same
 // cluster-enabled and plain-port as it does.
 func (g *Copy) passOn(p fsm.Publication) {
-	mapped, mode := g.node.ClusterMap().Group(g.Number), g.node.ClusterMode
+	mapped := g.node.ClusterMap().Group(g.Number)
+	mode := g.node.ClusterMode
 	isLocalEvent := p.Event && mode != nil && !mode.PlainPort
 	if mapped == nil || isLocalEvent || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
 		return

@@ -54,7 +54,8 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 		return items, nil
 	}
 	taken = make([][]byte, 0, len(items))
-	limit, tokenLimit := g.Capacity.growthLimit(), g.Capacity.tokenLimit()
+	limit := g.Capacity.growthLimit()
+	tokenLimit := g.Capacity.tokenLimit()
 	for i, item := range items {
 		if problem != "" {
 			item = g.Machine.AdmitShort(item, disksFull)

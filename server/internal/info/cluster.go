@@ -46,7 +46,8 @@ func replicationLines(v *view, line func(name, value string)) {
 // backlogLines describes the replication stream, or the log while the stream is off.
 func backlogLines(v *view, line func(name, value string)) {
 	r := &v.replication
-	id, first := replID(v.reporter.Node.ClusterID()), int64(r.status.FirstIndex)
+	id := replID(v.reporter.Node.ClusterID())
+	first := int64(r.status.FirstIndex)
 	length := max(first, int64(r.status.LastIndex)+1) - first
 	if r.streaming() {
 		id = r.feed.End.ID

@@ -33,7 +33,8 @@ func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
 // MeasureMigration updates a meter with how much of a migration's snapshot the cluster has loaded. It takes the progress from the
 // replicated state, because only the leader has the migrator's own meter. The server's tick calls it.
 func (rep *Reporter) MeasureMigration() {
-	source, m := rep.Node.Machine.Source(), rep.LongWork.migration.Load()
+	source := rep.Node.Machine.Source()
+	m := rep.LongWork.migration.Load()
 	if !source.Incomplete() {
 		rep.LongWork.migration.Store(nil)
 		return
@@ -53,7 +54,8 @@ type loadState struct {
 }
 
 func (rep *Reporter) loadState(now time.Time) loadState {
-	ready, m := rep.Node.Ready.Load(), rep.LongWork.load.Load()
+	ready := rep.Node.Ready.Load()
+	m := rep.LongWork.load.Load()
 	l := loadState{Reading: meter.Reading{Began: rep.Node.Stats.Started}}
 	lacksData := rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || rep.Node.Machine.Unloaded()
 	loadsAtStart := m != nil && !ready

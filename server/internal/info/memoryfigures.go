@@ -39,7 +39,10 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	}
 	metrics.Read(sample)
 	at := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
-	objects, unused, reserved, released := at(0), at(1), at(2), at(3)
+	objects := at(0)
+	unused := at(1)
+	reserved := at(2)
+	released := at(3)
 	m.allocated = objects
 	m.active = objects + unused
 	m.mapped = reserved - released

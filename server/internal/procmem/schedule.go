@@ -28,7 +28,8 @@ type schedule struct {
 
 // due reports whether a release is due. If short is set, writes are being refused, perhaps only because of garbage.
 func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
-	surplus, slack := held-counted, max(minSurplus, counted/4)
+	surplus := held - counted
+	slack := max(minSurplus, counted/4)
 	s.left = min(s.left, surplus)
 	if surplus > s.left+slack {
 		s.pause = firstPause

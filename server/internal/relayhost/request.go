@@ -167,7 +167,8 @@ func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 func (s *stream) Answered(calls []router.Call) {
 	for i := range calls {
 		call := &calls[i]
-		ownTime, queuedTimes := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
+		ownTime := call.Took
+		queuedTimes := s.result.Times[len(s.result.Times)-len(call.Queue):]
 		for j := range call.Queue {
 			queuedTimes[j] = call.Queue[j].Took
 			ownTime -= call.Queue[j].Took

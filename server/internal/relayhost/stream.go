@@ -38,7 +38,8 @@ type stream struct {
 
 func newStream(h *Host, id uint64, conn *relay.Conn) *stream {
 	s := &stream{host: h, node: h.cfg.Node, conn: conn, release: func() bool { return false }}
-	out, outbox := output.New(2, nil), push.NewOutbox(s)
+	out := output.New(2, nil)
+	outbox := push.NewOutbox(s)
 	out.OverLimit = s.overLimit
 	outbox.Fatal = s.node.Fatal
 	s.client = h.cfg.Router.NewClient(id, "", s, out, outbox)

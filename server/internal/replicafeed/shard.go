@@ -45,7 +45,8 @@ func (f *Feed) freeze(ctx context.Context, pending []*clustermap.Group, frozen [
 	if len(pending) == 0 {
 		return consume(frozen)
 	}
-	c, g := f.node.Cluster(), f.groups.Hosted(pending[0].Number)
+	c := f.node.Cluster()
+	g := f.groups.Hosted(pending[0].Number)
 	if g == nil {
 		return errShardChanges
 	}

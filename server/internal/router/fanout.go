@@ -113,7 +113,8 @@ func (f fanOut) splitBySlot(out *output.Buffer) {
 // divide returns the arguments of one command per slot, and for each key the index of its command. If the call cannot be divided, it
 // returns an error text.
 func (call *Call) divide() (args [][][]byte, pieceOf []int, problem string) {
-	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
+	d := command.Division{Keys: call.Args[1:]}
+	step := call.Spec.Keys[0].Find.Step
 	if call.Spec.Spread.Divide != nil {
 		d = call.Spec.Spread.Divide(call.Args)
 	}
@@ -123,7 +124,8 @@ func (call *Call) divide() (args [][][]byte, pieceOf []int, problem string) {
 	case len(d.Keys)%step != 0:
 		return nil, nil, errs.Arity(call.Name)
 	}
-	pieceOf, bySlot := make([]int, 0, len(d.Keys)), map[uint16]int{}
+	pieceOf = make([]int, 0, len(d.Keys))
+	bySlot := map[uint16]int{}
 	for key := range slices.Chunk(d.Keys, step) {
 		slot := command.Slot(key[0])
 		i, found := bySlot[slot]
@@ -176,7 +178,8 @@ func combinedError(pieces []Call, applied bool) (problem string) {
 
 // joinInKeyOrder merges the array replies of the pieces. pieceOf maps each key to the index of its piece.
 func joinInKeyOrder(out *output.Buffer, pieces []Call, pieceOf []int) {
-	values, keys := make([][][]byte, len(pieces)), make([]int, len(pieces))
+	values := make([][][]byte, len(pieces))
+	keys := make([]int, len(pieces))
 	for _, i := range pieceOf {
 		keys[i]++
 	}

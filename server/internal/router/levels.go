@@ -116,7 +116,8 @@ func (c *Client) isCovered(g *groups.Copy, l consistency.Level) bool {
 }
 
 func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) (err error) {
-	cluster, written := c.node.Cluster(), c.lastWrite(g.Number)
+	cluster := c.node.Cluster()
+	written := c.lastWrite(g.Number)
 	switch {
 	case l.Kind == consistency.Bounded:
 		return cluster.WaitFresh(ctx, g.Number, l.MaxAge)

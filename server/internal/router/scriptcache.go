@@ -42,7 +42,8 @@ func (s scriptCache) prepare(call *Call, withSource bool) *Call {
 // leader of group 0 before it gives up.
 func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
 	c, g := s.client, s.copy
-	inGroup, inRoot := g.Machine.FindScript(digest), c.node.Machine.FindScript(digest)
+	inGroup := g.Machine.FindScript(digest)
+	inRoot := c.node.Machine.FindScript(digest)
 	if inGroup.Found && inGroup.Flushes >= inRoot.Flushes {
 		return inGroup.Source, true
 	}

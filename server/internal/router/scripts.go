@@ -64,7 +64,8 @@ func (t *copyTarget) outdatesHints() bool {
 // logged.
 func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	script := scriptCache{c, g}.prepare(call, false)
-	hint, leads := c.node.Machine.HintScript(script.Spec, script.Args), g.Leads()
+	hint := c.node.Machine.HintScript(script.Spec, script.Args)
+	leads := g.Leads()
 	level := c.ReadLevel(leads)
 	if !hint.ReadsOnly && (leads || g.TakesWrites()) { // the read takes the place of a write
 		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}

@@ -106,7 +106,8 @@ func (c *Call) firstWrite() *Call {
 // group has cached.
 func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 	c, g := t.client, t.copy
-	items, tracked := make([]logitem.Draft, len(call.Queue)), false
+	items := make([]logitem.Draft, len(call.Queue))
+	tracked := false
 	digests := map[string]bool{}
 	for i := range call.Queue {
 		q := &call.Queue[i]

@@ -164,7 +164,8 @@ func (a *authentication) awaitPassword(user, password []byte) string {
 		a.waiter.awaitState()
 		return ""
 	}
-	u, c := a.node.Access().Users.Named(string(user)), a.node.Cluster()
+	u := a.node.Access().Users.Named(string(user))
+	c := a.node.Cluster()
 	switch {
 	case u != nil && u.CheckPassword(password) && !(u.NoPass() && u.Name() == acl.Default): // the default user starts out without a password
 		return ""

@@ -107,7 +107,8 @@ func clientSetname(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientSetinfo(s *session, args [][]byte, out reply.Sink) {
-	attribute, value := strings.ToLower(string(args[2])), string(args[3])
+	attribute := strings.ToLower(string(args[2]))
+	value := string(args[3])
 	switch {
 	case attribute != "lib-name" && attribute != "lib-ver":
 		out.Error("ERR Unrecognized option '" + string(args[2]) + "'")
@@ -229,14 +230,16 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 
 // clientUnblock ends the blocking command of a client that is connected to this node.
 func clientUnblock(s *session, args [][]byte, out reply.Sink) {
-	ending, unblockMode := groups.EndTimeout, fsm.UnblockTimeout
+	ending := groups.EndTimeout
+	unblockMode := fsm.UnblockTimeout
 	id, ok := fsm.ParseInt(args[2])
 	switch {
 	case len(args) > 4:
 		out.Error(errs.SubcommandArgs("CLIENT", args[1]))
 		return
 	case len(args) == 4 && command.IsWord(args[3], "ERROR"):
-		ending, unblockMode = groups.EndError, fsm.UnblockError
+		ending = groups.EndError
+		unblockMode = fsm.UnblockError
 	case len(args) == 4 && !command.IsWord(args[3], "TIMEOUT"):
 		out.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		return

@@ -148,7 +148,8 @@ func clientCaching(s *session, args [][]byte, out reply.Sink) {
 
 // refuseCaching returns the error for CLIENT CACHING if the options of the client do not allow it, or "" if they do.
 func refuseCaching(t *tracking.Client, mode []byte) string {
-	yes, no := command.IsWord(mode, "YES"), command.IsWord(mode, "NO")
+	yes := command.IsWord(mode, "YES")
+	no := command.IsWord(mode, "NO")
 	switch {
 	case t == nil:
 		return errs.CachingUntracked

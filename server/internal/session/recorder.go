@@ -184,11 +184,14 @@ func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
 // an event. problem is the error of the proposal, if there was one.
 func (r *recorder) logWholeDatabaseWrite(e *commands.Info, problem string) {
 	index := r.client.WroteAt(core.RootGroup)
-	outcome, where := slog.Uint64("index", index), fmt.Sprintf("in entry %d", index)
+	outcome := slog.Uint64("index", index)
+	where := fmt.Sprintf("in entry %d", index)
 	if problem != "" {
-		outcome, where = slog.String("error", problem), "with an error"
+		outcome = slog.String("error", problem)
+		where = "with an error"
 	} else if r.node.ClusterMap().IsSpread() { // the members of each group log its entry
-		outcome, where = slog.Bool("spread", true), "in a spread cluster"
+		outcome = slog.Bool("spread", true)
+		where = "in a spread cluster"
 	}
 	client, user := r.conn.Remote, r.client.Rights.User
 	r.node.Log.Info("a client has sent a command that deletes or swaps databases", "command", e.Spec.Name, "client", client,

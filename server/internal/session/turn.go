@@ -184,7 +184,8 @@ func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
 	if hasInput {
 		d.more = s.conn.RESP.ReceiveAhead()
 	}
-	since, writes := s.client.Deadline.Began(), s.batch.request.Writes()
+	since := s.client.Deadline.Began()
+	writes := s.batch.request.Writes()
 	done := s.batch.request.Resume()
 	if done && writes {
 		d.linger.answered(d.commands, s.conn.RESP.Backlog(), since)

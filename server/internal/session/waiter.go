@@ -66,7 +66,8 @@ func (w *waiter) awaitStart() string {
 // A follower notices that its leader has died only after heartbeat-timeout. So it checks that the leader responds before it redirects a
 // client there.
 func (w *waiter) awaitLeader(number int, limit time.Duration) string {
-	c, until := w.node.Cluster(), time.Now().Add(limit)
+	c := w.node.Cluster()
+	until := time.Now().Add(limit)
 	for attempts := 0; !c.Leads(number); attempts++ {
 		began := time.Now()
 		if !began.Before(until) {

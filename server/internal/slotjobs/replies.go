@@ -26,7 +26,8 @@ func (j *Job) WriteRedis(out reply.Sink) {
 	runningState := "send-bulk-and-stream"
 	ended := int64(-1)
 	if j.Import {
-		operation, runningState = "import", "accumulate-buffer"
+		operation = "import"
+		runningState = "accumulate-buffer"
 	}
 	if !j.Running() {
 		ended = j.ended.UnixMilli()
@@ -54,7 +55,8 @@ func (j *Job) WriteValkey(out reply.Sink) {
 	runningState := "replicating"
 	updated := max(j.created.Unix(), j.ended.Unix())
 	if j.Import {
-		operation, runningState = "IMPORT", "receiving-snapshot"
+		operation = "IMPORT"
+		runningState = "receiving-snapshot"
 	}
 	f := fields{out}
 	f.Map(12)

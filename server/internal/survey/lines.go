@@ -59,7 +59,8 @@ func startingLines(ownReport report) []Line {
 
 // lines returns the result of a round: all lines of INFO overview. reports has an element for each member.
 func (s *Survey) lines(members []core.Member, reports map[string]*report) []Line {
-	m, controller := s.Node.ClusterMap(), s.Groups.Controller.Load()
+	m := s.Node.ClusterMap()
+	controller := s.Groups.Controller.Load()
 	var nodes, copies, followers, waits []record
 	for _, member := range members {
 		r, node := reports[member.ID], record{}

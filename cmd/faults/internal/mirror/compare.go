@@ -111,7 +111,8 @@ func compareKeys(original, mirrored database, keys []string, properties ...prope
 	}
 	var lines []string
 	for i, key := range keys {
-		from, to := i*len(properties), (i+1)*len(properties)
+		from := i * len(properties)
+		to := (i + 1) * len(properties)
 		if want, got := original.describe(wanted[from:to]), mirrored.describe(found[from:to]); got != want {
 			lines = append(lines, fmt.Sprintf("%q has %s by the feed, and %s in the cluster", key, got, want))
 		}

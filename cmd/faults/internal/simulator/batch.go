@@ -61,7 +61,8 @@ func WriteResult(dir string, r Result) error {
 func (b *Batch) Play(seeds []uint64) iter.Seq[Outcome] {
 	return func(yield func(Outcome) bool) {
 		ctx, cancel := context.WithCancel(context.Background())
-		queue, outcomes := make(chan uint64, len(seeds)), make(chan Outcome, len(seeds))
+		queue := make(chan uint64, len(seeds))
+		outcomes := make(chan Outcome, len(seeds))
 		for _, seed := range seeds {
 			queue <- seed
 		}

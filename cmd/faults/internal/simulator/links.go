@@ -68,7 +68,8 @@ func (l *links) CloseDialerSide(nodes []string) {
 func (w *world) injectBothWays(host string, f memnet.Fault) (end func()) {
 	from, to := f, f
 	from.From, to.To = host, host
-	endFrom, endTo := w.network.Inject(from), w.network.Inject(to)
+	endFrom := w.network.Inject(from)
+	endTo := w.network.Inject(to)
 	return func() {
 		endFrom()
 		endTo()

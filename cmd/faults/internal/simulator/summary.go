@@ -20,7 +20,8 @@ type Summary struct {
 // Add adds the outcome of a run.
 func (s *Summary) Add(o Outcome) {
 	if s.paths == nil {
-		s.paths, s.pathRuns = map[string]int{}, map[string]int{}
+		s.paths = map[string]int{}
+		s.pathRuns = map[string]int{}
 	}
 	s.Runs++
 	if o.Failed() {

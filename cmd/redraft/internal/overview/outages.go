@@ -33,7 +33,8 @@ func checkLeaders(j *judgement) {
 		if !g.isNeeded() || (g.Leader != "" && !g.Abandoned) {
 			continue
 		}
-		subject, lastResort := "The cluster", "`redraft recover`"
+		subject := "The cluster"
+		lastResort := "`redraft recover`"
 		if j.Mode != Single {
 			subject = fmt.Sprintf("Group %d", g.Number)
 		}

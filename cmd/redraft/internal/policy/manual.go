@@ -48,7 +48,8 @@ func loadManual(root fs.FS) (manual, error) {
 			prose := regexp.MustCompile("(?ms)^ *```.*?^ *```").ReplaceAllString(file.text, "")
 			file.links, file.anchors = relativeLinks(prose), headingAnchors(prose)
 		}
-		m.names, m.files[name] = append(m.names, name), file
+		m.names = append(m.names, name)
+		m.files[name] = file
 		return err
 	})
 	return m, err

@@ -43,7 +43,8 @@ func digestPage(digest uint64, page [][]byte) uint64 {
 }
 
 func moveKeysCommand(ctx *machine.Context) {
-	head, page := wire.NewReader(ctx.Args[1]), ctx.Args[2:]
+	head := wire.NewReader(ctx.Args[1])
+	page := ctx.Args[2:]
 	source := head.Uvarint()
 	number := head.Uvarint()
 	sequence := head.Uvarint()

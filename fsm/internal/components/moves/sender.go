@@ -167,7 +167,8 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	if s.ended() {
 		return 0, 0, ""
 	}
-	db, first := s.state.Databases[0], int(s.cursor>>32)
+	db := s.state.Databases[0]
+	first := int(s.cursor >> 32)
 	keys, bytes, largestKey = s.queue.Pending(db)
 	for slot := range s.attempt.Slots.Minus(slots.Range(0, first-1)).Slots() {
 		n, size := s.state.EstimateSlot(slot)

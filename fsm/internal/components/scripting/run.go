@@ -47,7 +47,8 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 		h.room = room
 		limits.Memory = room
 	}
-	keys, args := ctx.Args[3:3+numkeys], ctx.Args[3+numkeys:]
+	keys := ctx.Args[3 : 3+numkeys]
+	args := ctx.Args[3+numkeys:]
 	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: limits, Seed: ctx.Random.Uint64(), ReuseArgs: true})
 	h.inner.End()
 	if ctx.Bounded() {

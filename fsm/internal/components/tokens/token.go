@@ -34,9 +34,11 @@ func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
 	rest := args[1:]
 	switch {
 	case spec.Script == command.BySource:
-		name, rest = "script "+lua.Digest(args[1]), args[2:]
+		name = "script " + lua.Digest(args[1])
+		rest = args[2:]
 	case spec.Script == command.ByDigest:
-		name, rest = "script "+string(bytes.ToLower(args[1])), args[2:]
+		name = "script " + string(bytes.ToLower(args[1]))
+		rest = args[2:]
 	case spec.Parent() != nil:
 		rest = args[2:]
 	}

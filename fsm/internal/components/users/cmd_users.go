@@ -145,7 +145,8 @@ func deleteUserCommand(ctx *machine.Context) {
 func readUsers(ctx *machine.Context, oldUsers *acl.Users, newGeneration uint64) (*acl.Users, error) {
 	users := acl.New()
 	for i := 1; i+1 < len(ctx.Args); i += 2 {
-		name, generation := string(ctx.Args[i]), newGeneration
+		name := string(ctx.Args[i])
+		generation := newGeneration
 		if earlier := oldUsers.Named(name); earlier != nil {
 			generation = earlier.Generation()
 		}

@@ -107,7 +107,8 @@ func parseInsert(ctx *call.Context) (ins insertion, problem string) {
 		case hasLetter(word, 0, 'e') && hasLetter(word, 1, 'r'): // ERROR
 			set, problem = ins.setErrorRate, errInsertRate
 		case hasLetter(word, 0, 'e'): // EXPANSION
-			set, problem = ins.setExpansion, errInsertExpansion
+			set = ins.setExpansion
+			problem = errInsertExpansion
 		default:
 			return ins, errInsertOption
 		}

@@ -191,7 +191,8 @@ func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest
 // parseFixedOrder parses options, and then fields up to the end. The arity of each command is high enough that its options cannot
 // use up args.
 func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
-	allowed, badCount := optTime|optPersist, errNumFields
+	allowed := optTime | optPersist
+	badCount := errNumFields
 	switch s {
 	case hsetexSyntax:
 		return r.parseFixedPairs(ctx, args)

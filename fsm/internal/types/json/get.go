@@ -229,7 +229,8 @@ func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root do
 }
 
 func mgetCommand(ctx *call.Context) error {
-	keys, path := ctx.Args[1:len(ctx.Args)-1], ctx.Args[len(ctx.Args)-1]
+	keys := ctx.Args[1 : len(ctx.Args)-1]
+	path := ctx.Args[len(ctx.Args)-1]
 	p := newPrinter(ctx, document.Style{})
 	docs := make([]*document.Document, 0, len(keys))
 	offsets := make([]int, len(keys)+1)

@@ -262,7 +262,8 @@ func moveCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	key, other := ctx.Args[1], ctx.State.Databases[number]
+	key := ctx.Args[1]
+	other := ctx.State.Databases[number]
 	if number == ctx.DBNumber {
 		ctx.Out.Error(errSameObject)
 		return

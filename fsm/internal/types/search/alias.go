@@ -10,7 +10,8 @@ import (
 const maxAliasLen = 4096
 
 func aliasCommands() []*command.Spec {
-	shared, hooks := command.Spread{Scope: command.ScopeShared}, &call.IndexHooks{}
+	shared := command.Spread{Scope: command.ScopeShared}
+	hooks := &call.IndexHooks{}
 	return []*command.Spec{
 		{Name: "ft.aliasadd", Usage: "alias index:string", Since: "8.0.0", Summary: "Give a search index another name", Complexity: "O(1)",
 			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand)},
@@ -33,8 +34,10 @@ func aliasAddCommand(ctx *call.Context) {
 }
 
 func aliasUpdateCommand(ctx *call.Context) {
-	indexes, alias := indexesFor(ctx), string(ctx.Args[1])
-	old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2]))
+	indexes := indexesFor(ctx)
+	alias := string(ctx.Args[1])
+	old := indexes.Aliased(alias)
+	x := indexes.Named(string(ctx.Args[2]))
 	switch {
 	case x == nil:
 		conflict(ctx, errAliasUnknownIndex)
@@ -54,7 +57,8 @@ func aliasUpdateCommand(ctx *call.Context) {
 }
 
 func aliasDelCommand(ctx *call.Context) {
-	indexes, alias := indexesFor(ctx), string(ctx.Args[1])
+	indexes := indexesFor(ctx)
+	alias := string(ctx.Args[1])
 	if x := indexes.Aliased(alias); x == nil {
 		conflict(ctx, errNoAlias)
 	} else if permitted(ctx, x.Definition(), command.Access) {
@@ -64,7 +68,8 @@ func aliasDelCommand(ctx *call.Context) {
 }
 
 func aliasListCommand(ctx *call.Context) {
-	indexes, name := indexesFor(ctx), string(ctx.Args[1])
+	indexes := indexesFor(ctx)
+	name := string(ctx.Args[1])
 	x := indexes.Named(name)
 	if x == nil {
 		ctx.Out.Error(errAliasUnknownIndex)

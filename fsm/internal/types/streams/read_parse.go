@@ -67,7 +67,8 @@ func parseReaderArgs(ctx *call.Context, withGroup bool) (q *streamReader, ok boo
 
 // parseReaderOption parses the option at ctx.Args[pos], and returns the index of the option's last argument.
 func parseReaderOption(ctx *call.Context, q *streamReader, pos int, withGroup bool) (lastPos int, ok bool) {
-	arg, remaining := ctx.Args[pos], len(ctx.Args)-pos-1
+	arg := ctx.Args[pos]
+	remaining := len(ctx.Args) - pos - 1
 	switch {
 	case command.IsWord(arg, "BLOCK") && remaining > 0:
 		if ctx.Scripted && !ctx.Dialect().Scripts.CallsBlocking {

@@ -135,7 +135,8 @@ func lcs(a, b []byte) (common []byte, matches []lcsMatch) {
 	// best[i*width+j] is the length of the longest common subsequence of a[:i] and b[:j].
 	best := make([]uint32, (len(a)+1)*width)
 	for i := 1; i <= len(a); i++ {
-		row, above := best[i*width:(i+1)*width], best[(i-1)*width:i*width]
+		row := best[i*width : (i+1)*width]
+		above := best[(i-1)*width : i*width]
 		for j := 1; j <= len(b); j++ {
 			if a[i-1] == b[j-1] {
 				row[j] = above[j-1] + 1

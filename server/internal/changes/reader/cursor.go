@@ -169,7 +169,8 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 		return n
 	}
 	readInt := func() int { return int(readUpTo(math.MaxInt32)) }
-	flags, tag := readUpTo(flagPartial|flagCopying|flagHistories), r.Uvarint()
+	flags := readUpTo(flagPartial | flagCopying | flagHistories)
+	tag := r.Uvarint()
 	c := &Cursor{lastGroup: readInt(), next: readInt(), partial: flags&flagPartial != 0, copying: flags&flagCopying != 0}
 	if c.copying {
 		c.place = changefeed.Place{DB: readInt(), Cursor: readUpTo(slots.Count<<32 - 1)}
@@ -209,7 +210,8 @@ func Begin(s Source, withCopy bool) (*Cursor, error) {
 	c := &Cursor{lastGroup: root.Map.LastGroup, copying: withCopy}
 	var taken []changefeed.Move
 	for i := range root.Map.Groups {
-		g, p := &progress{number: root.Map.Groups[i].Number}, root
+		g := &progress{number: root.Map.Groups[i].Number}
+		p := root
 		c.groups = append(c.groups, g)
 		if g.number != 0 {
 			if root.Map.Groups[i].TakenAt == 0 {

@@ -145,7 +145,8 @@ func (s *records) nextFrame(wantFirst bool) (f changefeed.Frame, frame []byte, e
 	if size == 0 || f.First != wantFirst {
 		return f, nil, ErrMissing
 	}
-	frame, s.frames = s.frames[:size], s.frames[size:]
+	frame = s.frames[:size]
+	s.frames = s.frames[size:]
 	s.offset += uint64(size)
 	s.more = !f.Last
 	return f, frame, nil

@@ -96,8 +96,10 @@ func (f *Loader) checkRestored(origin *cluster.Origin) error {
 // chooseDump returns the RDB file (dbfilename) in the data directory as the first data, if the file is there and this node creates a
 // cluster.
 func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
-	dir, name := f.options.Config.Get("dir"), f.options.Config.Get("dbfilename")
-	path, aof := filepath.Join(dir, name), findAOF(f.options.Config)
+	dir := f.options.Config.Get("dir")
+	name := f.options.Config.Get("dbfilename")
+	path := filepath.Join(dir, name)
+	aof := findAOF(f.options.Config)
 	_, err := os.Lstat(path)
 	missing := name == "" || errors.Is(err, fs.ErrNotExist)
 	switch {
@@ -131,7 +133,8 @@ func (f *Loader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 
 // isOwnDump reports whether path is dbfilename in the data directory, and a node with this directory wrote that file.
 func (f *Loader) isOwnDump(path string) bool {
-	dir, name := f.options.Config.Get("dir"), f.options.Config.Get("dbfilename")
+	dir := f.options.Config.Get("dir")
+	name := f.options.Config.Get("dbfilename")
 	return path == filepath.Join(dir, name) && backup.NewDump(dir, name, f.log).IsOwn()
 }
 

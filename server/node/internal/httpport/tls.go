@@ -25,7 +25,8 @@ func closeNow(conn net.Conn) {
 type errorLog struct{ log *slog.Logger }
 
 func (e errorLog) Write(line []byte) (int, error) {
-	text, level := strings.TrimSpace(string(line)), slog.LevelWarn
+	text := strings.TrimSpace(string(line))
+	level := slog.LevelWarn
 	if strings.Contains(text, "TLS handshake error") {
 		level = slog.LevelDebug
 	}

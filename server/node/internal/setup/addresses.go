@@ -42,7 +42,8 @@ func (o *Options) skipMissing(bound []bind.Address) []bind.Address {
 // other machines can reach that address, there must be a cluster secret or certificates.
 func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	c := o.Config
-	port, nodePort := c.AnnouncedPort(), c.Int("raft-port")
+	port := c.AnnouncedPort()
+	nodePort := c.Int("raft-port")
 	if nodePort == 0 {
 		nodePort = cmp.Or(c.Int("port"), port) + config.ClusterPortOffset
 	}

@@ -40,9 +40,11 @@ func NewContainer(t *T, limit int) *Container {
 			t.Error(err)
 		}
 	})
-	limitFile, swapFile := "memory.max", "memory.swap.max"
+	limitFile := "memory.max"
+	swapFile := "memory.swap.max"
 	if isV1 {
-		limitFile, swapFile = "memory.limit_in_bytes", "memory.swappiness"
+		limitFile = "memory.limit_in_bytes"
+		swapFile = "memory.swappiness"
 	}
 	c := &Container{Dialer: t, dir: dir}
 	if err := c.set(limitFile, limit); err != nil {

@@ -102,7 +102,8 @@ func (c Pipeline) Run(pairs ...string) {
 	c.t.Helper()
 	var lines, replies []string
 	for pair := range slices.Chunk(pairs, 2) {
-		lines, replies = append(lines, pair[0]), append(replies, pair[1])
+		lines = append(lines, pair[0])
+		replies = append(replies, pair[1])
 	}
 	c.Send(lines...)
 	c.Expect(replies...)

@@ -32,7 +32,8 @@ func (b *builder) since(at mark) run { return run{b.data[at.data+1:], b.large[at
 // end finishes the value that begins at a mark. It fills in the length, or moves a large value out of the run.
 func (b *builder) end(at mark) {
 	value := b.since(at)
-	tag, contents := value.data[0], run{value.data[1:], value.large}
+	tag := value.data[0]
+	contents := run{value.data[1:], value.large}
 	switch size := len(value.data); {
 	case tag == tagObject && (!value.fitsPacked() || b.repeatsName(contents)):
 		b.replace(at, newObject(b.sortByName(contents)))

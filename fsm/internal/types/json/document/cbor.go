@@ -168,7 +168,8 @@ func (p *cborParser) typedArray(tag uint64) error {
 	}
 	at := p.begin(tagArray)
 	for ; len(data) > 0; data = data[t.width:] {
-		u, spareBits := unsignedOf(data[:t.width], t.littleEndian), 64-8*t.width
+		u := unsignedOf(data[:t.width], t.littleEndian)
+		spareBits := 64 - 8*t.width
 		switch {
 		case t.float != FloatFormat{}:
 			if err := p.checkedFloat(t.float.shortest(u, p.meter)); err != nil {

@@ -44,7 +44,8 @@ func ieeeFormat(width int) FloatFormat {
 // value returns the number that bits encodes in this format, or NaN if that number is not finite.
 func (ff FloatFormat) value(bits uint64) float64 {
 	infinite := 1<<ff.exponent - 1 // the exponent field of infinity and NaN; half of it is the bias
-	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
+	exponent := int(bits>>ff.fraction) & infinite
+	fraction := bits & (1<<ff.fraction - 1)
 	if exponent == infinite {
 		return math.NaN()
 	}

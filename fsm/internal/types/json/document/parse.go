@@ -114,9 +114,11 @@ func (p *parser) container(tag byte, nesting int) error {
 	if nesting > MaxNesting {
 		return p.fail(errNesting)
 	}
-	errNoComma, errEnd := errNoCommaInArray, errEndInArray
+	errNoComma := errNoCommaInArray
+	errEnd := errEndInArray
 	if tag == tagObject {
-		errNoComma, errEnd = errNoCommaInObject, errEndInObject
+		errNoComma = errNoCommaInObject
+		errEnd = errEndInObject
 	}
 	at := p.begin(tag)
 	for first := true; ; first = false {

@@ -83,7 +83,8 @@ func (s slice) apply(w *walker, container document.Node, rest []segment) bool {
 		return true
 	}
 	length := container.Len()
-	from, to := clamp(s.from, length), clamp(s.to, length)
+	from := clamp(s.from, length)
+	to := clamp(s.to, length)
 	w.meter.Spend(container.WorkLen() + workVisit*int64(max(0, to-from)))
 	for i, child := range container.Range(from, to) {
 		if (i-from)%s.stride == 0 && !w.enter(document.Step{Index: i}, child, rest) {

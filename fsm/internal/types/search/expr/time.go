@@ -99,7 +99,8 @@ func formatTime(ev *evaluation, args []Value) (Value, error) {
 // formatVerb formats t according to one strftime verb. It returns "" for an unknown verb.
 func formatVerb(t time.Time, verb byte) string {
 	isoYear, isoWeek := t.ISOWeek()
-	sinceSunday, sinceMonday := int(t.Weekday()), int(t.Weekday()+6)%7
+	sinceSunday := int(t.Weekday())
+	sinceMonday := int(t.Weekday()+6) % 7
 	switch verb {
 	case 'Y':
 		return strconv.Itoa(t.Year())

@@ -160,7 +160,8 @@ func (s *scoring) idf(term string) float64 {
 	for _, f := range s.texts {
 		s.addBlocks(docs, s.columns[f.Position].terms.Between(term, term))
 	}
-	total, withTerm := float64(s.Len()), float64(docs.GetCardinality())
+	total := float64(s.Len())
+	withTerm := float64(docs.GetCardinality())
 	if s.Scorer.isStandardBM25() {
 		idf = elementary.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
 	} else {

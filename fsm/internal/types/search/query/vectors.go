@@ -77,7 +77,8 @@ func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	x, ok := p.parseNumber(value)
 	ok = ok && x > 0 && !math.IsInf(x, 0)
 	algorithm := s.Field.Vector.Algorithm
-	graph, vamana := algorithm != vector.Flat, algorithm == vector.Vamana
+	graph := algorithm != vector.Flat
+	vamana := algorithm == vector.Vamana
 	_, _, efRuntime := algorithm.OptionNames()
 	name = text.Keyword(name)
 	switch {

@@ -101,7 +101,8 @@ func (g *graph) setLink(from, to uint32, layer int, present bool) {
 		change = withID
 		count = 1
 	}
-	source, target := slices.Clone(g.links.Get(from)), slices.Clone(g.links.Get(to))
+	source := slices.Clone(g.links.Get(from))
+	target := slices.Clone(g.links.Get(to))
 	source[layer].out = change(source[layer].out, to)
 	target[layer].in = change(target[layer].in, from)
 	g.links.Set(from, source)

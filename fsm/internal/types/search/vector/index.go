@@ -71,7 +71,8 @@ func (x *Index) Set(doc uint32, vectors []Vector, fieldCount int) (work int64) {
 	old := x.documents.Get(doc)
 	work = int64(len(old)+len(vectors)) * x.space.work
 	vectors = distinct(vectors)
-	removed, added := without(old, vectors), without(vectors, old)
+	removed := without(old, vectors)
+	added := without(vectors, old)
 	if len(removed)+len(added) == 0 {
 		return work
 	}

@@ -100,7 +100,8 @@ const (
 )
 
 func fromFloat16(h uint16) float32 {
-	sign, rest := uint32(h&sign16)<<16, uint32(h&^sign16)
+	sign := uint32(h&sign16) << 16
+	rest := uint32(h &^ sign16)
 	switch {
 	case rest < normal16:
 		rest = math.Float32bits(float32(rest) * 0x1p-24)
