@@ -1,8 +1,8 @@
 // Package rollback notices a node whose directory was replaced with an old copy, for example from a backup. Nothing in the copy shows that
 // it is old, so the other nodes have to remember how far the node had progressed.
 //
-// Without that, acknowledged writes are lost. Nodes A and B have acknowledged a write, and C has not received it. B is stopped
-// and started on a copy from before the write. Then A crashes. B and C elect a leader that does not have the write.
+// Otherwise acknowledged writes could be lost. Suppose that nodes A and B have acknowledged a write, and C has not received it. B is
+// restarted from a copy that was made before the write. Then A crashes. B and C elect a leader that does not have the write.
 //
 // A node's position is its applied index and its term. Both are on its disk, and neither ever goes back (docs/internals/consensus.md,
 // rules 6 and 9).
@@ -11,8 +11,8 @@
 //     the position of every other node, with a delay of about two seconds at most.
 //  2. If a node learns that it was once further ahead than it is now, it has lost data. It notes that in node.json and stops. The
 //     next start recovers it, as after any other loss of data.
-//  3. After its start, a node exchanges positions with another node before the first vote passes between the two, in either
-//     direction. In the example, C knows B's earlier position, and reports it to B before they vote.
+//  3. A node that has just started neither asks another node for its vote nor votes for that node until the two have exchanged
+//     positions. In the example, C knows B's earlier position, and reports it to B before they vote.
 //
 // So a vote waits only for an exchange between the candidate and the voter. An old copy goes unnoticed if it is at least as recent as the
 // position that the others remember, or if no node remembers a position: positions are kept in memory, and are lost when a node stops.
@@ -31,15 +31,15 @@ var ErrOldVersion = errors.New("the node knows no positions")
 
 // Group is the group that a Detector watches, on this node.
 type Group interface {
-	// State returns this node's position in the log.
+	// State returns how far this node has progressed.
 	State() State
 	// Members returns the ids of the members.
 	Members() []string
 	// Exchange sends this node's positions to the node at addr, and returns that node's answer: what its Detector.Receive has
 	// returned. The error is ErrOldVersion if that node's version does not support positions.
 	Exchange(ctx context.Context, addr string, positions []byte) (answer []byte, err error)
-	// Lost stops this node, and makes the next start recover it. storesCreated is the State.StoresCreated that another node
-	// remembers.
+	// Lost stops this node because it has lost data, and makes the next start recover it. storesCreated is the State.StoresCreated that
+	// another node remembers.
 	Lost(why string, storesCreated int64)
 }
 
@@ -76,7 +76,7 @@ type Detector struct {
 
 	mu        sync.Mutex
 	known     map[string]position
-	exchanged map[string]bool // the nodes that have told this one their positions, since its start
+	exchanged map[string]bool // by node ID; see Exchanged
 }
 
 // New returns the Detector of the node with the given ID.
@@ -84,7 +84,7 @@ func New(id string, g Group) *Detector {
 	return &Detector{id: id, group: g, known: map[string]position{}, exchanged: map[string]bool{}}
 }
 
-// Exchanged reports whether a node has sent its positions since this node started.
+// Exchanged reports whether a node has sent its positions since this node started, or has turned out to be too old to support them.
 func (d *Detector) Exchanged(id string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -140,7 +140,7 @@ func (d *Detector) encode() []byte {
 }
 
 // add adds the positions that another node has sent. If they show that this node has lost data, it stops the node and returns false.
-func (d *Detector) add(from string, positions []byte) (bool, error) {
+func (d *Detector) add(from string, positions []byte) (intact bool, err error) {
 	var others []position
 	if err := json.Unmarshal(positions, &others); err != nil {
 		return true, err
@@ -171,7 +171,7 @@ func (d *Detector) lostSince(was position) string {
 		return ""
 	case was.StoresCreated > now.StoresCreated:
 		return "a log that was begun later than the one it has"
-	case was.Applied > now.Last || was.Term > now.Term:
+	case was.Applied > now.Last || was.Term > now.Term: // not now.Applied, which lags after a restart until the log has been replayed
 		return fmt.Sprintf("entry %d and term %d, and it has entry %d and term %d", was.Applied, was.Term, now.Last, now.Term)
 	}
 	return ""
@@ -195,7 +195,7 @@ func (d *Detector) merge(others []position) {
 	}
 }
 
-// markExchanged records that a node has sent its positions.
+// markExchanged records that a node has sent its positions, or does not support them.
 func (d *Detector) markExchanged(id string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -82,8 +82,8 @@ func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string,
 // Create creates a cluster from a file, as Options.Restore does, and returns its id. The directory must not belong to a cluster. origin
 // says in a few words where the data comes from, and progress receives messages about loading it.
 //
-// prepare is called after the directory has been locked and marked, so that no node creates an empty cluster in it. prepare must call load
-// exactly once, with the path of an RDB file or an AOF.
+// Create locks the directory and marks it as being restored, so that no node can create an empty cluster in it. It then calls prepare, which
+// obtains an RDB file or an AOF, and must call load exactly once with its path.
 func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logger,
 	prepare func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	loader := firstdata.NewLoader(f.options, f.machine, f.server, progress)

@@ -56,7 +56,8 @@ type Access struct {
 	MayFailOver bool   // the client may send SENTINEL FAILOVER
 }
 
-// A User holds the permissions of one client that logged in with a user name. They may change at any time. One goroutine at a time uses it.
+// A User holds the permissions of one client that logged in with a user name. The permissions may change at any time. A User is used by
+// only one goroutine at a time.
 type User interface {
 	// Name returns the name of the user.
 	Name() string
@@ -74,7 +75,7 @@ type User interface {
 type Options struct {
 	// MasterName is the name under which clients ask for the leader.
 	MasterName string
-	// DownAfter is how long a node must be silent to count as down. It is only shown to clients.
+	// DownAfter is reported to clients as the time after which a silent node counts as down. The Server does not act on it.
 	DownAfter time.Duration
 	// ElectionTime is how long a node waits for a new leader to be elected. It is measured from the last contact with the old leader; see
 	// View.Silence.

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 )
 
-// load builds another cluster's initial state from this node's snapshot or export, followed by AOF commands, and records a snapshot of that
-// state.
+// load loads this node's snapshot or export into a new machine, as a new cluster would. It then runs AOF commands, and records a snapshot of
+// the result.
 func (n *node) load() {
 	file := n.fileToLoad()
 	m := n.machine.NewSibling(0)
@@ -53,7 +53,7 @@ func (n *node) loadOptions() fsm.LoadOptions {
 	o.Settings = []fsm.Setting{
 		{Name: fsm.ParamRequirePass, Value: "other"},
 		{Name: fsm.ParamDatabases, Value: n.oneOf("2", "4", "4")},
-		{Name: "lua-max-steps", Value: "5000"}, // an export has no parameters, and the defaults would let endless scripts run for long
+		{Name: "lua-max-steps", Value: "5000"}, // an export has no configuration, and by default an infinite loop would run too long
 		{Name: "lua-max-memory", Value: "1mb"},
 	}
 	if n.oneIn(2) {

@@ -17,11 +17,11 @@ import (
 // majority. So if a node does not know the leader of a data group from Raft, it asks the members of that group every second. A group that
 // has had no leader for longer than request-timeout is called lost.
 
-// leaderSearchTimeout limits one round of such requests.
+// leaderSearchTimeout limits each of the two steps of a round: asking for the leader, and asking whether the group is lost.
 const leaderSearchTimeout = 900 * time.Millisecond
 
-// inheritingRounds is for how many rounds after catching up a node also asks the other nodes whether a group is lost. The node itself
-// cannot know how long the group was without a leader before the node started.
+// inheritingRounds is the number of rounds, after a node has caught up, in which it also asks the other nodes whether a group is lost, and
+// adopts their answer. The node itself cannot know how long the group was without a leader before the node started.
 const inheritingRounds = 3
 
 // leaderSearches holds the results of the last round.
@@ -33,16 +33,16 @@ type leaderSearches struct {
 
 // A leaderSearch is the result of a round for one group.
 type leaderSearch struct {
-	id        string // the leader's ID; empty if no leader was found
-	term      uint64
-	reported  uint64    // the group's term in the cluster map at that time
-	missing   time.Time // when the leader first went missing; zero if a leader was found
-	inherited bool      // the group was lost before this node had caught up, according to another node
+	id           string // the leader's ID; empty if no leader was found
+	term         uint64
+	mapTerm      uint64    // the group's term in the cluster map at that time
+	missingSince time.Time // when the leader first went missing; zero if a leader was found
+	inherited    bool      // the group was lost before this node had caught up, according to another node
 }
 
 // of returns the last result for a group, or the zero value if there is none or the map has newer information.
 func (l *leaderSearches) of(g *clustermap.Group) leaderSearch {
-	if last := l.last.Load(); last != nil && (*last)[g.Number].reported == g.Status.Term {
+	if last := l.last.Load(); last != nil && (*last)[g.Number].mapTerm == g.Status.Term {
 		return (*last)[g.Number]
 	}
 	return leaderSearch{}
@@ -80,14 +80,14 @@ func (v *View) SearchLeaders(now time.Time) {
 
 // searchLeader asks for the leader of a group whose leader this node does not know from Raft.
 func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.Time) leaderSearch {
-	result := leaderSearch{reported: g.Status.Term}
+	result := leaderSearch{mapTerm: g.Status.Term}
 	if poller, ok := v.node.Cluster().(core.Poller); ok && g.Number != core.RootGroup {
 		result.id, result.term = poller.FindLeader(ctx, g.Number, v.ContactsOf(g))
 	}
 	if result.id == "" {
-		result.missing = v.searches.of(g).missing
-		if result.missing.IsZero() {
-			result.missing = now
+		result.missingSince = v.searches.of(g).missingSince
+		if result.missingSince.IsZero() {
+			result.missingSince = now
 		}
 		mayInherit := v.searches.rounds.Load() < inheritingRounds
 		result.inherited = v.searches.of(g).inherited || (mayInherit && v.isLostElsewhere(g.Number))
@@ -99,12 +99,12 @@ func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.T
 // failing.
 func (v *View) IsLost(g *clustermap.Group) bool {
 	last := v.searches.of(g)
-	overdue := !last.missing.IsZero() && time.Since(last.missing) > v.node.Settings.RequestTimeout()
+	overdue := !last.missingSince.IsZero() && time.Since(last.missingSince) > v.node.Settings.RequestTimeout()
 	return (overdue || last.inherited) && v.node.Cluster().Status(g.Number).LeaderID == ""
 }
 
-// AskLost is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if that group
-// is lost.
+// AskLost is the first byte of a request for HandleAsk that asks whether a group is lost. The number of the group follows, in decimal. The
+// answer is not empty if the group is lost.
 const AskLost = 'L'
 
 // AnswerLost answers the request AskLost.
@@ -148,5 +148,5 @@ func (v *View) HasNoLeader(g *clustermap.Group) bool {
 	if own := v.groups.Serving(g.Number); own != nil {
 		return !own.KnowsLeader()
 	}
-	return !v.searches.of(g).missing.IsZero()
+	return !v.searches.of(g).missingSince.IsZero()
 }

@@ -15,14 +15,21 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// serve runs a request, and reports whether the stream stays open. If it declines the request, the origin learns that no command has run.
+// serve runs a request, and reports whether the stream stays open. If serve returns before conn.Begin has succeeded, it has
+// declined the request, and no command has run. If it returns false after that, some commands may have run.
 func (s *stream) serve(request *relay.Request) bool {
 	s.serving.Lock()
 	defer s.serving.Unlock()
 	c := s.client
 	g := s.host.cfg.Groups.Hosted(request.Group).Enter()
 	defer g.Exit()
-	if g == nil || request.DB >= g.Machine.Databases() || !s.host.takesRequests() || !s.adoptUser(&request.Header) || !s.conn.Begin() {
+	if g == nil || request.DB >= g.Machine.Databases() || !s.host.takesRequests() {
+		return false
+	}
+	if !s.adoptUser(&request.Header) {
+		return false
+	}
+	if !s.conn.Begin() {
 		return false
 	}
 	c.Outbox.Hold()
@@ -50,8 +57,9 @@ func (s *stream) serve(request *relay.Request) bool {
 
 // A transaction holds the commands received since the start of a relayed transaction.
 type transaction struct {
-	open, broken bool
-	queue        []router.Call
+	open   bool
+	broken bool // a command was rejected, so EXEC fails
+	queue  []router.Call
 }
 
 // addCommands adds the commands of a relayed request to the router's request. It returns false if they are malformed.
@@ -71,10 +79,10 @@ func (s *stream) addCommands(request *relay.Request) bool {
 		rest = after
 		if string(args[0]) == router.RelayedToken {
 			parsed, ok := fsm.ParseToken(args[len(args)-1])
-			token = &parsed
 			if !ok {
 				return false
 			}
+			token = &parsed
 			continue
 		}
 		s.addCommand(&t, &request.Header, args)
@@ -102,7 +110,9 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 	}
 	switch {
 	case problem != "":
-		t.broken = t.open
+		if t.open {
+			t.broken = true
+		}
 		s.request.AddReply(resp.AppendError(nil, problem))
 	case t.open:
 		t.queue = append(t.queue, call)
@@ -120,7 +130,7 @@ func (s *stream) addQueued(h *relay.Header) {
 		s.request.AddReply(output.Queued())
 		return
 	}
-	s.result.Times = append(s.result.Times, 0)
+	s.result.Times = append(s.result.Times, 0) // a placeholder, which Answered fills in
 	s.client.Out.WriteRaw(output.Queued())
 	if s.client.Out.IsLarge() {
 		s.Flush()
@@ -163,11 +173,13 @@ func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	return e, ""
 }
 
-// Answered implements router.Receiver. It adds an execution time for each reply to s.result.
+// Answered implements router.Receiver. It records each call's execution time in s.result, reports refused calls, and unwatches the keys
+// after EXEC.
 func (s *stream) Answered(calls []router.Call) {
 	for i := range calls {
 		call := &calls[i]
 		ownTime := call.Took
+		// The last times belong to the QUEUED replies of a transaction. Replace them with the times of the queued commands.
 		queuedTimes := s.result.Times[len(s.result.Times)-len(call.Queue):]
 		for j := range call.Queue {
 			queuedTimes[j] = call.Queue[j].Took

@@ -14,8 +14,8 @@ import (
 // This file splits commands that span several slots of a sharded cluster, as their command.Spread specifies. allkeys.go and flush.go handle
 // the commands on all keys.
 
-// SpreadRefusal returns the error for a command in database db that a sharded cluster does not allow, or "". queued is set inside a
-// transaction. m is the machine of group 0.
+// SpreadRefusal returns an error text if a sharded cluster does not allow the command in database db, and "" otherwise. queued is set
+// inside a transaction. m is the machine of group 0.
 func SpreadRefusal(m *fsm.Machine, spec *command.Spec, db int, args [][]byte, queued bool) string {
 	switch crosses := spec.Spread.CrossesDatabase0; {
 	case queued && usesAllKeys(spec, db):
@@ -34,7 +34,7 @@ func usesAllKeys(spec *command.Spec, db int) bool {
 	return spec.Spread.Scope == command.ScopeAllDatabases || (spec.Spread.Scope == command.ScopeAllKeys && db == 0)
 }
 
-// needsSplit reports whether no single group can run a call.
+// needsSplit reports whether a call must go to split, which either divides it among groups or rejects it because the cluster is sharded.
 func (r *Request) needsSplit(call *Call) bool {
 	if call.kind == transactionKind {
 		return r.client.transactionRefusal(call) != ""
@@ -50,17 +50,18 @@ type fanOut struct {
 	call   *Call
 }
 
-// split runs a call as a nested request of its pieces, or replies that the call cannot be split. A call on all keys may end up refused, in
-// which case it continues in the next round.
+// split divides a call into pieces and runs them as a nested request, or replies that the call cannot be split. If a group cannot serve its
+// piece yet, a call on all keys is marked as refused, and continues in the next round.
 func (r *Request) split(call *Call) {
 	c := r.client
 	f := fanOut{client: c, call: call}
-	if call.token != nil { // a token covers one write in one group, so a call with a token is never split
+	if call.token != nil {
+		// A token covers one write in one group, so the call fails below. barred records that this error was not logged.
 		call.token.barred = true
 	}
 	r.measure(call, func(out *output.Buffer) {
-		held := c.pushes.held
-		c.pushes.held = true
+		wasHeld := c.pushes.held
+		c.pushes.held = true // until the merged reply has been written
 		switch spread := call.Spec.Spread; {
 		case call.kind == transactionKind:
 			out.Error(c.transactionRefusal(call))
@@ -79,7 +80,7 @@ func (r *Request) split(call *Call) {
 		default:
 			f.gather(out)
 		}
-		c.pushes.held = held
+		c.pushes.held = wasHeld
 	})
 }
 
@@ -137,8 +138,10 @@ func (call *Call) divide() (args [][][]byte, pieceOf []int, problem string) {
 		args[i] = append(args[i], key...)
 		pieceOf = append(pieceOf, i)
 	}
-	for i := 0; d.Part != nil && i < len(args); i++ {
-		args[i] = d.Part(args[i])
+	if d.Part != nil {
+		for i := range args {
+			args[i] = d.Part(args[i])
+		}
 	}
 	return args, pieceOf, ""
 }
@@ -154,9 +157,9 @@ func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember boo
 	return pieces, combinedError(pieces, false)
 }
 
-// combinedError returns the overall error of a split command, or "". All pieces must have their results. applied is set if earlier pieces
-// succeeded. Every error except UNCERTAIN promises that nothing has changed, so the error of a write that partly succeeded is turned into
-// an UNCERTAIN error (errs.Partial).
+// combinedError returns the overall error of a split command, or "". All pieces must have their results. The caller sets applied if
+// pieces other than these have already succeeded. Every error except UNCERTAIN promises that nothing has changed, so the error of a write
+// that partly succeeded is turned into an UNCERTAIN error (errs.Partial).
 func combinedError(pieces []Call, applied bool) (problem string) {
 	uncertain := false
 	for i := range pieces {
@@ -179,13 +182,13 @@ func combinedError(pieces []Call, applied bool) (problem string) {
 // joinInKeyOrder merges the array replies of the pieces. pieceOf maps each key to the index of its piece.
 func joinInKeyOrder(out *output.Buffer, pieces []Call, pieceOf []int) {
 	values := make([][][]byte, len(pieces))
-	keys := make([]int, len(pieces))
+	keyCounts := make([]int, len(pieces))
 	for _, i := range pieceOf {
-		keys[i]++
+		keyCounts[i]++
 	}
 	for i := range pieces {
 		values[i] = output.ElementsOf(pieces[i].Reply)
-		if len(values[i]) != keys[i] {
+		if len(values[i]) != keyCounts[i] {
 			out.Error(errs.Uncertain) // the reply is incomplete
 			return
 		}

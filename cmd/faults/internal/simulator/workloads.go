@@ -15,19 +15,19 @@ type workloadKind struct {
 	create  func(*world) (workload.Workload, error)
 }
 
-// workloads returns the table of workloads, in the order that workload.Options requires: the feed first, and moves last.
+// workloads returns the table of workloads, in the order that workload.Options requires: "feed" must come first, and "moves" last.
 func workloads() []workloadKind {
-	isRecent := func(p *Plan) bool { return p.Level >= fsm.LevelOnce }
+	hasLevelOnce := func(p *Plan) bool { return p.Level >= fsm.LevelOnce }
 	return []workloadKind{
-		{"feed", 25, isRecent, (*world).newFeed},
+		{"feed", 25, hasLevelOnce, (*world).newFeed},
 		{"registers", 100, nil, plain(new(workload.Registers))},
-		{"pipelines", 60, isRecent, plain(new(workload.Pipelines))},
-		{"searches", 35, isRecent, plain(new(workload.Searches))},
+		{"pipelines", 60, hasLevelOnce, plain(new(workload.Pipelines))},
+		{"searches", 35, hasLevelOnce, plain(new(workload.Searches))},
 		{"queue", 40, nil, plain(new(workload.Queue))},
 		{"pubsub", 35, nil, plain(new(workload.PubSub))},
-		{"tokens", 35, isRecent, plain(new(workload.Tokens))},
+		{"tokens", 35, hasLevelOnce, plain(new(workload.Tokens))},
 		{"expiring-tokens", 60, func(p *Plan) bool { return !p.hasWorkload("tokens") }, plain(new(workload.ExpiringTokens))},
-		{"large", 4, func(p *Plan) bool { return isRecent(p) && !p.hasWorkload("feed") }, plain(new(workload.Large))},
+		{"large", 4, func(p *Plan) bool { return hasLevelOnce(p) && !p.hasWorkload("feed") }, plain(new(workload.Large))},
 		{"costly", 4, func(p *Plan) bool { return !p.Sharded && !p.hasWorkload("feed") }, plain(new(workload.Costly))},
 		{"filler", 15, nil, (*world).newFiller},
 		{"settings", 35, nil, plain(new(workload.Settings))},

@@ -16,7 +16,7 @@ func BrokenLinks(root fs.FS) ([]string, error) {
 	return m.brokenLinks(), err
 }
 
-// A manual is the Markdown files of a repository, and the files in docs/deploy.
+// A manual holds a repository's Markdown pages, and the deployment files in docs/deploy.
 type manual struct {
 	root  fs.FS
 	names []string // the keys of files, in the order in which fs.WalkDir visits them
@@ -43,22 +43,28 @@ func loadManual(root fs.FS) (manual, error) {
 			return nil
 		}
 		text, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
 		file := manualFile{text: string(text)}
 		if isPage {
-			prose := regexp.MustCompile("(?ms)^ *```.*?^ *```").ReplaceAllString(file.text, "")
+			fencedCode := regexp.MustCompile("(?ms)^ *```.*?^ *```")
+			prose := fencedCode.ReplaceAllString(file.text, "")
 			file.links, file.anchors = relativeLinks(prose), headingAnchors(prose)
 		}
 		m.names = append(m.names, name)
 		m.files[name] = file
-		return err
+		return nil
 	})
 	return m, err
 }
 
 // relativeLinks returns the targets of the links, images and link definitions that have no scheme.
 func relativeLinks(prose string) (links []string) {
-	prose = regexp.MustCompile("`[^`]*`").ReplaceAllString(prose, "code")
-	for _, match := range regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +)([^\s)]+)`).FindAllStringSubmatch(prose, -1) {
+	inlineCode := regexp.MustCompile("`[^`]*`")
+	linkTarget := regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +)([^\s)]+)`)
+	prose = inlineCode.ReplaceAllString(prose, "code")
+	for _, match := range linkTarget.FindAllStringSubmatch(prose, -1) {
 		if !strings.Contains(match[1], ":") {
 			links = append(links, match[1])
 		}

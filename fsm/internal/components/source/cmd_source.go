@@ -60,7 +60,7 @@ func followCommand(ctx *machine.Context) {
 	case st.Level < call.LevelMigration:
 		ctx.Out.Error(errReplicaofLevel)
 	case st.Guarded || st.ClusterMap.IsSpread():
-		ctx.Out.Error(errFollowSpread)
+		ctx.Out.Error(errReplicaofSharded)
 	case same && s.Stopped == "":
 		ctx.Out.Status("OK Already connected to specified master")
 	case same:
@@ -69,7 +69,7 @@ func followCommand(ctx *machine.Context) {
 		s.Stopped = ""
 		ctx.Out.Status("OK")
 	case st.Keys() > 0:
-		ctx.Out.Error(errFollowKeys)
+		ctx.Out.Error(errReplicaofNotEmpty)
 	default:
 		*s = Source{SourcePosition: SourcePosition{Generation: st.Index}, Stage: SourceWaiting, Addr: addr}
 		waiting.Of(ctx.Machine).EndAll(errBecameReplica) // blocked commands would pop elements that the source still has
@@ -102,9 +102,9 @@ func cutOverCommand(ctx *machine.Context) {
 	case !s.Following() && (!sameID || offset != s.Offset):
 		ctx.Out.Error(errFailoverToMaster)
 	case !sameID:
-		ctx.Out.Error(errCutOverID)
+		ctx.Out.Error(errFailoverID)
 	case offset != s.Offset || s.Stopped != "":
-		ctx.Out.Error(fmt.Sprintf("%s: it has the stream up to offset %d, and the server is at %d", errCutOverBehind, s.Offset, offset))
+		ctx.Out.Error(fmt.Sprintf("%s: it has the stream up to offset %d, and the server is at %d", errFailoverBehind, s.Offset, offset))
 	default:
 		*s = Source{SourcePosition: SourcePosition{Offset: offset}, ID: id}
 		ctx.Out.Status("OK")

@@ -10,14 +10,14 @@ const (
 const (
 	errBecameReplica    = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."
-	errCutOverID        = "ERR PSYNC FAILOVER replid must match my replid."
+	errFailoverID       = "ERR PSYNC FAILOVER replid must match my replid."
 )
 
 // Errors that Redis does not have.
 const (
-	errReplicaofLevel = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
-	errFollowKeys     = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
+	errReplicaofLevel    = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
+	errReplicaofNotEmpty = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
 		"If that is what you want, send REPLICAOF NO ONE and FLUSHALL first"
-	errFollowSpread  = "ERR REPLICAOF is not allowed in a spread cluster"
-	errCutOverBehind = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
+	errReplicaofSharded = "ERR REPLICAOF is not allowed in a spread cluster"
+	errFailoverBehind   = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
 )

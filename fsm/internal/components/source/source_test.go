@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	errFollowKeys = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
+	errReplicaofNotEmpty = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
 		"If that is what you want, send REPLICAOF NO ONE and FLUSHALL first"
 	errBecameReplica    = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 	errReadOnly         = "READONLY You can't write against a read only replica."
-	errCutOverID        = "ERR PSYNC FAILOVER replid must match my replid."
-	errCutOverBehind    = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
+	errFailoverID       = "ERR PSYNC FAILOVER replid must match my replid."
+	errFailoverBehind   = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
 	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."
 	errReplicaofLevel   = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
 	errSpreadFollows    = "ERR the cluster cannot be spread while it follows a Redis server"
-	errFollowSpread     = "ERR REPLICAOF is not allowed in a spread cluster"
+	errReplicaofSharded = "ERR REPLICAOF is not allowed in a spread cluster"
 )
 
 // receive applies commands of the source, which must not fail.
@@ -78,7 +78,7 @@ func TestSourceStepsApplyOnce(t *testing.T) {
 	l.Answer(late, ":0")
 	l.DB = 2
 	client(l, "INCR n", ":2")
-	l.Answer(fsm.FollowSource("old:1"), "-"+errFollowKeys)
+	l.Answer(fsm.FollowSource("old:1"), "-"+errReplicaofNotEmpty)
 }
 
 func TestSourceDecidesOnExpiry(t *testing.T) {
@@ -147,7 +147,7 @@ func TestLeavingDuringLoadDeletesThePart(t *testing.T) {
 	if _, err := l.M.Export(); err == nil {
 		t.Error("the part can be exported")
 	}
-	l.Answer(fsm.CutOver("", 1), "-"+errCutOverID)
+	l.Answer(fsm.CutOver("", 1), "-"+errFailoverID)
 	l.Answer(fsm.LeaveSource(), "+OK")
 	client(l, "DBSIZE", ":0")
 }
@@ -155,9 +155,9 @@ func TestLeavingDuringLoadDeletesThePart(t *testing.T) {
 func TestCutOver(t *testing.T) {
 	t.Parallel()
 	l := machinetest.NewStreaming(t)
-	l.Answer(fsm.CutOver("another", 100), "-"+errCutOverID)
-	l.Answer(fsm.CutOver(machinetest.SourceID, 101), "-"+errCutOverBehind)
-	l.Answer(fsm.CutOver(machinetest.SourceID, 99), "-"+errCutOverBehind)
+	l.Answer(fsm.CutOver("another", 100), "-"+errFailoverID)
+	l.Answer(fsm.CutOver(machinetest.SourceID, 101), "-"+errFailoverBehind)
+	l.Answer(fsm.CutOver(machinetest.SourceID, 99), "-"+errFailoverBehind)
 	client(l, "SET k v", "-READONLY")
 	l.Answer(fsm.CutOver(machinetest.SourceID, 100), "+OK")
 	client(l, "SET k v", "+OK")
@@ -173,9 +173,9 @@ func TestFailedCommandStopsMigration(t *testing.T) {
 		t.Errorf("the reason is %q", got)
 	}
 	l.Answer(l.Step("SET later v"), ":0")
-	l.Answer(fsm.CutOver(machinetest.SourceID, 100), "-"+errCutOverBehind)
+	l.Answer(fsm.CutOver(machinetest.SourceID, 100), "-"+errFailoverBehind)
 	client(l, "EXISTS later", ":0")
-	l.Answer(fsm.FollowSource("other:1"), "-"+errFollowKeys)
+	l.Answer(fsm.FollowSource("other:1"), "-"+errReplicaofNotEmpty)
 	l.Answer(fsm.FollowSource("old:1"), "+OK\n")
 	if l.M.Source().Stopped != "" || l.M.Source().ID != "" {
 		t.Errorf("the source is %+v, want one that needs a snapshot", l.M.Source())
@@ -263,7 +263,7 @@ func TestFollowOrSpread(t *testing.T) {
 	l.Answer(spread, "-"+errSpreadFollows)
 	l.Answer(fsm.LeaveSource(), "+OK")
 	l.Answer(spread, ":1")
-	l.Answer(fsm.FollowSource("old:1"), "-"+errFollowSpread)
+	l.Answer(fsm.FollowSource("old:1"), "-"+errReplicaofSharded)
 }
 
 // TestForeignFieldDeadlines runs forms that Redis 8.6 and Valkey 9.1 send to their replicas.

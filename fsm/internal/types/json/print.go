@@ -16,9 +16,10 @@ func newPrinter(ctx *call.Context, style document.Style) document.Printer {
 	return document.Printer{Text: ctx.Scratch[:0], Style: style, Meter: ctx, Limit: maxReply, Keep: longReply}
 }
 
-// printReply calls fill, which prints a reply to p. A short path can select a document's values many times, so the first call only measures
-// a text that is longer than longReply. If such a text is within the limits and the reply is not discarded, fill runs again with a buffer
-// of the right size. Otherwise p.Measuring stays true. Only the work of the first call is counted, so the work is the same on all nodes.
+// printReply calls fill, which prints a reply to p. fill may run twice, because a short path can produce a huge reply. Once the text is
+// longer than longReply, the first run only measures it. fill then runs again with a buffer of the right size, unless the text exceeds the
+// limits or the reply is discarded; in those cases p.Measuring stays true. Only the work of the first run is counted, so the work is the
+// same on all nodes.
 func printReply(ctx *call.Context, p *document.Printer, fill func() error) error {
 	before := ctx.Meter
 	err := fill()

@@ -53,7 +53,7 @@ func parseAggregate(a *arguments) *aggregate {
 		case "WITHCURSOR":
 			g.cursor = parseCursor(a)
 		case "RETURN", "SUMMARIZE", "HIGHLIGHT", "NOCONTENT", "WITHSCORES", "WITHPAYLOADS", "WITHSORTKEYS", "WITHSCHEMA":
-			a.fail(errOtherCommand.With(keyword, "FT.AGGREGATE"))
+			a.fail(errUnsupportedOption.With(keyword, "FT.AGGREGATE"))
 		default:
 			if !g.parseStep(keyword, a) {
 				g.parseQueryOption(keyword, a)

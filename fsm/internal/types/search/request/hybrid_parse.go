@@ -159,7 +159,7 @@ func (h *hybrid) parseSteps(a *arguments) {
 			a.fail(h.plan.Err())
 		case keyword == "NOSORT": // NOSORT allows any order, so there is nothing to do
 		case keyword == "WITHCURSOR" || keyword == "DIALECT":
-			a.fail(errOtherCommand.With(keyword, "FT.HYBRID"))
+			a.fail(errUnsupportedOption.With(keyword, "FT.HYBRID"))
 		default:
 			h.parseOption(keyword, a)
 		}

@@ -24,7 +24,7 @@ type effort struct{ work, matches, rows int64 }
 func parseProfile(a *arguments) *profile {
 	searches := a.accept("SEARCH")
 	if a.accept("HYBRID") {
-		a.fail(errOtherCommand.With("HYBRID", "FT.PROFILE"))
+		a.fail(errUnsupportedOption.With("HYBRID", "FT.PROFILE"))
 	} else if !searches && !a.accept("AGGREGATE") {
 		a.fail(errExpected.With("SEARCH or AGGREGATE"))
 	}
@@ -36,7 +36,7 @@ func parseProfile(a *arguments) *profile {
 	}
 	g := parseAggregate(a)
 	if g.cursor != nil {
-		a.fail(errOtherCommand.With("WITHCURSOR", "FT.PROFILE"))
+		a.fail(errUnsupportedOption.With("WITHCURSOR", "FT.PROFILE"))
 	}
 	return &profile{inner: g, retrieval: &g.retrieval, write: g.write}
 }

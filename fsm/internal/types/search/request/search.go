@@ -75,7 +75,7 @@ func (s *search) parseArgument(a *arguments) {
 	case "LIMIT":
 		s.offset, s.count = parseLimit(a)
 	case "ADDSCORES", "WITHCURSOR":
-		a.fail(errOtherCommand.With(keyword, "FT.SEARCH"))
+		a.fail(errUnsupportedOption.With(keyword, "FT.SEARCH"))
 	default:
 		s.parseQueryOption(keyword, a)
 	}
