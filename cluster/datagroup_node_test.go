@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -47,6 +48,30 @@ func TestSkippedEntryOfDataGroup(t *testing.T) {
 			if _, err := skipping.EntriesOf(0, []string{wrong}); err == nil {
 				t.Errorf("%q is taken for a name", wrong)
 			}
+		}
+	})
+}
+
+// TestSlowEntryOfDataGroup checks that the log names a slow entry with its group. Given a name without a group, --skip-entry would look for
+// the entry in group 0.
+func TestSlowEntryOfDataGroup(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		advice := &lineCounter{wanted: skipping.Advice}
+		c := newTestCluster(t, 1, func(o *Options) { o.Log = advice.logger() })
+		n := c.nodes[0]
+		g := newTestGroup(t, 3, n)
+		g.put(c, "k=v")
+
+		applying := &g.machines[n].applying
+		applying.Lock()
+		time.AfterFunc(15*time.Second, applying.Unlock) // an entry counts as slow after 10 s
+		g.put(c, "k=slow")
+
+		l, _, err := n.groups()[1].stores.Log.LastCommand()
+		check(t, err)
+		want := "3/" + entry.Name(l.Index, l.Data)
+		if got := advice.attr("entry"); got != want {
+			t.Errorf("the advice names the entry %q, want %q", got, want)
 		}
 	})
 }

@@ -11,6 +11,21 @@ import (
 type lineCounter struct {
 	wanted string
 	count  atomic.Int64
+	last   atomic.Pointer[slog.Record]
+}
+
+// attr returns an attribute of the last line that was counted, or "" if there is no such line or attribute.
+func (l *lineCounter) attr(key string) string {
+	line := l.last.Load()
+	if line == nil {
+		return ""
+	}
+	for a := range line.Attrs {
+		if a.Key == key {
+			return a.Value.String()
+		}
+	}
+	return ""
 }
 
 func (l *lineCounter) logger() *slog.Logger { return slog.New(l) }
@@ -22,6 +37,7 @@ func (l *lineCounter) Handle(ctx context.Context, r slog.Record) error {
 		_ = h.Handle(ctx, r)
 	}
 	if strings.Contains(r.Message, l.wanted) {
+		l.last.Store(new(r.Clone()))
 		l.count.Add(1)
 	}
 	return nil

@@ -44,5 +44,5 @@ func (a *Applier) CheckSlowEntry(now time.Time) {
 		return
 	}
 	a.Log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
-	a.Log.Warn(skipping.Advice, "entry", entry.Name(l.Index, l.Data))
+	a.Log.Warn(skipping.Advice, "entry", a.Skipper.Qualified(entry.Name(l.Index, l.Data)))
 }
