@@ -17,6 +17,12 @@ type tlsConn struct {
 // Close implements net.Conn.
 func (c *tlsConn) Close() error { return c.socket.Close() }
 
+// isSilentIncoming reports whether c is an incoming connection from which nothing has been read, such as a TCP health check.
+func (c *tlsConn) isSilentIncoming() bool {
+	incoming, ok := c.socket.(*limitedConn)
+	return ok && incoming.left == maxUnauthenticated
+}
+
 // maxUnauthenticated is the number of bytes that are read from an incoming TLS connection before its peer has authenticated
 // itself. Most of them are certificates, a few KiB. Without this limit, anyone could make the node buffer a TLS message of up to
 // 256 KiB for each connection.
@@ -81,7 +87,7 @@ func tlsHandshake(conn net.Conn) error {
 		return nil
 	case errors.As(err, &notTLS) && string(notTLS.RecordHeader[:len(magic)]) == magic:
 		return &refusalError{reason: errNoTLS}
-	case errors.As(err, &notTLS), errors.As(err, &netErr) && netErr.Timeout():
+	case secure.isSilentIncoming(), errors.As(err, &notTLS), errors.As(err, &netErr) && netErr.Timeout():
 		return err // the peer is not a node, so return a plain error, which logRefusal ignores
 	}
 	return &refusalError{reason: errTLS, detail: err.Error()}

@@ -185,6 +185,27 @@ func TestTLSUnauthenticated(t *testing.T) {
 	})
 }
 
+// TestTLSHealthCheck checks that a connection that closes without sending anything, like a TCP health check, is not logged as a problem
+// with certificates.
+func TestTLSHealthCheck(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		ca := authority.New(t)
+		var log testLog
+		l := startLink(t, "l", func(o *Options) {
+			o.TLS = testTLS(t, ca, ca, authority.Leaf{Name: "node"})
+			o.Log = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		conn := dialRaw(t, l.Addr())
+		redistest.Eventually(t, "the handshake to begin", func() bool { return l.handshakes.count() == 1 })
+		_ = conn.Close()
+		redistest.Eventually(t, "the handshake to end", func() bool { return l.handshakes.count() == 0 })
+		time.Sleep(100 * time.Millisecond) // a refusal is logged just after the handshake has ended
+		if logged := log.String(); logged != "" {
+			t.Errorf("the node logged %q", logged)
+		}
+	})
+}
+
 // TestTLSHugeHello: the listener must close a connection that announces a large TLS message, without waiting for all of it.
 func TestTLSHugeHello(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
