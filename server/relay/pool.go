@@ -106,6 +106,7 @@ func (p *Pool) isDoubtful(id string, group int) bool {
 	at, declined := p.declined[memberGroup{id, group}]
 	if declined && time.Since(at) > declineTime {
 		delete(p.declined, memberGroup{id, group})
+		return false
 	}
 	return declined
 }
