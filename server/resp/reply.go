@@ -20,8 +20,10 @@ func ReplyLen(b []byte) int {
 			}
 		case '*', '~', '>':
 			pending += max(n, 0)
-		case '%', '|':
+		case '%':
 			pending += 2 * max(n, 0)
+		case '|': // an attribute belongs to the value that follows it
+			pending += 2*max(n, 0) + 1
 		}
 	}
 	return min(at, len(b))

@@ -5,7 +5,8 @@ import "testing"
 func TestReplyLen(t *testing.T) {
 	t.Parallel()
 	for _, r := range []string{"+OK\r\n", "-ERR x\r\n", ":1\r\n", "$3\r\na\r\n\r\n", "$-1\r\n", "*-1\r\n", "*0\r\n", "_\r\n",
-		"*2\r\n$1\r\na\r\n*1\r\n:1\r\n", "%1\r\n+a\r\n~2\r\n#t\r\n,1.5\r\n", "=7\r\ntxt:a\r\n\r\n", ">1\r\n(123\r\n"} {
+		"*2\r\n$1\r\na\r\n*1\r\n:1\r\n", "%1\r\n+a\r\n~2\r\n#t\r\n,1.5\r\n", "=7\r\ntxt:a\r\n\r\n", ">1\r\n(123\r\n",
+		"|1\r\n+a\r\n:1\r\n+value\r\n", "*2\r\n|1\r\n+a\r\n:1\r\n+value\r\n:2\r\n"} {
 		if n := ReplyLen([]byte(r + "+next\r\n")); n != len(r) {
 			t.Errorf("ReplyLen(%q) = %d, want %d", r, n, len(r))
 		}
