@@ -56,7 +56,7 @@ func (r *Request) split(call *Call) {
 	c := r.client
 	f := fanOut{client: c, call: call}
 	if call.token != nil {
-		// A token covers one write in one group, so the call fails below. barred records that this error was not logged.
+		// A token covers one write in one group, so the call fails below, before it reaches the log; see endedBeforeLog.
 		call.token.barred = true
 	}
 	r.measure(call, func(out *output.Buffer) {
