@@ -103,7 +103,7 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 	var call router.Call
 	if problem == "" {
 		var ok bool
-		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks)
+		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks, t.open)
 		if !ok || (t.open && e.Route == commands.OnSession) {
 			problem = commandinfo.UnknownCommand(args)
 		}

@@ -127,9 +127,9 @@ func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember boo
 	return call
 }
 
-// NewRelayedCall is like NewCall, but for a command that another node has relayed. A command on all keys covers only one group. ok is false
-// for a command that nodes never relay.
-func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remember bool) (call Call, ok bool) {
+// NewRelayedCall is like NewCall, but for a command that another node has relayed. queued is set inside a transaction. Outside one, a
+// command on all keys is one group's share of a client's command. ok is false for a command that nodes never relay.
+func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remember, queued bool) (call Call, ok bool) {
 	switch task := c.router.tasks[e]; {
 	case e.Route == commands.OnSession:
 		return taskCall(e, db, command.NoSlot, args, task), task != nil
@@ -137,7 +137,8 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 		return taskCall(e, db, command.NoSlot, args, readWithOwnership), true
 	}
 	call = c.plainCall(e, db, args, remember)
-	if e.Spec.Is(command.WholeDatabase) || (e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil) {
+	deletesDocuments := e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil
+	if !queued && (e.Spec.Is(command.WholeDatabase) || deletesDocuments) {
 		call.traits |= partial
 	}
 	return call, true

@@ -81,6 +81,26 @@ func checkSearchRights(p *harness.Node) {
 	say("FT.DROPINDEX i", "NOPERM")
 }
 
+// TestDropIndexInTransaction checks that a transaction with keys cannot drop an index, even through a node that has to relay it. Nor may
+// its last argument be taken for the list of slots that nodes append to FT.DROPINDEX DD.
+func TestDropIndexInTransaction(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartUnspread(4)
+		c.Spread()
+		c.Nodes[0].MustAll("FT.CREATE i SCHEMA n NUMERIC", "HSET {a}doc n 1")
+		for _, p := range c.Running() {
+			for _, drop := range []string{"FT.DROPINDEX i", "FT.DROPINDEX i DD", "FT.DROPINDEX i 0-16383"} {
+				say := p.Talk()
+				say("MULTI", "OK")
+				say(drop, "QUEUED")
+				say("INCR {a}", "QUEUED")
+				say("EXEC", "indexes cannot be changed together with keys")
+			}
+		}
+		expectAnswer(t, c.Nodes[0], "FT.SEARCH i * NOCONTENT", "[1 {a}doc]")
+	})
+}
+
 // TestSearchWhileSlotsMove: each key is found once while the cluster is being sharded.
 func TestSearchWhileSlotsMove(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
