@@ -62,20 +62,27 @@ func (l *fakeLeader) entries(first, last, term uint64) []*raft.Log {
 	return out
 }
 
-// send sends a message to the follower and returns the response.
+// send sends a message to the follower and returns the response. The test fails if the follower answers with an error.
 func (l *fakeLeader) send(command any, data io.Reader) any {
+	l.t.Helper()
+	a := l.exchange(command, data)
+	if a.Error != nil {
+		l.t.Fatalf("%T returned the error %v", command, a.Error)
+	}
+	return a.Response
+}
+
+// exchange sends a message to the follower and returns its answer.
+func (l *fakeLeader) exchange(command any, data io.Reader) raft.RPCResponse {
 	l.t.Helper()
 	answer := make(chan raft.RPCResponse, 1)
 	l.f.groups()[0].transport.Receive(raft.RPC{Command: command, Reader: data, RespChan: answer})
 	select {
 	case a := <-answer:
-		if a.Error != nil {
-			l.t.Fatalf("%T returned the error %v", command, a.Error)
-		}
-		return a.Response
+		return a
 	case <-time.After(testWait):
 		l.t.Fatalf("no answer to %T", command)
-		return nil
+		return raft.RPCResponse{}
 	}
 }
 
@@ -89,6 +96,12 @@ func (l *fakeLeader) append(prev, prevTerm uint64, entries []*raft.Log, commit u
 // install sends a snapshot of the state after the entry at index. term is the term of the entries after base.
 func (l *fakeLeader) install(index, term uint64) *raft.InstallSnapshotResponse {
 	l.t.Helper()
+	return l.send(l.snapshot(index, term)).(*raft.InstallSnapshotResponse)
+}
+
+// snapshot returns the message and the data that install sends.
+func (l *fakeLeader) snapshot(index, term uint64) (*raft.InstallSnapshotRequest, *bytes.Reader) {
+	l.t.Helper()
 	state := testState{Index: index, Term: term, Values: map[string]string{"base": "1"}}
 	for i := l.base + 1; i <= index; i++ {
 		state.Values[fmt.Sprintf("k%d", i)] = fmt.Sprint(term)
@@ -98,9 +111,9 @@ func (l *fakeLeader) install(index, term uint64) *raft.InstallSnapshotResponse {
 		l.t.Fatal(err)
 	}
 	members := l.f.groups()[0].state.Raft().GetConfiguration()
-	return l.send(&raft.InstallSnapshotRequest{RPCHeader: l.header, SnapshotVersion: 1, Term: l.term, LastLogIndex: index,
+	return &raft.InstallSnapshotRequest{RPCHeader: l.header, SnapshotVersion: 1, Term: l.term, LastLogIndex: index,
 		LastLogTerm: term, Configuration: raft.EncodeConfiguration(members.Configuration()), ConfigurationIndex: 1,
-		Size: int64(len(raw))}, bytes.NewReader(raw)).(*raft.InstallSnapshotResponse)
+		Size: int64(len(raw))}, bytes.NewReader(raw)
 }
 
 // TestLateSnapshotLosesNothing: a follower has acknowledged entries, and does not know yet that they are committed. Then a
@@ -248,6 +261,29 @@ func TestSnapshotOfOldTerm(t *testing.T) {
 		}
 		if s := l.f.Status(0); s.Last != l.base+10 || s.Snapshot != 0 {
 			t.Errorf("the refused snapshot changed the follower: %+v", s)
+		}
+	})
+}
+
+// TestEntriesOfLaterTerm: a deposed leader of an earlier release may send what the next leader has written, under its own old term. The
+// follower must refuse that. Its log would be ahead of its term, which the next start takes for damage.
+func TestEntriesOfLaterTerm(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		l := newFakeLeader(t)
+		entries := &raft.AppendEntriesRequest{RPCHeader: l.header, Term: l.term, PrevLogEntry: l.base, PrevLogTerm: l.baseTerm,
+			Entries: append(l.entries(l.base+1, l.base+5, l.term), l.entries(l.base+6, l.base+10, l.term+1)...)}
+		if a := l.exchange(entries, nil); a.Error == nil {
+			t.Errorf("entries of a later term: %+v, want an error", a.Response)
+		}
+		snapshot, data := l.snapshot(l.base+300, l.term+1)
+		if a := l.exchange(snapshot, data); a.Error == nil {
+			t.Errorf("a snapshot of a later term: %+v, want an error", a.Response)
+		}
+		if data.Len() > 0 {
+			t.Errorf("%d bytes of the snapshot are left in the stream", data.Len())
+		}
+		if s := l.f.Status(0); s.Last != l.base || s.Snapshot != 0 {
+			t.Errorf("the follower's log ends at %d and its snapshot at %d, want %d and none", s.Last, s.Snapshot, l.base)
 		}
 	})
 }

@@ -34,24 +34,29 @@ func TestSleepWhileIdle(t *testing.T) {
 			}
 		}
 		wake := func(p *pipeline) { p.sender.entriesAppended() }
+		endTerm := func(p *pipeline) {
+			p.sending.Lock()
+			defer p.sending.Unlock()
+			p.next.Term--
+		}
 		for _, c := range []struct {
-			name       string
-			raft       *raft.Raft
-			term, last uint64          // of the library's message, which is sent at 30 ms
-			event      func(*pipeline) // happens at 250 ms
-			wantEnd    time.Duration
-			wantSent   int
+			name     string
+			raft     *raft.Raft
+			last     uint64          // of the library's message, which is sent at 30 ms
+			event    func(*pipeline) // happens at 250 ms
+			wantEnd  time.Duration
+			wantSent int
 		}{
-			{"entries are appended", leader, term, last, wake, 250 * ms, 3},
-			{"the transport is closed", leader, term, last, func(p *pipeline) { close(p.sender.stop) }, 250 * ms, 3},
-			{"a snapshot is sent", leader, term, last, func(p *pipeline) { p.sender.sending.Add(1) }, 300 * ms, 4},
-			{"the node is silenced", leader, term, last, func(p *pipeline) { p.sender.silenced.Store(true) }, 300 * ms, 3},
-			{"the follower refuses", leader, term, last, answer(fakeFuture{refused: true}), 300 * ms, 4},
-			{"the connection breaks", leader, term, last, answer(fakeFuture{err: io.EOF}), 300 * ms, 4},
-			{"two answers are late", leader, term, last, answer(fakeFuture{delay: 250 * ms}), 500 * ms, 5},
-			{"an entry was not sent yet", leader, term, last - 1, wake, 30 * ms, 1},
-			{"the term is over", leader, term - 1, last, wake, 100 * ms, 1},
-			{"this node follows", follower, term, last, wake, 100 * ms, 1},
+			{"entries are appended", leader, last, wake, 250 * ms, 3},
+			{"the transport is closed", leader, last, func(p *pipeline) { close(p.sender.stop) }, 250 * ms, 3},
+			{"a snapshot is sent", leader, last, func(p *pipeline) { p.sender.sending.Add(1) }, 300 * ms, 4},
+			{"the node is silenced", leader, last, func(p *pipeline) { p.sender.silenced.Store(true) }, 300 * ms, 3},
+			{"the follower refuses", leader, last, answer(fakeFuture{refused: true}), 300 * ms, 4},
+			{"the connection breaks", leader, last, answer(fakeFuture{err: io.EOF}), 300 * ms, 4},
+			{"two answers are late", leader, last, answer(fakeFuture{delay: 250 * ms}), 500 * ms, 5},
+			{"an entry was not sent yet", leader, last - 1, wake, 30 * ms, 1},
+			{"the term is over", leader, last, endTerm, 300 * ms, 3},
+			{"this node follows", follower, last, wake, 100 * ms, 1},
 		} {
 			awaitFullSecond()
 			began := time.Now()
@@ -63,7 +68,7 @@ func TestSleepWhileIdle(t *testing.T) {
 			time.AfterFunc(250*ms, func() { c.event(p) })
 			time.AfterFunc(time.Minute, func() { tr.sending.Add(1) }) // ends a sleep that nothing else has ended
 			time.Sleep(30 * ms)
-			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: c.term, PrevLogEntry: c.last}, nil); err != nil {
+			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: term, PrevLogEntry: c.last}, nil); err != nil {
 				t.Fatal(err)
 			}
 			sent := inner.messages()

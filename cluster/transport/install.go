@@ -31,7 +31,7 @@ type installer struct {
 // install handles a snapshot that a leader sends:
 //
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
-//  2. A snapshot of an older term is refused. A snapshot whose state the node already has is answered with success, because after an error
+//  2. A deposed leader's snapshot is refused. A snapshot whose state the node already has is answered with success, because after an error
 //     the leader would resend it forever. Neither kind reaches raft, whose main loop would wait for all of the data.
 //  3. This node takes no snapshot of its own during the installation: Restore would corrupt that snapshot, and raft would mistake it for
 //     the newest although it is older.
@@ -89,6 +89,9 @@ func (in *installer) installByRaft(rpc raft.RPC) (result raft.RPCResponse, diver
 
 // isUseless reports whether a snapshot can be discarded without passing it to raft. If in doubt, it returns false.
 func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
+	if isFromLaterTerm(request) {
+		return true
+	}
 	if in.raft() == nil {
 		return false
 	}
@@ -100,6 +103,10 @@ func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
 func (in *installer) discard(rpc raft.RPC, request *raft.InstallSnapshotRequest) {
 	if _, err := io.Copy(io.Discard, rpc.Reader); err != nil {
 		rpc.Respond(nil, fmt.Errorf("reading a snapshot: %w", err))
+		return
+	}
+	if isFromLaterTerm(request) {
+		rpc.Respond(nil, errDeposed)
 		return
 	}
 	term := in.currentTerm()

@@ -24,6 +24,9 @@ func (s *sender) prepare(args *raft.AppendEntriesRequest) (err error) {
 	if s.silenced.Load() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
 		return errSilenced
 	}
+	if err := s.checkTerm(args.Term); err != nil {
+		return err
+	}
 	limit(args, s.storage.DurableIndex())
 	s.noteEntries(args)
 	return nil

@@ -56,6 +56,10 @@ func (rc *receiver) receive(rpc raft.RPC) {
 			rpc.Respond(nil, err)
 			return
 		}
+		if hasLaterEntries(request) {
+			rpc.Respond(nil, errDeposed)
+			return
+		}
 		if len(request.Entries) > 0 && !rc.backlog.admits(rc.raft()) {
 			rc.receiveLater(rpc)
 			return

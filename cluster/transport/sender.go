@@ -112,6 +112,9 @@ var errRefused = errors.New("the other node knows a newer leader")
 func (s *sender) installSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) (err error) {
 	defer panics.Catch(s.options.Fatal, &err)
+	if err := s.checkTerm(args.Term); err != nil {
+		return err
+	}
 	data, ended := s.options.Observer.Sending(id, args, data)
 	err = s.sendSnapshot(id, target, args, resp, data)
 	if err == nil && !resp.Success {

@@ -100,10 +100,11 @@ func TestTellCommits(t *testing.T) {
 			p, inner := newRecordedPipeline(t, tr)
 			tr.tellCommits() // there is no pipeline yet
 			tr.pipelines.add(p)
-			first := &raft.AppendEntriesRequest{Term: c.term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}
+			first := &raft.AppendEntriesRequest{Term: term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}
 			if _, err := p.AppendEntries(first, nil); err != nil {
 				t.Fatal(err)
 			}
+			p.next.Term = c.term // the term may end only now, because nothing is sent in a term that is over
 			for range 3 {
 				tr.tellCommits()
 				redistest.Eventually(t, "the timer to fire", func() bool { return !tr.teller.armed.Load() })

@@ -10,6 +10,7 @@
 //   - AppendEntries does not announce a commit beyond its own entries. On the follower, raft takes min(commit index, last entry of its
 //     log), and would commit whatever else its log ends with. Nor does AppendEntries announce the commit of entries that are not on this
 //     node's disk.
+//   - Nothing is sent in a term that is over, because it may have been read from the next leader's log (checkTerm).
 //   - Followers are told soon that an entry is committed (TellCommits).
 //   - A follower that the majority does not need gets several entries in one message (pauseIfSpare).
 //   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).
@@ -28,6 +29,7 @@
 //     snapshot does not make its leader step down. raft's own fast path is not used: it changes raft's state outside of the main loop.
 //   - Entries wait while the state machine is far behind, so that raft's main loop stays free for votes (receiveLater).
 //   - Entries with a wrong checksum are refused, and the leader sends them again.
+//   - Entries and snapshots of a later term than their message are refused (hasLaterEntries).
 //   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for a long time, raft
 //     does not refuse the vote on the grounds that it has a leader (ignoreSilentLeader). Nor does it refuse just because this node does not
 //     know yet that the candidate is a voter (ignoreMembership).
