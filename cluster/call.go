@@ -184,6 +184,10 @@ func (g *group) newestCommit() transport.Commit {
 	if c.EntryTerm == 0 { // the entry is no longer in the log
 		return transport.Commit{}
 	}
+	// Check the term last. In a later term, the index may come from another leader's snapshot, and the entry from the log that it replaces.
+	if g.state.CurrentTerm() != c.Term {
+		return transport.Commit{}
+	}
 	return c
 }
 

@@ -232,6 +232,33 @@ func TestLateRequests(t *testing.T) {
 	})
 }
 
+// TestEndedLeadership: a goroutine picks up the leadership, and stalls until the node leads again in a later term. The old leadership must
+// neither announce a commit nor confirm a read, because the log and the commit index are no longer those of its term.
+func TestEndedLeadership(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 2, avoidElections)
+		n, other := c.leader(), c.followers()[0]
+		n.put("a=1")
+		g := n.groups()[0]
+		ended := g.state.Leadership()
+		check(t, n.TransferLeadership(testContext(t), 0, other.ID()))
+		c.leader(n).put("a=2")
+		check(t, other.TransferLeadership(testContext(t), 0, n.ID()))
+		c.leader(other).put("a=3")
+		check(t, n.Demote(testContext(t), 0, other.ID())) // the only voter confirms reads without asking anyone
+
+		current := g.state.Leadership()
+		g.state.BeginLeadership(ended)
+		defer g.state.BeginLeadership(current)
+		if commit := g.newestCommit(); commit != (transport.Commit{}) {
+			t.Errorf("the leadership of term %d announces %+v, want nothing", ended.Term(), commit)
+		}
+		if err := g.reads.Linearizable(testContext(t), true); err == nil {
+			t.Errorf("the leadership of term %d has confirmed a read in term %d", ended.Term(), current.Term())
+		}
+	})
+}
+
 // TestLateCommits: what a leader has said about its commits arrives late, twice, before its entry, or in another term. The follower
 // must apply exactly the entries that are committed.
 func TestLateCommits(t *testing.T) {

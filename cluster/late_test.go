@@ -266,7 +266,7 @@ func TestSnapshotOfOldTerm(t *testing.T) {
 }
 
 // TestEntriesOfLaterTerm: a deposed leader of an earlier release may send what the next leader has written, under its own old term. The
-// follower must refuse that. Its log would be ahead of its term, which the next start takes for damage.
+// follower must refuse that. Its log would be ahead of its term, which the next start mistakes for damage.
 func TestEntriesOfLaterTerm(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		l := newFakeLeader(t)

@@ -31,8 +31,9 @@ type installer struct {
 // install handles a snapshot that a leader sends:
 //
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
-//  2. A deposed leader's snapshot is refused. A snapshot whose state the node already has is answered with success, because after an error
-//     the leader would resend it forever. Neither kind reaches raft, whose main loop would wait for all of the data.
+//  2. A snapshot is refused if the sender's term is older than this node's, or older than the snapshot's last entry. A snapshot whose state
+//     the node already has is answered with success, because after an error the leader would resend it forever. None of these reaches
+//     raft, whose main loop would wait for all of the data.
 //  3. This node takes no snapshot of its own during the installation: Restore would corrupt that snapshot, and raft would mistake it for
 //     the newest although it is older.
 //  4. raft installs the snapshot. Entries may have arrived since step 2, so the snapshot store checks once more, on raft's main
@@ -89,7 +90,7 @@ func (in *installer) installByRaft(rpc raft.RPC) (result raft.RPCResponse, diver
 
 // isUseless reports whether a snapshot can be discarded without passing it to raft. If in doubt, it returns false.
 func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
-	if isFromLaterTerm(request) {
+	if coversLaterEntries(request) {
 		return true
 	}
 	if in.raft() == nil {
@@ -99,13 +100,13 @@ func (in *installer) isUseless(request *raft.InstallSnapshotRequest) bool {
 	return (has && err == nil) || in.currentTerm() > request.Term
 }
 
-// discard reads a snapshot to its end, and answers with success if its leader's term is still the current one.
+// discard reads a snapshot to its end, and answers with success unless it comes from a deposed leader.
 func (in *installer) discard(rpc raft.RPC, request *raft.InstallSnapshotRequest) {
 	if _, err := io.Copy(io.Discard, rpc.Reader); err != nil {
 		rpc.Respond(nil, fmt.Errorf("reading a snapshot: %w", err))
 		return
 	}
-	if isFromLaterTerm(request) {
+	if coversLaterEntries(request) {
 		rpc.Respond(nil, errDeposed)
 		return
 	}

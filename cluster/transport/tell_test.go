@@ -104,7 +104,7 @@ func TestTellCommits(t *testing.T) {
 			if _, err := p.AppendEntries(first, nil); err != nil {
 				t.Fatal(err)
 			}
-			p.next.Term = c.term // the term may end only now, because nothing is sent in a term that is over
+			p.next.Term = c.term // as if the first message had been sent in that term
 			for range 3 {
 				tr.tellCommits()
 				redistest.Eventually(t, "the timer to fire", func() bool { return !tr.teller.armed.Load() })

@@ -10,7 +10,7 @@
 //   - AppendEntries does not announce a commit beyond its own entries. On the follower, raft takes min(commit index, last entry of its
 //     log), and would commit whatever else its log ends with. Nor does AppendEntries announce the commit of entries that are not on this
 //     node's disk.
-//   - Nothing is sent in a term that is over, because it may have been read from the next leader's log (checkTerm).
+//   - A deposed leader does not send its successor's entries or snapshots under its old term (checkTerm).
 //   - Followers are told soon that an entry is committed (TellCommits).
 //   - A follower that the majority does not need gets several entries in one message (pauseIfSpare).
 //   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).

@@ -86,6 +86,12 @@ func (s *State) CommitIndex() uint64 {
 	return 0
 }
 
+// LeadsIn reports whether Raft considers this node the leader in the given term. Raft must have started.
+func (s *State) LeadsIn(term uint64) bool {
+	r := s.Raft()
+	return r.State() == raft.Leader && r.CurrentTerm() == term
+}
+
 // LeadsOthers reports whether this node leads a group of several members.
 func (s *State) LeadsOthers() bool {
 	r := s.Raft()

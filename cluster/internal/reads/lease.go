@@ -3,8 +3,6 @@ package reads
 import (
 	"context"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
@@ -31,9 +29,7 @@ func (g *LeaseGroup) Leadership() (id any, term uint64) {
 }
 
 // Leads reports whether Raft considers this node the leader in the given term.
-func (g *LeaseGroup) Leads(term uint64) bool {
-	return g.State.Raft().State() == raft.Leader && g.State.Raft().CurrentTerm() == term
-}
+func (g *LeaseGroup) Leads(term uint64) bool { return g.State.LeadsIn(term) }
 
 // Failed reports whether this node has hit a fatal error.
 func (g *LeaseGroup) Failed() bool { return g.Transport.Silenced() }

@@ -159,7 +159,7 @@ func (r *Reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64,
 	if !strict && r.Lease.Valid(l) {
 		return index, ready
 	}
-	leadsAlone := r.Members.IsOnlyVoter() && r.State.Raft().State() == raft.Leader
+	leadsAlone := r.Members.IsOnlyVoter() && r.State.LeadsIn(l.Term())
 	return index, ready && leadsAlone
 }
 
@@ -207,7 +207,7 @@ func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	for _, v := range voters {
 		if v.ID != r.Self.RaftID() {
 			others = append(others, v)
-		} else if term != 0 && r.State.Raft().CurrentTerm() == term && r.State.Raft().State() == raft.Leader {
+		} else if term != 0 && r.State.LeadsIn(term) {
 			need--
 		}
 	}
