@@ -43,12 +43,21 @@ func (c *client) repeater(line string, batch int) (run func()) {
 
 // allocations returns how often the process allocates for a call of run. It is the lowest average of many short rounds, so the periodic
 // work does not count, however slow the machine is.
+//
+// The average is rounded to the nearest integer, because an allocation on another goroutine may fall just outside of a round. AllocsPerRun
+// rounds down, and would then report one allocation too few for every call.
 func allocations(run func()) float64 {
+	const calls = 10
+	round := func() {
+		for range calls {
+			run()
+		}
+	}
 	lowest := math.Inf(1)
 	for range 20 {
-		lowest = min(lowest, testing.AllocsPerRun(10, run))
+		lowest = min(lowest, testing.AllocsPerRun(1, round))
 	}
-	return lowest
+	return math.Round(lowest / calls)
 }
 
 // replayer calls run, and returns a function that submits the same entries to the node without a server.
