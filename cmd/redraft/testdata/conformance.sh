@@ -24,6 +24,12 @@ done
 
 dir=$(mktemp -d)
 pid= pids=() suite= # processes: the server that is tested, all servers that run, and the head of the suite's group
+stop() {
+  [ "${#pids[@]}" = 0 ] || kill -9 "${pids[@]}" 2>/dev/null || true
+  [ "${#pids[@]}" = 0 ] || wait "${pids[@]}" 2>/dev/null || true
+  pid= pids=()
+  rm -rf "$dir/data"
+}
 finish() {
   [ -z "$suite" ] || kill -9 -- "-$suite" 2>/dev/null || true
   stop
@@ -117,13 +123,6 @@ agree() {
     await 60 "the node at port $p does not come to entry $index" is_at "$p" "$index"
     [ "$(field "$p" digest)" = "${answer#*$'\n'}" ] || return 1
   done
-}
-
-stop() {
-  [ "${#pids[@]}" = 0 ] || kill -9 "${pids[@]}" 2>/dev/null || true
-  [ "${#pids[@]}" = 0 ] || wait "${pids[@]}" 2>/dev/null || true
-  pid= pids=()
-  rm -rf "$dir/data"
 }
 
 # These tests of Valkey contradict Redis, and their failure takes the rest of the unit with it. They count as not passed.
