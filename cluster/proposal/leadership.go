@@ -45,7 +45,7 @@ func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Millisecon
 func (r *Reading) Continued(clocks Clocks) int64 {
 	c := newClock(r.Timestamp)
 	elapsed := time.Since(r.At)
-	return c.next(elapsed, clocks.Nearest(c.unadjusted(elapsed)))
+	return c.next(elapsed, nearestAt(clocks, c.unadjusted(elapsed), r.At.Add(elapsed)))
 }
 
 // BeginLeadership returns a leadership that begins now. Its timestamps slew towards the time that the given Clocks report.
@@ -92,7 +92,7 @@ func (l *Leadership) StartClock(base int64) {
 func (l *Leadership) nextTimestamp() int64 {
 	now := time.Now()
 	elapsed := now.Sub(l.clockStart)
-	timestamp := l.clock.next(elapsed, l.clocks.Nearest(l.clock.unadjusted(elapsed)))
+	timestamp := l.clock.next(elapsed, nearestAt(l.clocks, l.clock.unadjusted(elapsed), now))
 	l.last.Store(&Reading{Timestamp: timestamp, At: now})
 	return timestamp
 }
@@ -138,11 +138,12 @@ func (l *Leadership) Now() int64 {
 
 // Offset returns how far the current timestamp is ahead of the time of Clocks. The result is negative if the timestamp is behind.
 func (l *Leadership) Offset() time.Duration {
+	at := time.Now()
 	now := time.Duration(l.Now()) * time.Millisecond
 	if now == 0 {
 		return 0
 	}
-	return now - l.clocks.Nearest(now)
+	return now - nearestAt(l.clocks, now, at)
 }
 
 // recordInterval is the longest time in ms between two entries while the log's time is ahead of the wall clocks. Such a log needs regular

@@ -62,6 +62,40 @@ func TestClockNeverGoesBack(t *testing.T) {
 	}
 }
 
+// stallingClocks shows the true time, but the goroutine that asks is descheduled before the clock is read.
+type stallingClocks struct{ stall time.Duration }
+
+func (c stallingClocks) SkipTo() time.Duration { return 0 }
+
+func (c stallingClocks) Nearest(time.Duration) time.Duration {
+	time.Sleep(c.stall)
+	return time.Duration(time.Now().UnixNano())
+}
+
+// A goroutine that stalls while it reads the clocks must not mistake the stall for a lag of the log. The log would then be ahead, and keys
+// would expire early.
+func TestStallIsNoLag(t *testing.T) {
+	for _, lag := range []time.Duration{0, 20 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			l := BeginLeadership(stallingClocks{stall: 50 * time.Millisecond})
+			l.StartClock(time.Now().Add(-lag).UnixMilli())
+			for _, c := range []struct {
+				name string
+				read func() int64
+			}{{"nextTimestamp", l.nextTimestamp}, {"Now", l.Now}} {
+				time.Sleep(time.Second) // long enough to slew by more than the lag and the stall together
+				want := time.Now().UnixMilli()
+				if got := c.read(); got != want {
+					t.Errorf("after a lag of %v, %s is %d ms ahead", lag, c.name, got-want)
+				}
+			}
+			if got := l.Offset(); got != 0 {
+				t.Errorf("after a lag of %v, the offset is %v", lag, got)
+			}
+		})
+	}
+}
+
 func TestTick(t *testing.T) {
 	l := NewLeadership(time.Now)
 	l.StartClock(time.Now().UnixMilli() + 1000) // a base ahead of the wall clock must not matter

@@ -46,11 +46,22 @@ func sameData(t *harness.T, addrA, addrB string) {
 		}
 		for i := range min(len(a), len(b)) {
 			if a[i] != b[i] {
-				return fmt.Errorf("the first has\n%.2000s\nthe second has\n%.2000s", a[i], b[i])
+				return describeDifference(a[i], b[i])
 			}
 		}
 		return nil
 	})
+}
+
+// describeDifference shows how two lines of describeData begin, and where they first differ. The line of a stream can be very long.
+func describeDifference(a, b string) error {
+	const context = 60 // bytes before the difference
+	at := 0
+	for at < min(len(a), len(b)) && a[at] == b[at] {
+		at++
+	}
+	from := max(0, at-context)
+	return fmt.Errorf("%.60s: from byte %d\nthe first has  %.200s\nthe second has %.200s", a, from, a[from:], b[from:])
 }
 
 // describeData returns a line for each key of a server, with what DEBUG DIGEST leaves out. The last lines have the functions and the
