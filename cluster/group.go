@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
@@ -139,7 +138,7 @@ func (g *group) clockLag() int64 {
 		return max(0, told.Now()-g.machine.Clock())
 	}
 	if last != nil {
-		return time.Since(last.At).Milliseconds()
+		return max(0, last.Now()-g.machine.Clock()) // the machine may have applied the next entry already
 	}
 	return 0
 }

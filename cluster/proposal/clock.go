@@ -16,16 +16,16 @@ type Clocks interface {
 	SkipTo() time.Duration
 }
 
-// nearestAt is like clocks.Nearest for a time t that was current at an earlier moment, at.
+// nearestAt is like Clocks.Nearest, for a time t that was read earlier, at the moment readAt.
 //
 // Nearest reads the monotonic clock itself. If the goroutine is descheduled before that, t seems to lag by the length of the pause, and
-// slewing would put the log ahead of correct clocks. So nearestAt subtracts the time since at from any lag.
-func nearestAt(clocks Clocks, t time.Duration, at time.Time) time.Duration {
+// slewing would put the log ahead of correct clocks. So nearestAt subtracts the time since readAt from any lag.
+func nearestAt(clocks Clocks, t time.Duration, readAt time.Time) time.Duration {
 	nearest := clocks.Nearest(t)
 	if nearest <= t {
 		return nearest
 	}
-	return max(t, nearest-time.Since(at))
+	return max(t, nearest-time.Since(readAt))
 }
 
 // clock makes the timestamps of a leader's entries. It starts at a given timestamp, follows the computer's monotonic clock, and slews

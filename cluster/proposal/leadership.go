@@ -138,12 +138,12 @@ func (l *Leadership) Now() int64 {
 
 // Offset returns how far the current timestamp is ahead of the time of Clocks. The result is negative if the timestamp is behind.
 func (l *Leadership) Offset() time.Duration {
-	at := time.Now()
+	readAt := time.Now()
 	now := time.Duration(l.Now()) * time.Millisecond
 	if now == 0 {
 		return 0
 	}
-	return now - nearestAt(l.clocks, now, at)
+	return now - nearestAt(l.clocks, now, readAt)
 }
 
 // recordInterval is the longest time in ms between two entries while the log's time is ahead of the wall clocks. Such a log needs regular

@@ -72,8 +72,8 @@ func (c stallingClocks) Nearest(time.Duration) time.Duration {
 	return time.Duration(time.Now().UnixNano())
 }
 
-// A goroutine that stalls while it reads the clocks must not mistake the stall for a lag of the log. The log would then be ahead, and keys
-// would expire early.
+// A goroutine that stalls while it reads the clocks must not mistake the stall for a lag of the log. Otherwise the log would get ahead, and
+// keys would expire early.
 func TestStallIsNoLag(t *testing.T) {
 	for _, lag := range []time.Duration{0, 20 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

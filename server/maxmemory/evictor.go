@@ -33,10 +33,12 @@ type Machine interface {
 
 // Config connects an Evictor to its server. Any goroutine may call the functions.
 type Config struct {
-	Machine  Machine
-	Used     func() int64 // used memory, in bytes; in a sharded cluster, maxmemory plus the group's size minus its Share
-	Leads    func() bool  // reports whether this node leads
-	ClockLag func() int64 // how many ms have passed since the machine's clock last changed
+	Machine Machine
+	Used    func() int64 // used memory, in bytes; in a sharded cluster, maxmemory plus the group's size minus its Share
+	Leads   func() bool  // reports whether this node leads
+	// ClockLag returns how many ms have passed since the machine's clock last changed. Leave it nil if the machine measures that itself
+	// (fsm.Machine.SetClockLag).
+	ClockLag func() int64
 	// Propose proposes items as one entry of the log, and waits until it has been applied.
 	Propose func(ctx context.Context, items [][]byte) error
 }
@@ -140,7 +142,11 @@ func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 		if need <= 0 {
 			return true
 		}
-		victims := ev.c.Machine.Choose(&ev.chosen, ev.c.ClockLag(), rand.Uint64(), need)
+		var elapsed int64
+		if ev.c.ClockLag != nil {
+			elapsed = ev.c.ClockLag()
+		}
+		victims := ev.c.Machine.Choose(&ev.chosen, elapsed, rand.Uint64(), need)
 		if len(victims) == 0 {
 			return false
 		}

@@ -232,10 +232,10 @@ func (c *Clocks) LatestLogTime() (latest int64) {
 // storeAheadUntil updates clocks.AheadUntil in node.json after a round, if this node knows the time.
 func (c *Clocks) storeAheadUntil(r Round) {
 	logTime := c.LatestLogTime()
-	clock := c.AgreedTime()
 	if r.logTime != 0 {
 		logTime = max(logTime, (c.Elapsed() + r.logTime).Milliseconds())
 	}
+	clock := c.AgreedTime() // read last, so that a stall cannot make the log seem ahead
 	if logTime == 0 || clock == 0 {
 		return
 	}

@@ -60,7 +60,7 @@ func DebugObject(m *machine.Machine, db int, key []byte, elapsed int64) (text st
 	found = visitKey(m, db, key, func(database *keyspace.Database, ref keyspace.Ref) {
 		const tail = 2 + 8                                                         // bytes at the end of a payload that Redis does not count
 		size := len(database.AppendPayload(nil, ref, snapshot.Version)) - tail - 1 // nor does it count the type byte
-		now := m.State().Clock + elapsed
+		now := m.State().Clock + m.Elapsed(elapsed)
 		idle := ref.Access().Idle(now)
 		lru := uint64(now-idle) / 1000 & (1<<24 - 1)
 		if word := ref.Access(); word.IsLFU() {

@@ -53,7 +53,7 @@ func (f *followRequest) runOnView() {
 	f.reader = nil
 	r.ctx.follower = &f.reader
 	calls := []Call{*f.call}
-	r.read(f.elapsed, f.seed, calls)
+	r.read(f.machine.Elapsed(f.elapsed), f.seed, calls)
 	*f.call = calls[0]
 }
 
@@ -72,7 +72,7 @@ func (f *followRequest) runLocked(large bool) (tooLarge bool) {
 	defer m.reads.contexts.Put(ctx)
 	ctx.begin(m.state, c, f.seed)
 	ctx.Writing = false
-	ctx.Elapsed = f.elapsed
+	ctx.Elapsed = m.Elapsed(f.elapsed)
 	ctx.follower = &f.reader
 	ctx.Retries = !large
 	ctx.Budget = shortReadWork

@@ -33,6 +33,7 @@ type reads struct {
 	viewing   sync.RWMutex // each readView holds a read lock, so that Unload can wait for them
 	following sync.Mutex   // serializes Follow; locked before Machine.mu
 	memory    ReadMemory   // nil for no limit
+	clockLag  func() int64 // see SetClockLag; may be nil
 }
 
 // A Call is a command for Read, with its results.
@@ -85,7 +86,7 @@ type Call struct {
 func (c *Call) enough() bool { return c.Enough != nil && c.Enough() }
 
 // Read runs commands that only read, in order. elapsed is the time in ms that has passed on this node since the machine's clock
-// was set. It is used only for times to live and idle times. seed is the source of random numbers.
+// was set; see SetClockLag. It is used only for times to live and idle times. seed is the source of random numbers.
 //
 // Each command sees one state. Read does not hold the lock for long, because large commands run on a view: see the top of this file.
 // Entries may be applied between two of the commands.
@@ -122,7 +123,7 @@ func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed
 		}
 	}
 	r.together = true
-	_, refused := r.read(elapsed, seed, calls)
+	_, refused := r.read(m.Elapsed(elapsed), seed, calls)
 	if refused {
 		calls[0].Refused = true
 	}
@@ -133,6 +134,22 @@ func (m *Machine) ReadTogether(elapsed int64, seed uint64, calls []Call, proceed
 // fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(newTimer func(fraction float64) <-chan time.Time) {
 	m.reads.large.After = newTimer
+}
+
+// SetClockLag sets the function that tells a read how many ms the machine's clock is behind the present time in the log. Reads then ignore
+// their argument elapsed. SetClockLag must be called before the first read.
+//
+// The machine calls lag under its lock, because a lag is valid only for the clock against which it was measured. If a caller measures it
+// earlier, an entry may be applied in between. That entry advances the clock by the whole lag, and the read would add the lag again.
+func (m *Machine) SetClockLag(lag func() int64) { m.reads.clockLag = lag }
+
+// Elapsed returns how many ms a read must add to the machine's clock: the result of the function set by SetClockLag, or given if there is
+// no such function. The caller holds the lock, for reading or writing.
+func (m *Machine) Elapsed(given int64) int64 {
+	if m.reads.clockLag == nil {
+		return given
+	}
+	return m.reads.clockLag()
 }
 
 // ReadMemory is the free memory of a node, which its reads share. Its methods are called from any goroutine, and must not lock the machine.
@@ -168,7 +185,7 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 	if large {
 		calls = calls[:1]
 	} else if b.done == 0 {
-		b.now = m.state.Clock + b.elapsed
+		b.now = m.state.Clock + m.Elapsed(b.elapsed)
 	}
 	n, refused := r.read(max(0, b.now-m.state.Clock), b.seed+uint64(b.done), calls)
 	b.done += n

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/watch"
 )
 
 const errScriptLate = "Script stopped: it has read an old state for longer than lua-max-steps allows"
@@ -124,5 +125,38 @@ func TestExpensivePatterns(t *testing.T) {
 		if applied != 1 || !strings.Contains(out.String(), machinetest.ErrTooMuchWork) {
 			t.Errorf("%s in an entry: applied %d items, want 1; got %.100s", words[0], applied, &out)
 		}
+	}
+}
+
+// TestClockLag: every kind of read uses the lag from SetClockLag instead of its argument.
+func TestClockLag(t *testing.T) {
+	t.Parallel()
+	const lag, staleLag = 3500, 60_000
+	l := machinetest.NewLatestLog(t)
+	l.Config("maxmemory-policy", "allkeys-lru")
+	l.Ask("SET", "key", "value", "PX", "100000")
+	measured := 0
+	l.M.SetClockLag(func() int64 {
+		measured++
+		return lag
+	})
+	for name, read := range map[string]func(fsm.Call){
+		"Read":       func(c fsm.Call) { l.M.Read(staleLag, 1, []fsm.Call{c}) },
+		"Consistent": func(c fsm.Call) { l.M.Consistent(new(watch.Watcher), staleLag, 1, []fsm.Call{c}) },
+		"Follow":     func(c fsm.Call) { l.M.Follow(&fsm.Tail{Call: c}, staleLag, 1) },
+	} {
+		var out reply.Recorder
+		read(callOf(l, &out, "PTTL", "key"))
+		if got := out.String(); got != ":96500\n" {
+			t.Errorf("%s: PTTL returned %q, want 96500", name, got)
+		}
+	}
+	if text, _ := l.M.DebugObject(0, []byte("key"), staleLag); !strings.Contains(text, "lru_seconds_idle:3") {
+		t.Errorf("DebugObject returned %q, want an idle time of 3 s", text)
+	}
+	before := measured
+	l.M.Choose(new(fsm.Eviction), staleLag, 1, 1)
+	if measured == before {
+		t.Error("Choose has not measured the lag")
 	}
 }

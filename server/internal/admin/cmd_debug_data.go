@@ -89,7 +89,7 @@ func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *outpu
 		if !command.IsWord(call.Args[1], "OBJECT") {
 			out.Array(1)
 			out.Status(g.Machine.DebugDigestValue(call.DB, key))
-		} else if text, found := g.Machine.DebugObject(call.DB, key, g.ClockLag()); found {
+		} else if text, found := g.Machine.DebugObject(call.DB, key, 0); found {
 			out.Status(text)
 		} else {
 			out.Error(errs.NoSuchKey)

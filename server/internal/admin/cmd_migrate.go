@@ -242,7 +242,7 @@ func (m *migration) dumpKeys(keys []*migratingKey, watchKeys bool) (problem stri
 			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: m.fromDB, Args: [][]byte{[]byte(name), k.key}, Out: out})
 		}
 	}
-	if machine.Read(m.from.ClockLag(), rand.Uint64(), calls) < len(calls) {
+	if machine.Read(0, rand.Uint64(), calls) < len(calls) {
 		return errs.SlotMoving
 	}
 	rest := out.Buf

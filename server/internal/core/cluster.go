@@ -60,6 +60,7 @@ type Cluster interface {
 	// error, the error has a method Refused() bool.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
 	// ClockLag returns how far the machine's clock is behind, in ms: the time that has passed on this node since the clock last changed.
+	// It is called under the machine's lock, and must not wait.
 	ClockLag(group int) int64
 	// ReplicationBytes returns the bytes of entries, snapshots and heartbeats that this node has received and sent. It is cheap.
 	ReplicationBytes() (received, sent int64)

@@ -46,8 +46,9 @@ func (g *Copy) Leads() bool {
 // Owns reports whether this node's copy owns a slot.
 func (g *Copy) Owns(slot int) bool { return g.Machine.Ownership().Owned.Has(slot) }
 
-// ClockLag returns how many ms have passed on this node since the machine's clock last changed.
-func (g *Copy) ClockLag() int64 {
+// clockLag returns how many ms the machine's clock is behind the present time in the log. The machine calls it under its lock, so readers
+// pass 0 as the elapsed time (see fsm.Machine.SetClockLag).
+func (g *Copy) clockLag() int64 {
 	if c := g.node.Cluster(); c != nil {
 		return c.ClockLag(g.Number)
 	}

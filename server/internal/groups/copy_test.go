@@ -11,7 +11,7 @@ import (
 func TestCopyWithoutCluster(t *testing.T) {
 	t.Parallel()
 	g := &Copy{node: new(core.Node)}
-	if g.DisksFull() || g.ClockLag() != 0 || g.LocalCopies(1) != 0 || g.ReplicasWith(1) != 0 {
+	if g.DisksFull() || g.clockLag() != 0 || g.LocalCopies(1) != 0 || g.ReplicasWith(1) != 0 {
 		t.Error("a method returned another value than zero without a cluster")
 	}
 }

@@ -94,9 +94,8 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 			growth, _ := g.memoryLeft(limit)
 			return limit - growth
 		},
-		Leads:    g.Leads,
-		ClockLag: g.ClockLag,
-		Propose:  g.proposeEvictions,
+		Leads:   g.Leads,
+		Propose: g.proposeEvictions,
 	})
 }
 

@@ -69,6 +69,7 @@ func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	s.serveScripts(g)
 	m.Time(func() int64 { return int64(time.Since(s.node.Stats.Started)) },
 		func(event string, ns int64) { s.node.Stats.Latencies.Add(event, time.Duration(ns)) })
+	m.SetClockLag(g.clockLag)
 	m.SetReadTimeout(func(fraction float64) <-chan time.Time {
 		return time.After(time.Duration(fraction * float64(s.node.Settings.RequestTimeout())))
 	})

@@ -142,7 +142,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	m, done := g.Machine, make(chan struct{})
 	t := &fsm.Tail{Wake: func() { c.Outbox.Fence(); close(done) }}
 	c.setRead(&t.Call, call, out)
-	ms, waits := m.Follow(t, g.ClockLag(), rand.Uint64())
+	ms, waits := m.Follow(t, 0, rand.Uint64())
 	if !waits {
 		if t.Call.Refused {
 			out.RefuseSlot()

@@ -107,7 +107,7 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 		}
 	}
 	started := time.Now()
-	n := g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
+	n := g.Machine.Read(0, rand.Uint64(), reads)
 	buffers.calls = reads
 	buffers.times = buffers.times[:0].AppendReads(reads[:n], time.Since(started))
 	for i := range n {

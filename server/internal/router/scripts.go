@@ -77,7 +77,7 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	running := c.node.Scripts.Begin(script.Spec.Script == command.ByFunction, false, script.Args)
 	reads := []fsm.Call{{Interrupted: c.node.Interrupted(running)}}
 	c.setRead(&reads[0], script, out)
-	g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
+	g.Machine.Read(0, rand.Uint64(), reads)
 	c.node.Scripts.End(running)
 	switch read := &reads[0]; {
 	case running.Killed() && (read.Abandoned || read.Refused): // the script did not notice the kill, and would run again

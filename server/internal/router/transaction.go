@@ -151,7 +151,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 	end := c.beginScripts(reads)
 	out.Array(len(reads))
 	started := time.Now()
-	unchanged := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
+	unchanged := g.Machine.Consistent(&c.watch.keys, 0, rand.Uint64(), reads)
 	end()
 	switch {
 	case !unchanged:

@@ -55,5 +55,5 @@ func Choose(m *machine.Machine, chooser *eviction.Chooser, elapsed int64, seed u
 	if st.Following() || st.Settings.Data.ImportMode {
 		return nil
 	}
-	return chooser.Choose(st.Databases, st.Settings.Data.Eviction, st.Clock+elapsed, seed, bytesNeeded)
+	return chooser.Choose(st.Databases, st.Settings.Data.Eviction, st.Clock+m.Elapsed(elapsed), seed, bytesNeeded)
 }
