@@ -55,7 +55,8 @@ func (l *appliedLog) Skipped() []string { return l.machine.Skipped() }
 
 // Confirm returns the group's present time in ms since the epoch, and an index that covers everything acknowledged before that time.
 func (l *appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64, err error) {
-	timestamp = l.machine.Clock() + l.clockLag()
+	timestamp = l.machine.Clock() // before the lag, so that an entry in between makes the sum too early rather than too late
+	timestamp += l.clockLag()
 	err = l.waitLinearizable(ctx)
 	return l.progress.Index(), timestamp, err
 }

@@ -74,7 +74,7 @@ type Machine interface {
 	Advance(index, term uint64)
 	// Applied returns the index and the term of the last entry that was applied or skipped.
 	Applied() (index, term uint64)
-	// Clock returns the last timestamp, or 0 if there was none.
+	// Clock returns the last timestamp, or 0 if there was none. It must not take a lock that the caller of Node.ClockLag may hold.
 	Clock() int64
 	// Due returns the timestamp at which the Machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64

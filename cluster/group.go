@@ -138,7 +138,8 @@ func (g *group) clockLag() int64 {
 		return max(0, told.Now()-g.machine.Clock())
 	}
 	if last != nil {
-		return max(0, last.Now()-g.machine.Clock()) // the machine may have applied the next entry already
+		// LastClock is stored after Apply, so the machine's clock may be newer than last. The time since last.At would then be too long.
+		return max(0, last.Now()-g.machine.Clock())
 	}
 	return 0
 }

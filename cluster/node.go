@@ -212,6 +212,7 @@ func (n *Node) Leads(number int) bool {
 
 // ClockLag returns how many ms the Machine's clock is behind the present time in the log. The clock lags because only entries advance it.
 // The leader knows the present time. Other nodes estimate it from the last entry, or from the leader's last report if that is newer.
+// ClockLag takes no lock, so it may be called while the Machine is locked.
 func (n *Node) ClockLag(number int) int64 {
 	g, err := n.group(number)
 	if err != nil {

@@ -88,7 +88,7 @@ func (m *Machine) DebugDigestValue(db int, key []byte) string {
 }
 
 // DebugObject describes the value at a key, as DEBUG OBJECT does. elapsed is the time in ms to add to the machine's clock when calculating
-// the key's idle time.
+// the key's idle time. It is ignored after SetClockLag.
 func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, found bool) {
 	return inspect.DebugObject(m.core(), db, key, elapsed)
 }

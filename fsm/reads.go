@@ -10,7 +10,7 @@ import (
 type Call = machine.Call
 
 // Read runs read-only commands in order, without an entry. elapsed is the time in ms that has passed on this node since the machine's clock
-// was set, unless SetClockLag was called. seed is the source of random numbers. Entries may be applied between two commands.
+// was set. It is ignored after SetClockLag. seed is the source of random numbers. Entries may be applied between two commands.
 //
 // Read returns how many commands it has answered. It stops early if Call.Enough returns true, or a command is refused (Call.Refused).
 func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) {

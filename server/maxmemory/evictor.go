@@ -36,8 +36,8 @@ type Config struct {
 	Machine Machine
 	Used    func() int64 // used memory, in bytes; in a sharded cluster, maxmemory plus the group's size minus its Share
 	Leads   func() bool  // reports whether this node leads
-	// ClockLag returns how many ms have passed since the machine's clock last changed. Leave it nil if the machine measures that itself
-	// (fsm.Machine.SetClockLag).
+	// ClockLag returns how many ms the machine's clock is behind the present time in the log. Leave it nil if the machine measures that
+	// itself (fsm.Machine.SetClockLag).
 	ClockLag func() int64
 	// Propose proposes items as one entry of the log, and waits until it has been applied.
 	Propose func(ctx context.Context, items [][]byte) error

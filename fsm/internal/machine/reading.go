@@ -143,11 +143,11 @@ func (m *Machine) SetReadTimeout(newTimer func(fraction float64) <-chan time.Tim
 // earlier, an entry may be applied in between. That entry advances the clock by the whole lag, and the read would add the lag again.
 func (m *Machine) SetClockLag(lag func() int64) { m.reads.clockLag = lag }
 
-// Elapsed returns how many ms a read must add to the machine's clock: the result of the function set by SetClockLag, or given if there is
-// no such function. The caller holds the lock, for reading or writing.
-func (m *Machine) Elapsed(given int64) int64 {
+// Elapsed returns how many ms a read must add to the machine's clock: the result of the function set by SetClockLag, or fallback if there
+// is no such function. The caller holds the lock, for reading or writing.
+func (m *Machine) Elapsed(fallback int64) int64 {
 	if m.reads.clockLag == nil {
-		return given
+		return fallback
 	}
 	return m.reads.clockLag()
 }
@@ -169,7 +169,7 @@ func (m *Machine) LimitReadMemory(memory ReadMemory) { m.reads.memory = memory }
 type readBatch struct {
 	calls    []Call
 	seed     uint64
-	elapsed  int64 // ms since the last entry when Read was called
+	elapsed  int64 // the argument of Read; see Machine.Elapsed
 	now      int64 // this node's time when the first command began, ms since the epoch
 	done     int   // the number of commands that were answered
 	tooLarge bool  // the next command is a large one

@@ -128,7 +128,7 @@ func TestExpensivePatterns(t *testing.T) {
 	}
 }
 
-// TestClockLag: every kind of read uses the lag from SetClockLag instead of its argument.
+// TestClockLag: every kind of read uses the lag from SetClockLag instead of its argument, and measures it under the lock.
 func TestClockLag(t *testing.T) {
 	t.Parallel()
 	const lag, staleLag = 3500, 60_000
@@ -138,6 +138,10 @@ func TestClockLag(t *testing.T) {
 	measured := 0
 	l.M.SetClockLag(func() int64 {
 		measured++
+		if l.Core().TryLock() {
+			l.Core().Unlock()
+			t.Error("the lag was measured without the lock")
+		}
 		return lag
 	})
 	for name, read := range map[string]func(fsm.Call){

@@ -59,7 +59,7 @@ type Cluster interface {
 	// Ask sends a request to Server.HandleAsk on the member with the given id, and returns its answer. If that node answered with an
 	// error, the error has a method Refused() bool.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
-	// ClockLag returns how far the machine's clock is behind, in ms: the time that has passed on this node since the clock last changed.
+	// ClockLag returns how many ms the machine's clock is behind the present time in the log.
 	// It is called under the machine's lock, and must not wait.
 	ClockLag(group int) int64
 	// ReplicationBytes returns the bytes of entries, snapshots and heartbeats that this node has received and sent. It is cheap.

@@ -26,28 +26,38 @@ func testTTLBesideWrite(t *harness.T) {
 	expiry := time.Now().Add(time.Hour)
 	nodes[0].Must("SET", "key", "value", "PXAT", strconv.FormatInt(expiry.UnixMilli(), 10))
 
-	checkTTL := func(node *harness.Node, words ...string) {
-		got, err := node.Ask(words...)
-		least := (time.Until(expiry) - idle/2).Milliseconds()
-		if ttl, _ := got.(int64); err != nil || ttl < least {
-			t.Errorf("%s: %q returned %v, %v, want at least %d", node.Name, words, got, err, least)
-		}
-	}
 	for range rounds {
 		time.Sleep(idle)
 		var written atomic.Bool
 		var readers sync.WaitGroup
 		for _, node := range nodes {
 			for _, line := range []string{"PTTL key", "EVAL_RO return(redis.call('pttl',KEYS[1])) 1 key"} {
-				readers.Go(func() {
-					for !written.Load() {
-						checkTTL(node, strings.Fields(line)...)
-					}
-				})
+				readers.Go(func() { readTTL(node, line, expiry.Add(-idle/2), &written) })
 			}
 		}
-		nodes[0].Must("EVAL", slowWrite, "1", "counter")
+		_, err := nodes[0].Ask("EVAL", slowWrite, "1", "counter")
 		written.Store(true)
 		readers.Wait()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// readTTL repeats a command that returns a TTL in ms, until stop is set. It fails the test if the TTL ends before earliest.
+func readTTL(node *harness.Node, line string, earliest time.Time, stop *atomic.Bool) {
+	c, err := node.Connect()
+	if err != nil {
+		node.T.Errorf("%s: %v", node.Name, err)
+		return
+	}
+	defer c.Close()
+	for !stop.Load() {
+		got, err := c.Do(strings.Fields(line)...)
+		least := time.Until(earliest).Milliseconds()
+		if ttl, _ := got.(int64); err != nil || ttl < least {
+			node.T.Errorf("%s: %s returned %v, %v, want at least %d", node.Name, line, got, err, least)
+			return
+		}
 	}
 }
