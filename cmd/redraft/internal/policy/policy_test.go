@@ -141,6 +141,10 @@ func programImports() map[string][]string {
 			"cmd/redraft/*"},
 		"cmd/redraft/internal/dial": {"server/resp/client"},
 
+		"cmd/redraft/internal/encryption":          nil,
+		"cmd/redraft/internal/objects":             nil,
+		"cmd/redraft/internal/objects/objectstest": {"cmd/redraft/internal/objects"},
+
 		"cmd/redraft/datafile": {"fsm", "fsm/command", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
 		"cmd/redraft/transfer": {"cmd/redraft/internal/dial", "cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp",
@@ -452,6 +456,9 @@ func libraryUsers() map[string][]string {
 		"github.com/redis/rueidis":            nil, // only for tests
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
+		"filippo.io/age":                      {"cmd/redraft/internal/encryption"},
+		"github.com/minio/minio-go/v7":        {"cmd/redraft/internal/objects"},
+		"github.com/johannesboyne/gofakes3":   {"cmd/redraft/internal/objects/objectstest"},
 	}
 }
 
@@ -459,7 +466,8 @@ func libraryUsers() map[string][]string {
 func TestImports(t *testing.T) {
 	allowed := allowedImports()
 	forTests := []string{"fsm/internal/machinetest", "fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
-		"fsm/internal/componenttest", "fsm/internal/componenttest/counters", "fsm/transcript", "fsm/redistest", "server/identity/authority"}
+		"fsm/internal/componenttest", "fsm/internal/componenttest/counters", "fsm/transcript", "fsm/redistest", "server/identity/authority",
+		"cmd/redraft/internal/objects/objectstest"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
 		if !known {
