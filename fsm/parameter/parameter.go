@@ -64,6 +64,8 @@ const (
 	// Explicit parameters are replicated, and have a different effect once they have been set, even to their default. A new cluster
 	// gets such a parameter only if the file or the command line sets it.
 	Explicit
+	// Discreet parameters may be given a secret by mistake. Their Check rejects it, and a rejected value is not shown.
+	Discreet
 )
 
 // Settings gives the values of a node's parameters, by name.

@@ -9,7 +9,7 @@ import (
 )
 
 func backupParameters() []*parameter.Spec {
-	return []*parameter.Spec{
+	local := []*parameter.Spec{
 		{Name: "dbfilename", Default: "dump.rdb", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
 			Help: "RDB file in dir that holds the newest snapshot; a node loads it when it creates a cluster; empty to disable"},
 		{Name: "backup-dir", Flags: parameter.Immutable, Usage: "path",
@@ -28,6 +28,7 @@ func backupParameters() []*parameter.Spec {
 			Help: "percentage of the disk that undo files may use; the oldest are deleted when they exceed it, or when the disk runs " +
 				"low on space"},
 	}
+	return append(local, objectStoreParameters()...)
 }
 
 // checkFileName checks dbfilename. It rejects paths, and names that could clash with the node's own files in the data directory.

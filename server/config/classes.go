@@ -60,6 +60,8 @@ func (d *Directive) String() string {
 		return d.Name
 	case (p.Is(parameter.Secret) && p.Name != includeDirective) || p.Is(parameter.Sensitive):
 		return d.Name + " …"
+	case p.Is(parameter.Discreet) && d.Class == Invalid:
+		return d.Name + " …"
 	}
 	return formatLine(d.Name, d.written)
 }

@@ -39,6 +39,7 @@ func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.S
 		BackupDir:  c.Get("backup-dir"),
 		ArchiveDir: c.Get("archive-dir"),
 		Disk:       o.Disk,
+		Access:     o.BackupAccess(),
 		LastDue: func(now time.Time) time.Time {
 			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // the value has been validated
 			return schedule.Last(now)

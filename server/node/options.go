@@ -61,6 +61,8 @@ type Process struct {
 	ConfigFile string // the absolute path that INFO shows and CONFIG REWRITE writes
 	Supervisor string // process_supervised in INFO, such as "systemd"
 
+	// Getenv reads the environment variables with the settings and the credentials for object stores. If it is nil, os.Getenv does.
+	Getenv func(name string) string
 	// Reload returns the parameters for a node that restarts within the process. If it is nil, Options.Config is used again.
 	Reload func() (*config.Config, error)
 	// Exec replaces the process when the node has stopped and must restart. cause is the error that stopped the node. join is a new value
@@ -119,6 +121,7 @@ func (o Options) setup() (*setup.Options, error) {
 		ConfigFile:      o.Process.ConfigFile,
 		Version:         cmp.Or(o.Process.Version, Version),
 		Network:         o.Network,
+		Getenv:          o.Process.Getenv,
 		Restore:         o.Restore,
 		SkipUnsupported: o.RestoreSkipUnsupported,
 		SkipEntries:     o.SkipEntries,

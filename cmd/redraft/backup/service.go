@@ -43,6 +43,8 @@ type Options struct {
 	BackupDir, ArchiveDir string
 	// Disk performs all changes to files in both directories.
 	Disk fileutil.Disk
+	// Access has the keys for which scheduled backups are encrypted, and the settings for object stores. It may be nil.
+	Access *Access
 	// LastDue returns the last time, not after now, for which a backup was scheduled. It returns zero if there is no schedule.
 	LastDue func(now time.Time) time.Time
 	// KeepBackups returns how many of this node's backups to keep. 0 means all.

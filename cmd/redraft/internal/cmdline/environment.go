@@ -18,11 +18,13 @@ const (
 	FirstWaitVariable = "REDRAFT_FIRST_WAIT"
 )
 
-// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it.
+// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it. The node reads the AWS
+// variables itself.
 func (l *Line) readEnvironment(getenv func(string) string) {
 	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
 		c.Adjust("cluster-secret", getenv(config.SecretVariable))
 	}
+	l.Node.Process.Getenv = getenv
 	l.Node.Testing.WallClock = wallClock(getenv(ClockVariable), time.Now)
 	if d, err := time.ParseDuration(getenv(FirstWaitVariable)); err == nil {
 		l.Node.Testing.FirstWait = cmp.Or(d, -1) // FirstWait takes 0 to mean the default, and a negative value to mean no wait

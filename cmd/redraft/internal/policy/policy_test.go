@@ -141,17 +141,19 @@ func programImports() map[string][]string {
 			"cmd/redraft/*"},
 		"cmd/redraft/internal/dial": {"server/resp/client"},
 
-		"cmd/redraft/internal/encryption":          nil,
-		"cmd/redraft/internal/objects":             nil,
-		"cmd/redraft/internal/objects/objectstest": {"cmd/redraft/internal/objects"},
+		"cmd/redraft/internal/encryption":                nil,
+		"cmd/redraft/internal/encryption/encryptiontest": nil,
+		"cmd/redraft/internal/objects":                   nil,
+		"cmd/redraft/internal/objects/objectstest":       {"cmd/redraft/internal/objects"},
 
 		"cmd/redraft/datafile": {"fsm", "fsm/command", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
 		"cmd/redraft/transfer": {"cmd/redraft/internal/dial", "cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp",
 			"server/resp/client", "snapshot/meter"},
-		"cmd/redraft/metrics":  {"cluster", "server"},
-		"cmd/redraft/daemon":   nil,
-		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*"},
+		"cmd/redraft/metrics": {"cluster", "server"},
+		"cmd/redraft/daemon":  nil,
+		"cmd/redraft/backup": {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*",
+			"cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
 		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
 		"cmd/bench/load":       {"server/stats"},
 		"cmd/faults":           {"cmd/internal/linux", "cmd/faults/*"}, // it uses the program only from outside
@@ -293,7 +295,8 @@ func nodeImports() map[string][]string {
 	return map[string][]string{
 		"server/node": {"cluster/fileutil", "cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
 			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
-		setup: {"cluster/fileutil", "cluster/datadir", "fsm/command", "server/config", "server/internal/bind", "server/internal/certs"},
+		setup: {"cluster/fileutil", "cluster/datadir", "fsm/command", "server/config", "server/internal/bind", "server/internal/certs",
+			"cmd/redraft/backup"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
 		"cmd/redraft/observe":                 {"cmd/redraft/internal/overview", "server/resp/client"},
@@ -425,6 +428,7 @@ func testImports() map[string][]string {
 			"fsm/ownership", "fsm/reply", "fsm/slots", "fsm/watch"}, // released packages only, so that it compiles against earlier commits
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"cmd/redraft/internal/cli", "cmd/redraft/internal/subcommands",
+			"cmd/redraft/internal/encryption/encryptiontest", "cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	const topics = "clients cluster feed interop limits membership monitoring operations program routing spread undo upgrade versions"
@@ -456,8 +460,9 @@ func libraryUsers() map[string][]string {
 		"github.com/redis/rueidis":            nil, // only for tests
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
-		"filippo.io/age":                      {"cmd/redraft/internal/encryption"},
-		"github.com/minio/minio-go/v7":        {"cmd/redraft/internal/objects"},
+		"filippo.io/age":                      {"cmd/redraft/internal/encryption", "cmd/redraft/internal/encryption/encryptiontest"},
+		"github.com/minio/minio-go/v7":        {"cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest"},
+		"golang.org/x/net":                    {"cmd/redraft/internal/objects"},
 		"github.com/johannesboyne/gofakes3":   {"cmd/redraft/internal/objects/objectstest"},
 	}
 }
@@ -467,7 +472,7 @@ func TestImports(t *testing.T) {
 	allowed := allowedImports()
 	forTests := []string{"fsm/internal/machinetest", "fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
 		"fsm/internal/componenttest", "fsm/internal/componenttest/counters", "fsm/transcript", "fsm/redistest", "server/identity/authority",
-		"cmd/redraft/internal/objects/objectstest"}
+		"cmd/redraft/internal/objects/objectstest", "cmd/redraft/internal/encryption/encryptiontest"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
 		if !known {

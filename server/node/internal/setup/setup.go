@@ -30,7 +30,8 @@ type Options struct {
 	Config          *config.Config // belongs to this start
 	ConfigFile      string
 	Version         string
-	Network         Network // nil for TCP
+	Network         Network             // nil for TCP
+	Getenv          func(string) string // nil for os.Getenv
 	Restore         string
 	SkipUnsupported bool
 	SkipEntries     []string
@@ -54,7 +55,7 @@ func (o *Options) Complete() (err error) {
 	if o.WallClock == nil {
 		o.WallClock = time.Now
 	}
-	if err := cmp.Or(o.Config.AdjustTimeouts(), o.makePathsAbsolute(), o.readSecret()); err != nil {
+	if err := cmp.Or(o.Config.AdjustTimeouts(), o.makePathsAbsolute(), o.readSecret(), o.checkBackupAccess()); err != nil {
 		return err
 	}
 	if o.machine == nil {

@@ -1,0 +1,36 @@
+package setup
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+)
+
+// BackupAccess returns the node's settings for object stores and for the encryption of backups.
+func (o *Options) BackupAccess() *backup.Access {
+	c := o.Config
+	a := &backup.Access{
+		Endpoint:         c.Get("backup-endpoint"),
+		Region:           c.Get("backup-region"),
+		InstanceMetadata: c.Bool("backup-instance-metadata"),
+		Recipients:       c.Get("backup-recipients"),
+		IdentityFile:     c.Get("backup-identity"),
+		Getenv:           o.Getenv,
+	}
+	if o.Network != nil {
+		a.Dial = o.Network.DialContext
+	}
+	return a
+}
+
+// checkBackupAccess returns an error if a setting for object stores or encryption is malformed.
+func (o *Options) checkBackupAccess() error {
+	a := o.BackupAccess()
+	if err := a.Check(""); err != nil {
+		return err
+	}
+	if err := a.Check(o.Config.Get("backup-url")); err != nil {
+		return fmt.Errorf("backup-url: %w", err)
+	}
+	return nil
+}
