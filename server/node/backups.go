@@ -32,7 +32,7 @@ var _ server.Backups = nodeBackups{}
 // newNodeBackups returns the backups of a node. It does not call srv until the backups have been started.
 func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.Server, fatal func(error), log *slog.Logger) nodeBackups {
 	c := o.Config
-	for _, warning := range scheduleWarnings(c) {
+	for _, warning := range backupWarnings(c) {
 		log.Warn(warning)
 	}
 	service := backup.NewService(backup.Options{
@@ -63,6 +63,16 @@ func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.S
 func (b nodeBackups) start(n *cluster.Node) error {
 	b.node.Store(n)
 	return b.Start(n)
+}
+
+// backupWarnings returns the warnings about the parameters for backups.
+func backupWarnings(c *config.Config) []string {
+	warnings := scheduleWarnings(c)
+	if c.Get("backup-recipients") != "" && c.Get("archive-dir") != "" {
+		warnings = append(warnings, "backup-recipients is set, but the files in archive-dir are not encrypted: "+
+			"use backup-url for an encrypted archive")
+	}
+	return warnings
 }
 
 // scheduleWarnings returns a warning if the configuration sets a schedule for backups, but no directory.

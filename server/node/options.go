@@ -33,7 +33,8 @@ type Options struct {
 	// import net/http/pprof, which would add the profiles to the program's http.DefaultServeMux.
 	Profiles http.Handler
 
-	// Restore is the path of an RDB file or an AOF from which a new cluster is created, as with --restore.
+	// Restore is the path of an RDB file or an AOF from which a new cluster is created, as with --restore. An RDB file may
+	// also be encrypted, or be named by an s3:// URL.
 	Restore string
 	// RestoreSkipUnsupported leaves out what cannot be loaded from such a file, as with --restore-skip-unsupported.
 	RestoreSkipUnsupported bool
@@ -97,7 +98,7 @@ func (o Options) Check() (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings = append(scheduleWarnings(s.Config), s.CertificateWarnings()...)
+	warnings = append(backupWarnings(s.Config), s.CertificateWarnings()...)
 	return warnings, cmp.Or(s.CheckServing(), server.CheckUsers(s.Config))
 }
 

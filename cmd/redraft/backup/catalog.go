@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
 )
 
 // A Catalog lists the files from which states of one cluster can be rebuilt.
@@ -18,6 +22,12 @@ type Catalog struct {
 	Cluster string
 	groups  map[int]*groupFiles // by number; there is always group 0
 	damaged []error             // errors of files with an unreadable header, which may belong to any cluster
+	access  *Access             // opens the bases
+}
+
+// openBase returns the decrypted content of a base, and an upper bound of its size. The reader fails when ctx ends.
+func (c *Catalog) openBase(ctx context.Context, base Info) (io.ReadCloser, int64, error) {
+	return c.access.Open(ctx, base.Path)
 }
 
 // groupFiles are the files of one group.
@@ -31,25 +41,39 @@ type groupFiles struct {
 
 // Find looks for backups and archives. Each path is a backup, or a directory that is searched recursively. If the files come from several
 // clusters, id must name one of those clusters; otherwise it may be empty.
-func Find(paths []string, id string) (*Catalog, error) { return new(finder).find(paths, id) }
+func Find(paths []string, id string) (*Catalog, error) {
+	return new(Access).Find(context.Background(), paths, id, false)
+}
 
 // FindWithNodes is like Find, but also uses the data directories of nodes, which may be running.
 func FindWithNodes(paths []string, id string) (*Catalog, error) {
-	return (&finder{nodes: true}).find(paths, id)
+	return new(Access).Find(context.Background(), paths, id, true)
+}
+
+// Find is like the function Find, or like FindWithNodes if withNodes is set. A path may also be an s3:// URL, and backups may be
+// encrypted. The catalog keeps using a.
+func (a *Access) Find(ctx context.Context, paths []string, id string, withNodes bool) (*Catalog, error) {
+	if err := a.Check(""); err != nil {
+		return nil, err
+	}
+	return (&finder{ctx: ctx, access: a, nodes: withNodes}).find(paths, id)
 }
 
 // finder collects the files that Find comes across.
 type finder struct {
+	ctx      context.Context
+	access   *Access
 	nodes    bool                // see FindWithNodes
 	catalogs map[string]*Catalog // by the id of the cluster
 	damaged  []error             // see Catalog
+	locked   []lockedFile
 }
 
 // filesOf returns the files of the group whose logName is name.
 func (f *finder) filesOf(name string) *groupFiles {
 	id, group := parseLogName(name)
 	if f.catalogs[id] == nil {
-		f.catalogs[id] = &Catalog{Cluster: id, groups: map[int]*groupFiles{0: {name: id}}}
+		f.catalogs[id] = &Catalog{Cluster: id, groups: map[int]*groupFiles{0: {name: id}}, access: f.access}
 	}
 	groups := f.catalogs[id].groups
 	if groups[group] == nil {
@@ -58,8 +82,23 @@ func (f *finder) filesOf(name string) *groupFiles {
 	return groups[group]
 }
 
+// addURL records what is at a URL.
+func (f *finder) addURL(url string) error {
+	err := f.addBackup(url, true)
+	if errors.Is(err, errNotObject) {
+		return f.addPrefix(url)
+	}
+	return err
+}
+
+// addPrefix handles a URL that names a bucket or a prefix.
+func (f *finder) addPrefix(url string) error { return naming(url, errNotObject) }
+
 // walk records the files at and below a path.
 func (f *finder) walk(path string) error {
+	if objects.IsURL(path) {
+		return f.addURL(path)
+	}
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
@@ -102,7 +141,12 @@ func (f *finder) find(paths []string, id string) (*Catalog, error) {
 	switch {
 	case c != nil:
 		c.damaged = f.damaged
+		if err := c.leaveOut(f.locked); err != nil {
+			return nil, err
+		}
 		return c, nil
+	case len(ids) == 0 && len(f.locked) > 0:
+		return nil, f.locked[0].err
 	case len(ids) == 0 && len(f.damaged) > 0:
 		return nil, fmt.Errorf("all backups and archives are damaged, for example %w", f.damaged[0])
 	case len(ids) == 0 && f.nodes:
@@ -168,7 +212,7 @@ func (f *finder) noteDamage(err error) {
 func (f *finder) add(path string, named bool) error {
 	file, isEntries := archive.ParseName(path)
 	switch {
-	case named || strings.HasSuffix(path, ".rdb"):
+	case named || strings.HasSuffix(strings.TrimSuffix(path, encryption.Suffix), ".rdb"):
 		return f.addBackup(path, named)
 	case isEntries:
 		return f.addEntries(file)
@@ -185,7 +229,7 @@ func (f *finder) add(path string, named bool) error {
 
 // addBackup is like add, but for an RDB file.
 func (f *finder) addBackup(path string, named bool) error {
-	info, err := ReadInfo(path)
+	info, err := f.access.readInfo(f.ctx, path)
 	if info.exported {
 		if named {
 			return fmt.Errorf("%s is an export, which no archive continues: use `redraft import`, or `redraft --restore FILE`", path)
@@ -195,8 +239,10 @@ func (f *finder) addBackup(path string, named bool) error {
 		c.bases = append(c.bases, info)
 	} else if named && errors.Is(err, errNoBackup) {
 		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
-	} else if named || errors.Is(err, fs.ErrPermission) {
+	} else if named || errors.Is(err, fs.ErrPermission) || errors.Is(err, errIdentity) {
 		return err
+	} else if isLocked(err) {
+		f.addLocked(path, err)
 	} else if kind, _, _ := strings.Cut(filepath.Base(path), "-"); kind == kindBackup || kind == kindBase {
 		f.noteDamage(err)
 	}
@@ -213,7 +259,7 @@ func (c *Catalog) describe() string {
 		return fmt.Sprintf("%s (%s)", c.Cluster, nodes[0].Dir)
 	}
 	if len(bases) == 0 {
-		return c.Cluster + " (no backups)"
+		return c.Cluster + " (no backups, or no key for them)"
 	}
 	byTime := func(a, b Info) int { return a.Time.Compare(b.Time) }
 	return fmt.Sprintf("%s (backups from %s to %s)", c.Cluster,

@@ -4,30 +4,31 @@
 // contains everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it. A base backup
 // ("base" in the code) is a backup in the archive's directory, from which point-in-time recovery starts.
 //
-//	file.go      a backup as a file: how it is labeled, recognized, and written safely
+//	file.go      a backup as a file: how it is labeled and recognized
+//	access.go    the settings for object stores and encryption
+//	read.go      reads a backup from a file or an object; write.go writes one safely
 //	spread.go    the backup of a sharded cluster, which is made of snapshots of its groups
 //	dump.go      dump.rdb in the data directory
 //	service.go   what a node does by itself: it runs the archive, and reports the state of the archive and the backups
 //	series.go    scheduled backups and base backups, and which of them are deleted
 //	archives.go  the archive of each group; reach.go proves that an idle group's archive is complete
 //	catalog.go   finds backups, archives and the files of nodes; entries.go reads their entries, and flushes.go lists their flushes
+//	locked.go    what a catalog does about encrypted backups for which there is no key
 //	restore.go   brings the machine of one group to a point in time
 //	rebuild.go   does that for all groups; state.go writes the result to one file
 package backup
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -72,19 +73,25 @@ func ReadInfo(path string) (Info, error) { return readInfo(path, "") }
 // readInfo is like ReadInfo. If cluster is not empty, it also accepts a plain snapshot, which does not name its cluster, and uses cluster
 // as the name.
 func readInfo(path, cluster string) (Info, error) {
-	f, err := os.Open(path)
+	s, err := new(Access).openStored(context.Background(), path)
 	if err != nil {
 		return Info{}, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	r := snapshot.NewReader(io.LimitReader(f, infoBytes), snapshot.Limits{String: infoBytes})
+	_ = s.Close() // it was only read
+	info, err := parseInfo(s.head, cluster)
+	if err != nil {
+		return Info{}, fmt.Errorf("%s: %w", path, err)
+	}
+	info.Path, info.Size = path, s.size
+	return info, nil
+}
+
+// parseInfo is like readInfo, for the beginning of a backup. The result has no Path and no Size.
+func parseInfo(head []byte, cluster string) (Info, error) {
+	r := snapshot.NewReader(bytes.NewReader(head), snapshot.Limits{String: infoBytes})
 	fields := map[string]string{auxCluster: cluster}
 	for fields[auxClock] == "" { // auxClock comes after the other fields
 		e, err := r.Next()
-		var unreadable *fs.PathError
-		if errors.As(err, &unreadable) {
-			return Info{}, err
-		}
 		if err != nil || e.Op != snapshot.OpAux {
 			break
 		}
@@ -93,12 +100,11 @@ func readInfo(path, cluster string) (Info, error) {
 	index, indexErr := strconv.ParseUint(fields[auxIndex], 10, 64)
 	clock, clockErr := strconv.ParseInt(fields[auxClock], 10, 64)
 	if fields[auxCluster] == "" || indexErr != nil || clockErr != nil {
-		return Info{}, fmt.Errorf("%s: %w", path, errNoBackup)
+		return Info{}, errNoBackup
 	}
 	groups, _ := strconv.Atoi(fields[auxGroups]) // 0 if it is missing
-	size, err := f.Seek(0, io.SeekEnd)
-	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC(), Size: size, Groups: groups,
-		exported: fields[auxExport] != ""}, err
+	return Info{Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC(), Groups: groups,
+		exported: fields[auxExport] != ""}, nil
 }
 
 // labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.
@@ -141,76 +147,6 @@ func (l *labeled) Read(p []byte) (int, error) {
 }
 
 func (l *labeled) Close() error { return l.snap.Close() }
-
-// CheckTarget returns an error unless a backup may be written to path, which means that path is unused or holds another backup.
-func CheckTarget(path string) error {
-	info, err := os.Lstat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("the directory %s does not exist: create it first", filepath.Dir(path))
-		}
-		return nil
-	case err != nil:
-		return err
-	case info.Mode().IsRegular():
-		if _, err := ReadInfo(path); !errors.Is(err, errNoBackup) {
-			return err
-		}
-	}
-	return fmt.Errorf("%s exists, and %w: choose another name, or move it away", path, errNoBackup)
-}
-
-// Write writes a backup to path, with mode 0600. The file gets that name only when it is on disk, and has been read back and checked. It
-// may replace another backup, but no other file. After an error nothing has changed, unless only the final sync of the directory has
-// failed.
-func Write(path string, src io.Reader) (Info, error) {
-	temporary, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return Info{}, err
-	}
-	return writeVia(fileutil.Disk{}, temporary, src, func(Info) string { return path })
-}
-
-// temporaryFile is a new file that is open for writing.
-type temporaryFile interface {
-	io.WriteCloser
-	Name() string
-	Sync() error
-}
-
-// writeVia is like Write, but uses the caller's temporary file. It closes that file, and then renames or removes it. name returns the final
-// path.
-func writeVia(disk fileutil.Disk, temporary temporaryFile, src io.Reader, name func(Info) string) (info Info, err error) {
-	defer func() {
-		if err != nil {
-			_ = disk.Remove(temporary.Name()) // report the original error, not a failure to clean up
-		}
-	}()
-	_, err = io.Copy(temporary, src)
-	if err == nil {
-		err = temporary.Sync()
-	}
-	err = errors.Join(err, temporary.Close())
-	if err != nil {
-		return Info{}, err
-	}
-	if err := verify(temporary.Name()); err != nil {
-		return Info{}, fmt.Errorf("checking what was written: %w", err)
-	}
-	info, err = ReadInfo(temporary.Name())
-	if err != nil {
-		return Info{}, err
-	}
-	info.Path = name(info)
-	if err := CheckTarget(info.Path); err != nil {
-		return Info{}, err
-	}
-	if err := disk.Rename(temporary.Name(), info.Path); err != nil {
-		return Info{}, err
-	}
-	return info, disk.Sync(filepath.Dir(info.Path))
-}
 
 // verify reads a file, and checks that it is complete and has the right checksum.
 func verify(path string) error {

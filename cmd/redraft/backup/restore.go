@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"strconv"
 	"time"
 
@@ -116,22 +115,18 @@ func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
 		if err == nil || ctx.Err() != nil {
 			return base
 		}
-		r.Warn(fmt.Errorf("%s: %w", base.Path, err))
+		r.Warn(naming(base.Path, err))
 	}
 	return Info{}
 }
 
 func (r *Replay) load(ctx context.Context, base Info) error {
-	f, err := os.Open(base.Path)
+	content, size, err := r.Catalog.openBase(ctx, base)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	return r.Machine.Restore(r.Reading(base, cancelable{f, ctx}, info.Size()))
+	defer func() { _ = content.Close() }() // it was only read
+	return r.Machine.Restore(r.Reading(base, content, size))
 }
 
 // apply applies the entries after lastIndex, and returns the index of the last entry that it applied. It returns io.EOF if the archive ends

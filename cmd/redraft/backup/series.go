@@ -11,9 +11,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
 )
 
 const (
@@ -50,8 +53,28 @@ type seriesFile struct {
 	began time.Time // from its name
 }
 
-// series is the set of backups of one kind in a directory. They are named KIND-TIME-INDEX-NODE.rdb. One goroutine works on a series; others
-// may call status.
+// seriesName holds the parts of the name of a backup in a series.
+type seriesName struct {
+	kind, node string
+	began      time.Time
+	index      uint64
+	encrypted  bool
+}
+
+func parseSeriesName(file string) (name seriesName, ok bool) {
+	file, encrypted := strings.CutSuffix(file, encryption.Suffix)
+	file, isRDB := strings.CutSuffix(file, ".rdb")
+	words := strings.SplitN(file, "-", 4)
+	if !isRDB || len(words) != 4 {
+		return seriesName{}, false
+	}
+	began, err := time.Parse(nameTime, words[1])
+	index, _ := strconv.ParseUint(words[2], 10, 64) // 0 if it is not a number
+	return seriesName{kind: words[0], node: words[3], began: began, index: index, encrypted: encrypted}, err == nil
+}
+
+// series is the set of backups of one kind in a directory. They are named KIND-TIME-INDEX-NODE.rdb, followed by .age if they are
+// encrypted. One goroutine works on a series; others may call status.
 type series struct {
 	service       *Service
 	ctx           context.Context // canceled to stop work on the series
@@ -113,16 +136,14 @@ func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 		return nil, err
 	}
 	var all []seriesFile
-	for _, name := range names {
-		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
-		words := strings.SplitN(rest, "-", 4)
-		inSeries := isRDB && len(words) == 4 && words[0] == r.kind && name.Type().IsRegular()
-		if !inSeries || (ownOnly && words[3] != r.node) {
+	for _, entry := range names {
+		name, ok := parseSeriesName(entry.Name())
+		inSeries := ok && name.kind == r.kind && entry.Type().IsRegular()
+		if !inSeries || (ownOnly && name.node != r.node) {
 			continue
 		}
-		began, timeErr := time.Parse(nameTime, words[1])
-		if info, err := ReadInfo(filepath.Join(r.dir, name.Name())); err == nil && timeErr == nil && info.Cluster == r.cluster {
-			all = append(all, seriesFile{info, began})
+		if info := r.identify(filepath.Join(r.dir, entry.Name()), name); info.Cluster != "" && info.Cluster == r.cluster {
+			all = append(all, seriesFile{info, name.began})
 		}
 	}
 	slices.SortFunc(all, func(a, b seriesFile) int { return cmp.Or(cmp.Compare(a.Index, b.Index), a.began.Compare(b.began)) })
@@ -133,9 +154,35 @@ func (r *series) list(ownOnly bool) ([]seriesFile, error) {
 	return all, nil
 }
 
+// identify returns what can be known about a file without a private key. The Cluster is empty if the file is not a backup of the series'
+// kind. An encrypted backup has no Time and no Size.
+func (r *series) identify(path string, name seriesName) Info {
+	if name.encrypted && r.kind == kindBackup {
+		return Info{Path: path, Cluster: readLabel(path), Index: name.index}
+	}
+	info, _ := ReadInfo(path) // the zero value after an error
+	return info
+}
+
+// recipients returns the keys for which the series is encrypted. Base backups are not encrypted, like the rest of the archive.
+func (r *series) recipients() (encryption.Recipients, error) {
+	if r.kind == kindBase {
+		return encryption.Recipients{}, nil
+	}
+	return r.service.options.Access.recipients()
+}
+
 // write adds a backup to the series. open returns the content of the backup.
 func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser, int64, error)) error {
 	r.change(func(s *SeriesStatus) { s.Running = true })
+	recipients, err := r.recipients()
+	if err != nil {
+		return err
+	}
+	suffix := ".rdb"
+	if !recipients.IsEmpty() {
+		suffix += encryption.Suffix
+	}
 	disk := r.service.options.Disk
 	if err := disk.MkdirAll(r.dir, 0o700); err != nil {
 		return err
@@ -150,8 +197,8 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 		return errors.Join(err, temporary.Close(), disk.Remove(temporary.Name()))
 	}
 	defer func() { _ = src.Close() }() // it was only read
-	info, err := writeVia(disk, temporary, src, func(info Info) string {
-		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s.rdb", r.kind, now.UTC().Format(nameTime), info.Index, r.node))
+	info, err := writeVia(disk, temporary, src, recipients, func(info Info) string {
+		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s%s", r.kind, now.UTC().Format(nameTime), info.Index, r.node, suffix))
 	})
 	if err != nil {
 		return err

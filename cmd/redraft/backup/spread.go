@@ -103,7 +103,12 @@ func IsOfOneGroup(path string) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	p, _ := readHead(f)
+	return hasOnlySomeSlots(f)
+}
+
+// hasOnlySomeSlots is like IsOfOneGroup, for the content of a file.
+func hasOnlySomeSlots(r io.Reader) bool {
+	p, _ := readHead(r)
 	return p.group != 0 || p.owned != slots.All()
 }
 

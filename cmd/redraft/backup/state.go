@@ -107,6 +107,11 @@ func (s *State) Merge() (path string, err error) {
 // Export writes the state to an RDB file, in the same way as Write. If slots are missing, the file says so, and no cluster can be created
 // from it.
 func (s *State) Export(ctx context.Context, path string) (Info, error) {
+	return new(Access).Export(ctx, s, path)
+}
+
+// Export is like State.Export, but writes in the same way as the method Write.
+func (a *Access) Export(ctx context.Context, s *State, target string) (Info, error) {
 	fields := [][2]string{{auxExport, "1"}}
 	if missing := s.missing(); !missing.IsEmpty() {
 		fields = append(fields, [2]string{auxOwnership, string((&ownership.State{Owned: slots.All().Minus(missing)}).Encode())})
@@ -114,7 +119,17 @@ func (s *State) Export(ctx context.Context, path string) (Info, error) {
 	r, w := io.Pipe()
 	defer func() { _ = r.Close() }() // unblocks the goroutine below if Write returns early
 	go func() { w.CloseWithError(s.write(w, fields...)) }()
-	return Write(path, cancelable{r, ctx})
+	return a.Write(ctx, target, r, s.size())
+}
+
+// size returns an upper bound of the size of the state's file, in bytes.
+func (s *State) size() (total int64) {
+	for _, g := range s.used() {
+		if info, err := os.Stat(g.path); err == nil { // writing the state reports the error
+			total += info.Size()
+		}
+	}
+	return total
 }
 
 // write writes the state in the format of a sharded cluster's backup, and adds the given auxiliary fields.

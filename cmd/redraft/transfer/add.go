@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ type AddOptions struct {
 	// Files are the paths of RDB files. If there are any, they are used instead of Source. If several files have the same key or library,
 	// only the first one counts.
 	Files []string
+	// Open, if it is not nil, opens the Files instead of the file system. It is called twice for each file.
+	Open func(ctx context.Context, name string) (io.ReadCloser, error)
 	// KeepExisting allows a target that holds keys or libraries.
 	KeepExisting bool
 }
@@ -73,7 +76,7 @@ func Add(ctx context.Context, o AddOptions) (Added, error) {
 	a := &adder{writer: writer{sides: s}}
 	var from source = &serverSource{adder: a}
 	if len(o.Files) > 0 {
-		from = &fileSource{adder: a, paths: o.Files}
+		from = &fileSource{adder: a, paths: o.Files, open: o.Open}
 	}
 	defer from.close()
 	return a.run(ctx, from, o.KeepExisting)

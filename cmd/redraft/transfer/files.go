@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"io"
 	"maps"
 	"slices"
 
@@ -15,7 +16,21 @@ import (
 type fileSource struct {
 	*adder
 	paths []string
-	files []*rdbkeys.File
+	open  func(ctx context.Context, name string) (io.ReadCloser, error) // see AddOptions.Open
+	files []rdbFile
+}
+
+// An rdbFile is an rdbkeys.File or an rdbkeys.Stream.
+type rdbFile interface {
+	Read(ctx context.Context, v rdbkeys.Visitor) error
+	Close()
+}
+
+func (s *fileSource) openFile(path string) (rdbFile, error) {
+	if s.open != nil {
+		return rdbkeys.NewStream(path, s.open), nil
+	}
+	return rdbkeys.Open(path)
 }
 
 func (s *fileSource) close() {
@@ -26,7 +41,7 @@ func (s *fileSource) close() {
 
 func (s *fileSource) survey(ctx context.Context) (contents, error) {
 	for _, path := range s.paths {
-		f, err := rdbkeys.Open(path)
+		f, err := s.openFile(path)
 		if err != nil {
 			return contents{}, err
 		}
@@ -51,7 +66,7 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 }
 
 // check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries and indexes to c.
-func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]int64, c contents) error {
+func (s *fileSource) check(ctx context.Context, f rdbFile, counts map[int]int64, c contents) error {
 	return f.Read(ctx, rdbkeys.Visitor{
 		Key: func(k rdbkeys.Key) error {
 			s.progress.visited(1)

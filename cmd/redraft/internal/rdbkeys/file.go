@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -70,12 +71,21 @@ type Unsupported struct {
 // Read reads the file from its beginning. The checksum is at the end, so the visitor may get wrong data before Read returns an error.
 // Errors begin with the name of the file.
 func (f *File) Read(ctx context.Context, v Visitor) error {
-	d := newDecoder(io.NewSectionReader(f.file, 0, f.size), v)
+	return read(ctx, f.file.Name(), io.NewSectionReader(f.file, 0, f.size), v)
+}
+
+// read implements Read, for the content of a file.
+func read(ctx context.Context, name string, content io.Reader, v Visitor) error {
+	counted := &io.LimitedReader{R: content, N: math.MaxInt64}
+	d := newDecoder(counted, v)
 	if err := d.readAll(ctx); err != nil {
-		return fmt.Errorf("%s: %w", f.file.Name(), err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	if !d.in.Compressed() && d.in.Offset() < f.size {
-		return fmt.Errorf("%s: other data follow the RDB file at byte %d; %s", f.file.Name(), d.in.Offset(), adviceLoad)
+	if _, err := io.CopyN(io.Discard, counted, 1); err != nil && err != io.EOF {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if !d.in.Compressed() && d.in.Offset() < math.MaxInt64-counted.N {
+		return fmt.Errorf("%s: other data follow the RDB file at byte %d; %s", name, d.in.Offset(), adviceLoad)
 	}
 	return nil
 }

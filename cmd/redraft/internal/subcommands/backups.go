@@ -22,44 +22,54 @@ import (
 
 func backupCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "backup", Usage: "[-h HOST] [-p PORT] FILE", MaxArgs: 1, Files: true,
+		Name: "backup", Usage: "[-h HOST] [-p PORT] FILE|URL|-", MaxArgs: 1, Files: true,
 		Summary: "back up a cluster to an RDB file, and verify the file",
 		Details: "The backup contains every write that the cluster has acknowledged. You can take it from any node, as a user who is allowed " +
-			"to run RAFT BACKUP.",
+			"to run RAFT BACKUP. It is written to a file, to an object named s3://bucket/key, or with - to the standard output.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			connFlags := remote.AddFlags(env, flags)
 			connFlags.AddAddress("from", "127.0.0.1:6379")
-			timeout := flags.Duration("timeout", 10*time.Minute,
+			d := &download{env: env, access: addAccessFlags(env, flags)}
+			flags.DurationVar(&d.timeout, "timeout", 10*time.Minute,
 				"timeout for each reply; the first reply has to wait for the node to take a snapshot")
-			retries := flags.Int("retries", 5, "how many times to start over if a node fails or the cluster has no majority")
-			return func(args []string) error { return takeBackup(env, connFlags, *timeout, *retries, args) }
+			flags.IntVar(&d.retries, "retries", 5, "how many times to start over if a node fails or the cluster has no majority")
+			return func(args []string) error { return takeBackup(d, connFlags, args) }
 		},
 	}
 }
 
-// takeBackup fetches a backup from a node, and writes it to the file in args.
-func takeBackup(env *cli.Env, connFlags *remote.Flags, timeout time.Duration, retries int, args []string) error {
+// toStdout is the target that stands for the standard output.
+const toStdout = "-"
+
+// takeBackup fetches a backup from a node, and writes it to the target in args.
+func takeBackup(d *download, connFlags *remote.Flags, args []string) error {
 	switch {
 	case len(args) == 0:
 		return errors.New("no file given; for example: redraft backup -p 6379 backup.rdb")
-	case timeout <= 0:
+	case d.timeout <= 0:
 		return errors.New("--timeout must be positive, such as 10m")
-	case retries < 0:
+	case d.retries < 0:
 		return errors.New("--retries must not be negative")
-	case args[0] == "-":
-		return errors.New("a backup is read back to check it, so it cannot go to the standard output: name a file")
+	case args[0] == toStdout && isTerminal(d.env.Stdout):
+		return errors.New("the standard output is a terminal: redirect it, or name a file")
 	}
 	from, err := connFlags.Server()
 	if err != nil {
 		return err
 	}
-	if err := backup.CheckTarget(args[0]); err != nil {
-		return err
+	d.connect = from.Connect
+	if args[0] == toStdout {
+		if err := d.access.Check(""); err != nil {
+			return err
+		}
+		return d.run(d.env.Context, toStdout) // there is nothing to clean up, so a signal may kill the process
 	}
-	ctx, stop := env.Interruptible()
+	ctx, stop := d.env.Interruptible()
 	defer stop()
-	d := &download{env: env, connect: from.Connect, timeout: timeout, retries: retries}
-	err = d.run(ctx, args[0])
+	err = d.access.CheckTarget(ctx, args[0])
+	if err == nil {
+		err = d.run(ctx, args[0])
+	}
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -69,6 +79,7 @@ func takeBackup(env *cli.Env, connFlags *remote.Flags, timeout time.Duration, re
 // download reads a backup from a node.
 type download struct {
 	env     *cli.Env
+	access  *backup.Access
 	connect func(context.Context) (*client.Conn, error)
 	timeout time.Duration // for each reply
 	retries int
@@ -76,14 +87,18 @@ type download struct {
 	client    *client.Conn // nil until the node has been reached
 	piece     string       // received, but not yet read
 	transient bool         // the last request failed, but a retry may succeed
+	printed   bool         // a part of the backup has gone to the standard output
 }
 
 // run writes a backup to path, and retries after transient failures. Each retry starts from the beginning, because the snapshots that the
-// failed attempt was reading are gone.
+// failed attempt was reading are gone. That rules out a retry once something has gone to the standard output.
 func (d *download) run(ctx context.Context, path string) error {
 	pause := time.Second
 	for left := d.retries; ; left-- {
 		err := d.attempt(ctx, path)
+		if err != nil && d.printed {
+			return fmt.Errorf("%w; the output is not a usable backup", err)
+		}
 		if err == nil || !d.transient || left == 0 || ctx.Err() != nil {
 			return err
 		}
@@ -110,7 +125,7 @@ func (d *download) attempt(ctx context.Context, path string) error {
 	defer stop()
 	d.client = conn
 	d.piece = ""
-	return d.save(path)
+	return d.save(ctx, path)
 }
 
 // isTransient reports whether the error of a request may go away without an operator's help.
@@ -154,7 +169,7 @@ func (d *download) do(words ...string) (any, error) {
 }
 
 // save writes a backup to path, and prints a summary.
-func (d *download) save(path string) error {
+func (d *download) save(ctx context.Context, path string) error {
 	began := time.Now()
 	d.env.Notef("waiting for a snapshot of the node\n")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
@@ -170,7 +185,7 @@ func (d *download) save(path string) error {
 		return client.ErrProtocol
 	}
 	data, stop := printProgress(d.env, io.LimitReader(d, size), size, "receiving")
-	info, err := backup.Write(path, data)
+	info, err := d.write(ctx, path, data, size)
 	stop()
 	if err != nil {
 		return err
@@ -179,9 +194,32 @@ func (d *download) save(path string) error {
 	if info.Groups > 0 {
 		extent = fmt.Sprintf("from %d groups, each at a moment of its own, up to", info.Groups)
 	}
-	d.env.Printf("%s: %d bytes in %v, checked. It has cluster %s %s %s.\n", path, info.Size,
+	report := d.env.Printf
+	if path == toStdout {
+		report, path = d.env.Notef, "standard output"
+	}
+	report("%s: %d bytes in %v, checked. It has cluster %s %s %s.\n", path, info.Size,
 		time.Since(began).Round(time.Millisecond), info.Cluster, extent, info.Time.Format(backup.TimeLayout))
 	return nil
+}
+
+// write writes the backup in data, of at most size bytes, to its target.
+func (d *download) write(ctx context.Context, target string, data io.Reader, size int64) (backup.Info, error) {
+	if target == toStdout {
+		return d.access.Stream(notingWriter{d.env.Stdout, &d.printed}, data)
+	}
+	return d.access.Write(ctx, target, data, size)
+}
+
+// notingWriter sets *used when something is written to it.
+type notingWriter struct {
+	io.Writer
+	used *bool
+}
+
+func (w notingWriter) Write(p []byte) (int, error) {
+	*w.used = true
+	return w.Writer.Write(p)
 }
 
 // Read implements io.Reader.

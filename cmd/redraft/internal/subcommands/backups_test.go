@@ -19,7 +19,7 @@ func TestBackupFromRedis(t *testing.T) {
 	go func() {
 		_, _ = io.WriteString(theirs, "-ERR unknown command 'RAFT', with args beginning with: 'BACKUP'\r\n")
 	}()
-	if err := d.save("unused"); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
+	if err := d.save(t.Context(), "unused"); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
 		t.Error(err)
 	}
 }

@@ -1,6 +1,7 @@
 package subcommands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
 )
 
 // exitIncomplete is the exit status of an export that has written a file without the keys of some groups.
@@ -30,11 +32,12 @@ type export struct {
 	list    bool
 	flush   string // the value of --before-flush: "last", an entry as --list shows it, or empty
 	point   *pointFlags
+	access  *backup.Access
 }
 
 func (p *Program) exportCommand() cli.Command {
 	return cli.Command{
-		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE", MaxArgs: 1, Files: true,
+		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE|URL", MaxArgs: 1, Files: true,
 		Summary: "write an earlier state to an RDB file, for example to undo a FLUSHALL",
 		Details: "It reads a node's files, even while the node is running, and needs as much memory as the data did. You can then bring back " +
 			"the missing keys with `redraft import --keep-existing FILE`. The exit status is 2 if the file lacks some groups of a " +
@@ -44,11 +47,13 @@ func (p *Program) exportCommand() cli.Command {
 }
 
 func (e *export) define(flags *pflag.FlagSet) cli.Run {
-	flags.StringArrayVar(&e.dirs, "dir", nil, "data `directory` of a node, an archive directory, or a parent of several; may be repeated")
+	flags.StringArrayVar(&e.dirs, "dir", nil,
+		"data `directory` of a node, an archive directory, a parent of several, or the path or s3:// URL of a backup; may be repeated")
 	flags.BoolVar(&e.list, "list", false, "list each FLUSHALL, FLUSHDB and SWAPDB that can be undone, instead of writing a file")
 	flags.StringVar(&e.flush, "before-flush", "", "export the state just before a flush or SWAPDB: either last, or an `entry` shown by --list")
 	e.point = addPointFlags(flags)
 	flags.StringVar(&e.cluster, "cluster", "", "`id` of the cluster, if the files come from several clusters")
+	e.access = addAccessFlags(e.program.Env, flags)
 	return e.run
 }
 
@@ -75,7 +80,7 @@ func (e *export) check(args []string) error {
 	if target.Time.After(time.Now()) {
 		return fmt.Errorf("--to-time %s is in the future: check its zone, or use --to-latest", e.point.time)
 	}
-	return backup.CheckTarget(args[0])
+	return e.access.CheckTarget(e.program.Context, args[0])
 }
 
 func (e *export) run(args []string) error {
@@ -83,7 +88,7 @@ func (e *export) run(args []string) error {
 		return err
 	}
 	e.awaitFiles()
-	catalog, err := backup.FindWithNodes(e.dirs, e.cluster)
+	catalog, err := e.access.Find(e.program.Context, e.dirs, e.cluster, true)
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run this command as the user of the node, or with sudo", err)
 	} else if err != nil {
@@ -123,7 +128,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 		return err
 	}
 	defer offline.Close()
-	dir, err := os.MkdirTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	dir, err := e.makeTemporaryDir(path)
 	if err != nil {
 		return err
 	}
@@ -136,7 +141,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	if err != nil {
 		return err
 	}
-	info, err := state.Export(ctx, path)
+	info, err := e.access.Export(ctx, state, path)
 	if err != nil {
 		return err
 	}
@@ -146,6 +151,15 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 			"Export on the other nodes too and import all files, or name their directories with --dir", path, err)}
 	}
 	return nil
+}
+
+// makeTemporaryDir creates a directory for the snapshots of the groups, which are not encrypted. It is next to the target if that is
+// an unencrypted file. Other targets may be in a place that must not get such data.
+func (e *export) makeTemporaryDir(target string) (string, error) {
+	if objects.IsURL(target) || e.access.Recipients != "" {
+		return os.MkdirTemp(cmp.Or(e.program.Getenv("TMPDIR"), "/tmp"), "redraft-export.*.tmp")
+	}
+	return os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".*.tmp")
 }
 
 // rebuild returns the state that the flags select, and a description of it, which is printed after "cluster ID".

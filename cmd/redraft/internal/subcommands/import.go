@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 )
@@ -76,10 +79,11 @@ const targetHelp = "The connection flags refer to the redraft node, whose passwo
 
 func importCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE… | --from redis://host:port [--follow] [--overwrite]",
+		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE|URL… | --from redis://host:port [--follow] [--overwrite]",
 		Summary: "copy data from another server or from RDB files into a cluster",
 		Details: "It copies keys and function libraries from a running server, a managed service or a Redis Cluster, or from RDB files " +
-			"written by redraft, Redis or Valkey. The cluster must be empty unless you pass --keep-existing or --overwrite. " + targetHelp,
+			"written by redraft, Redis or Valkey. A file may be encrypted, or be an object named s3://bucket/key. " +
+			"The cluster must be empty unless you pass --keep-existing or --overwrite. " + targetHelp,
 		MaxArgs: cli.AnyArgs, Files: true,
 		Define: func(flags *pflag.FlagSet) cli.Run { return defineImport(env, flags) },
 	}
@@ -91,11 +95,12 @@ type importFlags struct {
 	overwrite, keepExisting, follow bool
 	changes                         string
 	selection                       transfer.Selection
+	access                          *backup.Access
 }
 
 func defineImport(env *cli.Env, flags *pflag.FlagSet) cli.Run {
-	f := &importFlags{transferFlags: newTransferFlags(env, flags, "from")}
-	flags.Lookup("from").Usage += ". This can also be the path of an RDB file"
+	f := &importFlags{transferFlags: newTransferFlags(env, flags, "from"), access: addAccessFlags(env, flags)}
+	flags.Lookup("from").Usage += ". This can also be the path or the s3:// URL of an RDB file"
 	flags.BoolVar(&f.keepExisting, "keep-existing", false, "allow a cluster that already has keys, and add only the keys and libraries "+
 		"that are missing. Clients can keep writing during the import")
 	flags.BoolVar(&f.overwrite, "overwrite", false, "allow a cluster that already has keys, and make it identical to the other server, "+
@@ -117,16 +122,42 @@ func (f *importFlags) run(args []string) error {
 	if err := f.check(len(files) > 0); err != nil {
 		return err
 	}
+	if err := f.checkAccess(files); err != nil {
+		return err
+	}
 	if len(files) > 0 || f.keepExisting {
-		return addData(f.env, transfer.AddOptions{Options: o, Selection: f.selection, Files: files, KeepExisting: f.keepExisting})
+		return addData(f.env, transfer.AddOptions{Options: o, Selection: f.selection, Files: files, Open: f.opener(files),
+			KeepExisting: f.keepExisting})
 	}
 	return importData(f.env, transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
+}
+
+// checkAccess returns an error if a flag for object stores or the URL of a file is malformed.
+func (f *importFlags) checkAccess(files []string) error {
+	err := f.access.Check("")
+	for _, file := range files {
+		if objects.IsURL(file) {
+			err = cmp.Or(err, objects.CheckURL(file))
+		}
+	}
+	return err
+}
+
+// opener returns the value of transfer.AddOptions.Open, which is nil if all files are ordinary ones.
+func (f *importFlags) opener(files []string) func(context.Context, string) (io.ReadCloser, error) {
+	if !slices.ContainsFunc(files, backup.NeedsAccess) {
+		return nil
+	}
+	return func(ctx context.Context, name string) (io.ReadCloser, error) {
+		r, _, err := f.access.Open(ctx, name)
+		return r, err
+	}
 }
 
 // sources returns the transfer options, and the files named by --from and by the arguments. If files is empty, the source is a server.
 func (f *importFlags) sources(args []string) (o transfer.Options, files []string, err error) {
 	switch {
-	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "://") }):
+	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "://") && !objects.IsURL(arg) }):
 		return o, nil, errors.New("the arguments are files; the URL of a server follows --from")
 	case isAddress(f.source) && len(args) > 0:
 		return o, nil, errors.New("give either a server or files, not both")
@@ -146,7 +177,7 @@ func (f *importFlags) sources(args []string) (o transfer.Options, files []string
 // path: it may contain a password, which the error for a missing file would reveal.
 func isAddress(source string) bool {
 	_, err := os.Stat(source)
-	return err != nil && strings.ContainsAny(source, ":@")
+	return err != nil && strings.ContainsAny(source, ":@") && !objects.IsURL(source)
 }
 
 // check returns an error for wrong values, and for flags that make no sense together.

@@ -30,20 +30,24 @@ type pointInTime struct {
 
 func (p *Program) restoreCommand() cli.Command {
 	return cli.Command{
-		Name: "restore", Usage: "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]", Files: true,
+		Name: "restore", Usage: "[--to-time TIME | --to-index N | --to-latest] [--from PATH]… [file] [flags]", Files: true,
 		Summary: "restore backups and archives to a point in time, as a new cluster",
-		Details: "Also pass the configuration file and the flags that the new node will run with. See docs/backups.md for the steps.",
-		Define:  (&pointInTime{program: p}).define, PassOn: cmdline.Flags,
+		Details: "Also pass the configuration file and the flags that the new node will run with. A single backup needs no " +
+			"target, and an encrypted one needs --backup-identity. See docs/backups.md for the steps.",
+		Define: (&pointInTime{program: p}).define, PassOn: cmdline.Flags,
 	}
 }
 
 func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&p.from, "from", nil,
-		"`path` of a backup, or of a directory with backups or archives; may be repeated; defaults to backup-dir and archive-dir")
+		"`path` or s3:// URL of a backup, or a directory with backups or archives; may be repeated; defaults to backup-dir and archive-dir")
 	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if the files come from several clusters")
 	p.point = addPointFlags(flags)
 	return func(args []string) error {
 		p.nodeArgs = args
+		if p.point.given() == 0 && p.namesOneFile() {
+			p.point.latest = true
+		}
 		if p.point.given() != 1 {
 			return errors.New("give one of --to-time, --to-index (1 or more) and --to-latest; " +
 				"to load one RDB file or AOF, run `redraft --restore FILE` instead")
@@ -55,6 +59,15 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 		defer stop()
 		return p.run(ctx)
 	}
+}
+
+// namesOneFile reports whether --from names a single backup, which has only one state to restore.
+func (p *pointInTime) namesOneFile() bool {
+	if len(p.from) != 1 {
+		return false
+	}
+	info, err := os.Stat(p.from[0])
+	return err != nil || !info.IsDir() // a URL, or a missing file, which the search reports
 }
 
 // nodeOptions parses the new node's configuration file and flags.
@@ -83,7 +96,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 		return err
 	}
 	defer offline.Close()
-	catalog, err := p.findCatalog(o)
+	catalog, err := p.findCatalog(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -111,7 +124,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 }
 
 // findCatalog finds the backups and archives.
-func (p *pointInTime) findCatalog(o node.Options) (*backup.Catalog, error) {
+func (p *pointInTime) findCatalog(ctx context.Context, o node.Options) (*backup.Catalog, error) {
 	from := p.from
 	if len(from) == 0 {
 		from = slices.DeleteFunc([]string{o.Config.Get("backup-dir"), o.Config.Get("archive-dir")}, func(dir string) bool { return dir == "" })
@@ -119,7 +132,7 @@ func (p *pointInTime) findCatalog(o node.Options) (*backup.Catalog, error) {
 	if len(from) == 0 {
 		return nil, errors.New("name the directories with backups and archives with --from")
 	}
-	return backup.Find(from, p.cluster)
+	return accessOf(p.program.Env, o.Config).Find(ctx, from, p.cluster, false)
 }
 
 // rebuild writes the state at the requested point in time to a file in r.Dir.

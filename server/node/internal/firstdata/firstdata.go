@@ -155,8 +155,11 @@ func findAOF(c *config.Config) string {
 	return ""
 }
 
-// originOf identifies the files at path.
+// originOf identifies the files at path. An object is identified by its URL alone, so that a restart does not depend on the store.
 func originOf(path string) (cluster.Origin, error) {
+	if setup.IsURL(path) {
+		return cluster.Origin{Name: path, Digest: path}, nil
+	}
 	files, err := datafile.Open(path)
 	if err != nil {
 		return cluster.Origin{}, err
@@ -189,7 +192,7 @@ func (f *Loader) Load(ctx context.Context, path string) error { return loadError
 
 func (f *Loader) load(ctx context.Context, path string) error {
 	began := time.Now()
-	files, err := datafile.Open(path)
+	files, err := f.open(ctx, path)
 	if err != nil {
 		return err
 	}
@@ -220,7 +223,7 @@ func (f *Loader) load(ctx context.Context, path string) error {
 }
 
 // loadFiles reads the files into the loader, and reports its progress in the log and in INFO.
-func (f *Loader) loadFiles(ctx context.Context, files *datafile.Files, loader *fsm.Loader) error {
+func (f *Loader) loadFiles(ctx context.Context, files source, loader *fsm.Loader) error {
 	m := meter.New(files.Size(), meter.Bytes)
 	defer f.server.ShowLoad(m)()
 	defer m.Log(f.log, "loading the data")()

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 )
@@ -32,5 +33,14 @@ func (o *Options) checkBackupAccess() error {
 	if err := a.Check(o.Config.Get("backup-url")); err != nil {
 		return fmt.Errorf("backup-url: %w", err)
 	}
+	if !IsURL(o.Restore) {
+		return nil
+	}
+	if err := a.Check(o.Restore); err != nil {
+		return fmt.Errorf("--restore: %w", err)
+	}
 	return nil
 }
+
+// IsURL reports whether the value of --restore is meant as a URL, even if it is not a valid one.
+func IsURL(restore string) bool { return strings.Contains(restore, "://") }

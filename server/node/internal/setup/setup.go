@@ -120,7 +120,7 @@ func checkDiscovery(o *Options) error {
 // makePathsAbsolute makes the paths of the data directory and of --restore absolute.
 func (o *Options) makePathsAbsolute() error {
 	dir, err := filepath.Abs(o.Config.Get("dir"))
-	if err == nil && o.Restore != "" {
+	if err == nil && o.Restore != "" && !IsURL(o.Restore) {
 		o.Restore, err = filepath.Abs(o.Restore)
 	}
 	if err != nil {

@@ -85,7 +85,6 @@ func testAdviceAboutWrongFiles(t *harness.T) {
 	t.ExpectRun(1, "check "+filepath.Join(dir, entries), "redraft restore --to-latest")
 	t.ExpectRun(1, "restore --to-latest --from "+dump, "redraft --restore FILE")
 	t.ExpectRun(1, "restore --to-latest --from "+dir+" "+dir, "its own --from")
-	t.ExpectRun(1, "backup -", "standard output")
 }
 
 // TestStepsAfterRestore: a node with bootstrap-expect does not start without --join, so restore must not advise that.
