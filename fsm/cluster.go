@@ -6,17 +6,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/state"
 )
 
-// A NodeAddr is the address at which clients reach a node.
+// A NodeAddr is a row of the node table: the address at which clients reach a node, and where the node runs.
 type NodeAddr = state.NodeAddr
 
-// Nodes returns the node table, which holds the client address of each node, ordered by ID. It takes no lock.
+// Nodes returns the node table, which holds the client address, the zone and the machine of each node, ordered by ID. It takes no lock.
 func (m *Machine) Nodes() []NodeAddr { return m.core().Nodes() }
 
+// Node returns the row of the node table with the given ID. If there is no such row, only the ID is set. Node takes no lock.
+func (m *Machine) Node(id string) NodeAddr { return topology.Node(m.core(), id) }
+
+// PreferredLeaders returns the names in the parameter preferred-leaders. It takes no lock.
+func (m *Machine) PreferredLeaders() []string { return topology.PreferredLeaders(m.core()) }
+
+// IsPreferredLeader reports whether preferred-leaders names the node with the given ID, its zone or its machine. It takes no lock.
+func (m *Machine) IsPreferredLeader(id string) bool { return topology.IsPreferredLeader(m.core(), id) }
+
 // ClientAddr returns the address at which clients reach the node with the given ID, or "" if the node table does not have it.
-func (m *Machine) ClientAddr(id string) string { return topology.ClientAddr(m.core(), id) }
+func (m *Machine) ClientAddr(id string) string { return m.Node(id).Addr }
 
 // SetNode returns the item that sets the address at which clients reach a node.
 func SetNode(id, addr string) []byte { return topology.SetNode(id, addr) }
+
+// LocateNode returns the item that sets the zone and the machine of a node that is in the node table. It needs LevelProduction.
+func LocateNode(id, zone, machine string) []byte { return topology.LocateNode(id, zone, machine) }
 
 // ForgetNode returns the item that removes a node from the node table.
 func ForgetNode(id string) []byte { return topology.ForgetNode(id) }

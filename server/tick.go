@@ -53,8 +53,8 @@ func (s *Server) tick() {
 }
 
 // doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
-// starts building search indexes, looks after blocked clients and replicas, announces a changed port, and notices new members and the
-// removal of this node.
+// starts building search indexes, looks after blocked clients and replicas, announces a changed port or zone, and notices new members and
+// the removal of this node.
 //
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
@@ -80,6 +80,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	}
 	s.noteRemoval(&state.ticksSinceRemoval)
 	s.families.cluster.ProposeClaim()
+	s.announcer.announceLocation()
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
 		s.node.Stats.Peak.Raise(s.groups.UsedMemory())

@@ -66,6 +66,17 @@ groups:
             and will stop if either one fails.
           description: Add a third voter. A data group needs three nodes that are neither drained nor replicas.
 
+      # A cluster in a single zone is assumed to be intentional.
+      - alert: RedraftZoneLossNotSurvivable
+        expr: |
+          max by (job, zone) (redraft_zone_loss_survivable) == 0
+          and on (job) count by (job) (max by (job, zone) (redraft_zone_nodes)) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.job }} would not survive the loss of zone {{ $labels.zone }}."
+          description: Start the nodes that are down. If all are up, redraft status says what to do.
+
       - alert: RedraftCertificateExpiring
         expr: redraft_tls_certificate_expiry_timestamp_seconds - time() > 0 < 30 * 86400
         for: 15m

@@ -38,6 +38,22 @@ tests:
           - {labels: '{alertname="RedraftNoMajorityMargin", job="redraft-2of3", instance="a"}', value: 1}
           - {labels: '{alertname="RedraftNoMajorityMargin", job="redraft-3of5", instance="a"}', value: 1}
 
+  - name: A cluster depends on one of its zones, whichever node leads. A single zone, or a short restart, is no reason.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_zone_loss_survivable{job="redraft", instance="a", zone="x"}', values: 0x10 stale}
+      - {series: 'redraft_zone_loss_survivable{job="redraft", instance="b", zone="x"}', values: _x10 0x20}
+      - {series: 'redraft_zone_loss_survivable{job="redraft", instance="b", zone="y"}', values: 1x18 0x2}
+      - {series: 'redraft_zone_nodes{job="redraft", instance="b", zone="x"}', values: 2x30}
+      - {series: 'redraft_zone_nodes{job="redraft", instance="b", zone="y"}', values: 1x30}
+      - {series: 'redraft_zone_loss_survivable{job="redraft-one", instance="c", zone="x"}', values: 0x30}
+      - {series: 'redraft_zone_nodes{job="redraft-one", instance="c", zone="x"}', values: 3x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftZoneLossNotSurvivable", job="redraft", zone="x"}', value: 1}
+
   - name: A node is down. Other jobs and short restarts do not count.
     interval: 1m
     input_series:

@@ -55,8 +55,10 @@ func networkParameters() []*parameter.Spec {
 			Help: "addresses to listen on for clients; an address with a leading - is skipped if this machine does not have it. " +
 				"0.0.0.0 means all IPv4 addresses, and :: all IPv6 addresses. CONFIG SET cannot change the first address, or any " +
 				"address while http-port or sentinel-port is set"},
-		{Name: "availability-zone", Usage: "name", Help: "availability zone that HELLO and INFO report, for clients that prefer to " +
-			"read from nearby nodes"},
+		{Name: "availability-zone", Usage: "name", Help: "availability zone of this node. A sharded cluster puts the members of " +
+			"each group in different zones. HELLO and INFO report it, for clients that prefer to read from nearby nodes"},
+		{Name: "machine-name", Usage: "name", Help: "name of the machine on which this node runs; empty for the announced host. A sharded " +
+			"cluster puts the members of each group on different machines"},
 		{Name: "unixsocket", Flags: parameter.Immutable, Usage: "path",
 			Help: "path of a Unix socket for clients; empty to disable"},
 		{Name: "unixsocketperm", Kind: parameter.Octal, Default: "0", Flags: parameter.Immutable, Usage: "mode",

@@ -6,12 +6,14 @@
 //     unready.go). Before the node leaves the group, it moves the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement, and logs what they wait for (planner.go, waits.go).
 //
+// If preferred-leaders names the node, it also asks for the leadership of its groups, including group 0 (preferred.go).
+//
 // A mover moves slots from its group to other groups (package mover). The shared state is what every data group copies from group 0, such
 // as the replicated parameters and the users.
 //
 // The Controller works in rounds. A round compares the map with the actual state, and takes the next step. The Controller remembers nothing
 // that another node would need to continue its work, so a node may stop at any moment. In a cluster that is not sharded, the Controller
-// normally has no timer, unless cluster-auto-balance is set.
+// normally has no timer, unless cluster-auto-balance or preferred-leaders is set.
 package controller
 
 import (
@@ -85,7 +87,9 @@ type View struct {
 // A Member is a node in the Raft configuration of a group. Only the leader knows Up and Down. For a moment after an election or a join,
 // neither is set.
 type Member struct {
-	ID, Host        string
+	ID              string
+	Host, Zone      string // its machine, and its availability zone if it has one
+	Preferred       bool   // preferred-leaders names the member
 	Voter, Up, Down bool
 	Lags            bool // the member is too far behind to become a voter
 	DiskFull        bool // the member has no space for the group's writes
@@ -237,7 +241,12 @@ func (c *Controller) Run(ctx context.Context) {
 				h.round(ctx)
 			}
 		}
-		timed := active || (m.LastGroup > 0 && !p.slowest())
+		hasPreference := len(c.Root.PreferredLeaders()) > 0
+		if hasPreference {
+			err := h.claimRoot(ctx)
+			h.claiming.note(c.Log, "this node is a preferred leader, and cannot get the leadership", err)
+		}
+		timed := active || hasPreference || (m.LastGroup > 0 && !p.slowest())
 		p.wait(ctx, c.wake, elected, timed)
 	}
 }

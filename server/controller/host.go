@@ -15,9 +15,10 @@ import (
 // host is the state of the Run goroutine.
 type host struct {
 	*Controller
-	running                  sync.WaitGroup // the goroutines of the copies and of group 0's mover
-	moverStarted             bool           // the mover of group 0 is running
-	dropping, home, planning problem
+	running                            sync.WaitGroup // the goroutines of the copies and of group 0's mover
+	moverStarted                       bool           // the mover of group 0 is running
+	dropping, home, planning, claiming problem
+	rootProbation                      probation
 }
 
 // round takes the next steps as a host, and as the leader of group 0.

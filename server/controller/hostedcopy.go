@@ -35,6 +35,7 @@ type hostedCopy struct {
 	copy      Copy
 	reported  time.Time // time of the last report
 	claims    claimBackoff
+	probation probation
 	election  election
 	vacating  bool // Copy.Vacate is in effect
 	leaveWait leaveWait
@@ -171,7 +172,13 @@ func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool
 		}
 		return errors.Join(hc.copyAndReport(ctx, g), hc.removeOthers(ctx, g), hc.passToMaster(ctx, g))
 	}
-	if m := hc.Map(); rank(m, g, hc.NodeID) > otherRank && hc.served.Load() {
+	m := hc.Map()
+	switch {
+	case !hc.served.Load():
+		return nil
+	case hc.isPreferred(m, g, hc.NodeID) && g.Home != hc.NodeID:
+		return hc.claimAsPreferred(ctx, m, g)
+	case rank(m, g, hc.NodeID) > otherRank:
 		return hc.requestLeadership(ctx, m, g)
 	}
 	return nil

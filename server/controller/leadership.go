@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
-// This file decides which member leads a data group. Without cluster mode that is the home node, whenever it is up.
+// This file decides which member leads a data group. Without cluster mode that is the home node, whenever it is up, unless the operator
+// prefers another member (preferred.go).
 //
 // A Redis Cluster client sends SCAN, FLUSHALL and the like to the masters in its list: the nodes that lead groups with slots. These
 // commands get no MOVED. If the cluster gains a master while those in the list stay masters, the client misses keys and cannot notice. So
@@ -45,7 +46,7 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 // only this node knows whether it is ready for clients.
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
-	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
+	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader) && !hc.yieldsTo(m, g, v.Leader)
 	asked := hc.asked(m, g)
 	interim := Interim(m, g, v.Leader, v.Term)
 	hc.claims.hurry(asked || interim)
@@ -54,18 +55,32 @@ func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, 
 	}
 	if !asked && !interim && !g.Slots.IsEmpty() && hc.inClusterMode(ctx) {
 		hc.claims.made(time.Now()) // back off here too, so that inClusterMode does not query the other nodes in every round
-		if !hc.election.declined {
-			hc.election.declined = true
-			hc.log.Info("this node leaves a group to its present leader, because of cluster mode: RAFT SPREAD balances the leaders again")
-		}
+		hc.noteDeclined()
 		return nil
 	}
+	return hc.claim(ctx, v.Term)
+}
+
+// noteDeclined logs that cluster mode keeps this node from asking for the leadership, once until it next leads the group.
+func (hc *hostedCopy) noteDeclined() {
+	if !hc.election.declined {
+		hc.election.declined = true
+		hc.log.Info("this node leaves a group to its present leader, because of cluster mode: RAFT SPREAD balances the leaders again")
+	}
+}
+
+// claim asks the leader of a term to transfer the leadership to this node.
+func (hc *hostedCopy) claim(ctx context.Context, term uint64) error {
 	if err := hc.catchUp(ctx, hc.number); err != nil { // catch up first, or writes would wait for that during the transfer
 		return err
 	}
 	hc.claims.made(time.Now())
-	hc.election.claimedIn = v.Term
-	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
+	hc.election.claimedIn = term
+	return hc.requestTransfer(ctx, hc.number, term)
+}
+
+func (c *Controller) requestTransfer(ctx context.Context, group int, term uint64) error {
+	return withStepTimeout(ctx, func(ctx context.Context) error { return c.Cluster.RequestTransfer(ctx, group, term, c.NodeID) })
 }
 
 func (c *Controller) inClusterMode(ctx context.Context) bool {

@@ -74,8 +74,8 @@ func (c *Controller) plan(ctx context.Context) error {
 func nodes(m *clustermap.Map, v View) []placement.Node {
 	list := make([]placement.Node, len(v.Members))
 	for i, n := range v.Members {
-		list[i] = placement.Node{ID: n.ID, Host: n.Host, Up: n.Up, Voter: n.Voter, Leader: n.ID == v.Leader,
-			ReadOnlyReplica: !n.Voter && !IsPlaced(m, n.ID)}
+		list[i] = placement.Node{ID: n.ID, Host: n.Host, Zone: n.Zone, Preferred: n.Preferred, Up: n.Up, Voter: n.Voter,
+			Leader: n.ID == v.Leader, ReadOnlyReplica: !n.Voter && !IsPlaced(m, n.ID)}
 	}
 	return list
 }

@@ -193,6 +193,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	if err := (renaming{in.options.Config, in.machine, wasAlone}).check(); err != nil { // before the node asks to become a voter
 		return err
 	}
+	server.AnnounceLocation(in.server) // likewise
 	if err := gates.checkPassword(in.machine, wasAlone); err != nil {
 		return err
 	}

@@ -130,7 +130,7 @@ func (p *planner) adopter(g *clustermap.Group) string {
 		return p.up(id) && p.usable(id) && role.Claim.IsEmpty() && !replicatesOther && homeIsEmpty
 	})
 	return cheapest(free, func(id string) []int {
-		return []int{prefer(p.m.Role(id).ReplicaOf == 0), prefer(slices.Contains(g.Members, id))}
+		return []int{prefer(p.m.Role(id).ReplicaOf == 0), prefer(slices.Contains(g.Members, id)), p.sharedZones(with(without(g.Members, id), id))}
 	})
 }
 

@@ -98,7 +98,7 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 	loads := p.loads()
 	staying := filter(g.Members, p.usable)
 	return cheapest(filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }), func(id string) []int {
-		return []int{prefer(p.pinned(g, id)), p.sharedHosts(with(staying, id)), loads[id]}
+		return slices.Concat([]int{prefer(p.pinned(g, id))}, p.crowding(with(staying, id)), []int{loads[id]})
 	})
 }
 
@@ -107,48 +107,16 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 	loads := p.loads()
 	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
-		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), prefer(!p.up(id)), prefer(id != g.Status.Leader),
-			p.sharedHosts(without(g.Members, id)), -loads[id]}
+		rest := without(g.Members, id)
+		// Zones come before availability: if a member goes down during an exchange, the group must not lose that member's zone.
+		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), p.sharedZones(rest), prefer(!p.up(id)), prefer(!p.keepsLeader(g, id)),
+			p.sharedHosts(rest), p.outsideMainZone(rest), -loads[id]}
 	})
 	members := without(g.Members, surplus)
 	if surplus == "" || !p.majorityUp(filter(members, func(id string) bool { return isVoter(g, id) })) {
 		return nil
 	}
 	return members
-}
-
-// evenOutMembers starts the most helpful member exchange, if nothing else is going on. Only one exchange runs at a time in the whole
-// cluster, because each one copies a group, and changes the loads (groups per node) on which the next exchange depends.
-//
-// An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So the exchanges
-// eventually stop. The leader is never exchanged: its successor might be a node that Redis Cluster clients do not know as a master.
-func (p *planner) evenOutMembers() {
-	groups := p.groups()
-	busy := func(g *clustermap.Group) bool {
-		return p.majorityUp(g.Status.Voters) && (p.changing(g) || len(g.Members) != p.size)
-	}
-	if len(p.steps) > 0 || p.m.Balancing || !p.m.Moving().IsEmpty() || p.homesPending() || slices.ContainsFunc(groups, busy) {
-		return
-	}
-	var best *clustermap.Group
-	var newcomer string
-	loads := p.loads()
-	lowest := []int{0, -1} // to beat this cost, an exchange must use more hosts, or move a member to a node with at least two groups fewer
-	for _, g := range filter(groups, p.healthy) {
-		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && id != g.Status.Leader })
-		shared := p.sharedHosts(g.Members)
-		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
-			for _, leaving := range movable {
-				cost := []int{p.sharedHosts(with(without(g.Members, leaving), joining)) - shared, loads[joining] - loads[leaving]}
-				if slices.Compare(cost, lowest) < 0 {
-					best, newcomer, lowest = g, joining, cost
-				}
-			}
-		}
-	}
-	if best != nil {
-		p.setMembers(best, best.Home, with(best.Members, newcomer))
-	}
 }
 
 // healthy reports whether a group has a home, and the right number of members, which are all up, usable and voters.

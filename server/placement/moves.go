@@ -11,7 +11,7 @@ import (
 // planMoves plans the moves of a sharded cluster.
 func (p *planner) planMoves() {
 	targets, ready := p.targets()
-	if p.m.Balancing && !ready {
+	if p.m.Balancing && (!ready || p.exchangesRemain()) {
 		return // claims (Role.Claim) wait too; if they were planned now, the later rebalance would not know about them
 	}
 	claimed := p.planClaims()
@@ -22,7 +22,7 @@ func (p *planner) planMoves() {
 		// Balancing stays set until the rebalance is complete, so moves that fail are planned again. It is cleared early if there were
 		// claims, because the next call would not know about them, and could move the claimed slots away.
 		p.balance(targets, claimed)
-		fulfilled := p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome)
+		fulfilled := p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsLeader)
 		if !claimed.IsEmpty() || fulfilled {
 			p.do(clustermap.Step{SetBalancing: new(false)})
 		}
@@ -39,16 +39,6 @@ func (p *planner) planMoves() {
 	if p.options.AutoBalance && claimed.IsEmpty() {
 		p.autoBalance(targets)
 	}
-}
-
-// awaitsHome reports whether the home node of a group could lead it, but another node does.
-func (p *planner) awaitsHome(g *clustermap.Group) bool {
-	return ledByOther(g) && p.permanent(g) && p.up(g.Home) && p.majorityUp(g.Status.Voters)
-}
-
-// ledByOther reports whether a group with slots has a home node, but a different leader.
-func ledByOther(g *clustermap.Group) bool {
-	return !g.Slots.IsEmpty() && g.Home != "" && g.Status.Leader != "" && g.Status.Leader != g.Home
 }
 
 // canTake is like CanTake, but also requires enough members, none of them gone and a majority of them up.

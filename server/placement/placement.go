@@ -7,9 +7,9 @@
 // A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is merely
 // down keeps its groups and its slots.
 //
-// homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and
-// voters.go for the voters of group 0. waits.go says what a plan waits for, and requests.go how an operator's request supersedes earlier
-// ones.
+// homes.go has the rules for roles and home groups, members.go and exchanges.go for the members of data groups, moves.go and auto.go for
+// slots, and voters.go for the voters of group 0. zones.go says which nodes should not be in one group, and leaders.go which member should
+// lead. waits.go says what a plan waits for, and requests.go how an operator's request supersedes earlier ones.
 package placement
 
 import (
@@ -30,8 +30,11 @@ const (
 // A Node is a member of group 0, as its leader sees it.
 type Node struct {
 	ID   string
-	Host string // nodes with the same Host are likely to fail together
+	Host string // the node's machine; nodes with the same Host are likely to fail together
+	Zone string // the node's availability zone; a node without a zone shares none with any other node
 	Up   bool
+	// Preferred is set if the operator wants this node to lead its groups.
+	Preferred bool
 	// Voter and Leader refer to group 0. The leader is never demoted.
 	Voter, Leader bool
 	// ReadOnlyReplica is set for a node that never votes. It is not a member of any data group.
@@ -156,6 +159,10 @@ type planner struct {
 	nodes []Node          // ordered by ID
 	byID  map[string]Node // a node that is gone has the zero value, so it is not up
 	size  int             // the number of members that a data group should have
+	// located is set if any node has a zone or is preferred.
+	located bool
+	// mainZone is the zone that should have the majority of each group, if there are only two zones. Otherwise it is empty.
+	mainZone string
 
 	options Options
 }
@@ -167,6 +174,8 @@ func newPlanner(m *clustermap.Map, nodes []Node) *planner {
 		p.byID[n.ID] = n
 	}
 	p.size = min(GroupSize, count(nodes, func(n Node) bool { return p.usable(n.ID) }))
+	p.located = slices.ContainsFunc(nodes, func(n Node) bool { return n.Zone != "" || n.Preferred })
+	p.mainZone = p.chooseMainZone()
 	return p
 }
 
@@ -196,14 +205,6 @@ func (p *planner) usable(id string) bool {
 
 // majorityUp reports whether more than half of the given voters are up.
 func (p *planner) majorityUp(voters []string) bool { return 2*count(voters, p.up) > len(voters) }
-
-// sharedHosts returns the number of pairs of nodes that are on the same host.
-func (p *planner) sharedHosts(nodes []string) (pairs int) {
-	for i, id := range nodes {
-		pairs += count(nodes[:i], func(other string) bool { return p.byID[other].Host == p.byID[id].Host })
-	}
-	return pairs
-}
 
 func ids(nodes []Node) (list []string) {
 	for _, n := range nodes {

@@ -27,11 +27,14 @@ type world struct {
 	slotBytes func(slot int) int64 // nil without data
 	stuck     slots.Set            // moves of these slots fail
 	failures  int
+
+	zones   string         // the zones from which event chooses for a new node, a letter for each; empty for none
+	leaders map[int]string // the leaders that data groups report; most tests need none
 }
 
 func newWorld(t *testing.T, seed uint64, nodes int) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), m: clustermap.New(), voters: map[int][]string{},
-		sealed: map[int]bool{}}
+		sealed: map[int]bool{}, leaders: map[int]string{}}
 	for range nodes {
 		w.add("")
 	}
@@ -148,7 +151,12 @@ func (w *world) memberWork(g *clustermap.Group) func() {
 		}
 	}
 	status := clustermap.Status{Term: 1, Voters: voters, Bytes: w.bytes(g.Slots), Sealed: w.sealed[g.Number]}
-	if !slices.Equal(voters, g.Status.Voters) || status.Bytes != g.Status.Bytes || status.Sealed != g.Status.Sealed {
+	status.Leader = w.leaders[g.Number]
+	if status.Leader != "" && !slices.Contains(voters, status.Leader) {
+		status.Leader = g.Home
+	}
+	differs := status.Bytes != g.Status.Bytes || status.Sealed != g.Status.Sealed || status.Leader != g.Status.Leader
+	if differs || !slices.Equal(voters, g.Status.Voters) {
 		return func() { w.do(clustermap.Step{Report: &clustermap.Report{Group: g.Number, Status: status}}) }
 	}
 	for _, id := range g.Members {
@@ -214,8 +222,12 @@ func (w *world) plan() bool {
 		}
 		w.sealed[number] = w.sealed[number] || w.works(number)
 	}
+	mostVoters := MaxVoters
+	if slices.ContainsFunc(w.nodes, func(n Node) bool { return n.Zone != "" || n.Preferred }) {
+		mostVoters = VoterLimit(w.nodes) + 1 // a voter is replaced by promoting first
+	}
 	for _, id := range d.Promote {
-		if n := w.node(id); !n.Up || n.Voter || n.ReadOnlyReplica || before.Mode == clustermap.Spread && len(w.rootVoters()) >= MaxVoters {
+		if n := w.node(id); !n.Up || n.Voter || n.ReadOnlyReplica || before.Mode == clustermap.Spread && len(w.rootVoters()) >= mostVoters {
 			w.fail("%s is promoted", id)
 		}
 		w.node(id).Voter = true
@@ -275,9 +287,16 @@ func (w *world) checkSettled() {
 		}
 	}
 	possible := count(w.nodes, func(n Node) bool { return !n.ReadOnlyReplica })
-	if w.m.Balancing || !w.m.Moving().IsEmpty() || w.m.IsSpread() && len(w.rootVoters()) != min(MaxVoters, possible) {
+	if w.m.Balancing || !w.m.Moving().IsEmpty() || w.m.IsSpread() && len(w.rootVoters()) != min(w.voterLimit(), possible) {
 		w.fail("work is left")
 	}
+}
+
+func (w *world) voterLimit() int {
+	if slices.ContainsFunc(w.nodes, func(n Node) bool { return n.Zone != "" }) {
+		return VoterLimit(w.nodes)
+	}
+	return MaxVoters
 }
 
 // checkEven checks that the groups have the same number of slots, and the usable nodes the same number of groups, give or take one.
@@ -303,7 +322,10 @@ func (w *world) event() {
 	kind := w.rand.IntN(10)
 	switch {
 	case kind < 2 && len(w.nodes) < 9:
-		w.add(fmt.Sprint("host", w.rand.IntN(4)))
+		id := w.add(fmt.Sprint("host", w.rand.IntN(4)))
+		if w.zones != "" {
+			w.node(id).Zone = string(w.zones[w.rand.IntN(len(w.zones))])
+		}
 	case kind == 2 && !w.m.IsSpread():
 		w.setMode(clustermap.Spread)
 	case !w.m.IsSpread():

@@ -7,8 +7,28 @@ func (p *planner) possibleVoters() []Node {
 	return filter(p.nodes, func(n Node) bool { return n.Up && !n.Voter && !n.ReadOnlyReplica })
 }
 
-// planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls: the first demotes it, and the
-// second promotes its replacement.
+// VoterLimit returns the largest number of voters that group 0 keeps in a sharded cluster with the given nodes. That is MaxVoters, unless
+// there are three zones of which only one has several nodes. Four or five voters would not survive the loss of that zone, but three do.
+// VoterLimit uses only the fields Zone and ReadOnlyReplica.
+func VoterLimit(nodes []Node) int {
+	sizes := zoneSizes(nodes)
+	zones := sizes[""] // each node without a zone counts as a zone of its own
+	delete(sizes, "")
+	large := 0
+	for _, size := range sizes {
+		zones++
+		if size > 1 {
+			large++
+		}
+	}
+	if zones == GroupSize && large == 1 {
+		return GroupSize
+	}
+	return MaxVoters
+}
+
+// planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls. Usually the first demotes it,
+// and the second promotes its replacement. For the other order, see betterLocated.
 func (p *planner) planVoters() (promote, demote []string) {
 	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
 	others := ids(p.possibleVoters())
@@ -18,27 +38,52 @@ func (p *planner) planVoters() (promote, demote []string) {
 		}
 		return nil
 	}
-	if len(voters) < MaxVoters {
+	limit := VoterLimit(p.nodes)
+	if len(voters) < limit {
 		if extended := withBestCandidate(voters); extended != nil {
 			promote = extended[len(voters):]
 		}
 		return promote, nil
 	}
 	demotable := filter(voters, func(id string) bool { return !p.byID[id].Leader && p.majorityUp(without(voters, id)) })
+	if p.located && len(voters) == limit && count(voters, p.up) == limit {
+		return p.betterLocated(voters, demotable, others), nil
+	}
 	worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(voters, id)) })
 	if worst == "" {
 		return nil, nil
 	}
 	next := withBestCandidate(without(voters, worst))
 	nextIsBetter := next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0
-	if len(voters) > MaxVoters || nextIsBetter {
+	if len(voters) > limit || nextIsBetter {
 		demote = []string{worst}
 	}
 	return nil, demote
 }
 
-// votersCost returns the cost of a set of voters, in order of importance: the number of voters that are down, the number that are not
-// usable (for example, draining), and the number of pairs that share a host.
+// betterLocated returns the one of the candidates that would best replace a demotable voter, or nil if the voters cannot be improved. The
+// candidate is promoted first, because the remaining voters might not survive the loss of a zone that the present voters survive: 3-2-0
+// reaches 2-2-1 through 3-2-1, and not through 2-2-0.
+func (p *planner) betterLocated(voters, demotable, candidates []string) []string {
+	if len(demotable) == 0 {
+		return nil
+	}
+	costWith := func(candidate string) []int {
+		extended := with(voters, candidate)
+		worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(extended, id)) })
+		return p.votersCost(without(extended, worst))
+	}
+	best := cheapest(candidates, func(id string) []int { return append(costWith(id), p.sharedZones(with(voters, id))) })
+	if best == "" || slices.Compare(costWith(best), p.votersCost(voters)) >= 0 {
+		return nil
+	}
+	return []string{best}
+}
+
+// votersCost returns the cost of a set of voters, in order of importance: the number of voters that are down, the pairs that share a zone,
+// the voters that are not usable (for example, draining), the rest of the crowding, and whether a preferred leader is missing.
 func (p *planner) votersCost(voters []string) []int {
-	return []int{len(voters) - count(voters, p.up), len(voters) - count(voters, p.usable), p.sharedHosts(voters)}
+	hasPreferred := slices.ContainsFunc(voters, func(id string) bool { return p.byID[id].Preferred })
+	return []int{len(voters) - count(voters, p.up), p.sharedZones(voters), len(voters) - count(voters, p.usable), p.sharedHosts(voters),
+		p.outsideMainZone(voters), prefer(hasPreferred)}
 }

@@ -104,8 +104,8 @@ func (w waiting) ofSlots(g *clustermap.Group) string {
 		return "other groups that can take its slots"
 	case !g.Incoming.IsEmpty() && !CanTake(w.m, g.Number):
 		return "more members before it takes slots"
-	case w.m.Balancing && w.awaitsHome(g):
-		return w.name(g.Home) + " to take the leadership, which needs free disk space"
+	case w.m.Balancing && w.awaitsLeader(g):
+		return w.name(w.awaitedLeader(g)) + " to take the leadership, which needs free disk space"
 	}
 	return ""
 }

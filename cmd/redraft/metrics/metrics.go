@@ -1,7 +1,7 @@
 // Package metrics serves the metrics of a node in the Prometheus format.
 //
-// Each metric is declared once, in table.go, groups.go or migration.go. The list in docs/reference/metrics.md is generated from these
-// declarations.
+// Each metric is declared once, in table.go, groups.go, zones.go or migration.go. The list in docs/reference/metrics.md is generated from
+// these declarations.
 //
 // A scrape takes one sample of the counters that the server and the cluster already keep, and each metric reads its value from
 // the sample, so commands do no extra work for the metrics. The only exceptions are four histograms about the log, which the

@@ -16,6 +16,7 @@ func table(o *observed) []section {
 		{"The node", nil, nodeMetrics()},
 		{"Consensus, once the node has loaded its data", attached, raftMetrics()},
 		{"Followers, on the leader only", (*sample).leads, followerMetrics()},
+		{"Zones, on the leader only, if nodes have availability-zone", (*sample).leads, zoneMetrics()},
 		{"Writes to the log", nil, writeMetrics(o)},
 		{"Commands", nil, commandMetrics()},
 		{"Clients", nil, clientMetrics()},

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,8 +14,16 @@ func (s *Sample) Nodes() Table {
 		{"Disk free", Figure}, {"Clients", Figure}, {"Clock", Figure}, {"Uptime", Figure}, {"Version", Word}, {"ID", Data}}}
 	tones := map[overview.Role]Tone{overview.Leader: Accent, overview.Candidate: Warning, overview.Voter: Faint, overview.NonVoter: Faint,
 		overview.Replica: Faint}
+	const zoneColumn = 3
+	hasZones := len(s.cluster.Zones) > 0
+	if hasZones {
+		t.Columns = slices.Insert(t.Columns, zoneColumn, Column{"Zone", Word})
+	}
 	for _, n := range s.cluster.Nodes {
 		state := []Cell{plain(Printable(n.Name())), {string(n.Role), tones[n.Role]}, rated(n.Health, n.Severity), countCell(n.Lag)}
+		if hasZones {
+			state = slices.Insert(state, zoneColumn, plain(cmp.Or(Printable(n.Zone), unknown)))
+		}
 		t.Rows = append(t.Rows, Row{Cells: slices.Concat(state, details(n), []Cell{{Printable(n.ID), Faint}}), URL: n.ConsoleURL})
 	}
 	return t
@@ -32,6 +41,19 @@ func details(n overview.Node) []Cell {
 		return slices.Repeat([]Cell{{unknown, Faint}}, len(cells))
 	}
 	return cells
+}
+
+// Zones returns the availability zones, and whether the cluster would survive the loss of each. The table has no rows if no node has a zone.
+func (s *Sample) Zones() Table {
+	t := Table{Title: "Zones", Columns: []Column{{"Zone", Word}, {"Nodes up", Figure}, {"Cluster survives its loss", Prose}}}
+	for _, z := range s.cluster.Zones {
+		severity := overview.Warning
+		if z.Survivable {
+			severity = overview.OK
+		}
+		t.add(plain(Printable(z.Name)), plain(fmt.Sprintf("%d of %d", z.NodesUp, z.Nodes)), rated(s.cluster.Outlook(z), severity))
+	}
+	return t
 }
 
 // Problems returns what needs attention, the most severe first. Usually it has no rows.

@@ -66,7 +66,7 @@ func (m *model) draw() []string {
 		const eventLines = 7 // reserved for the recent events
 		lines = append(lines, drawProblems(m.sample.Problems(), width)...)
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
-		for _, t := range []observe.Table{m.sample.Work(), m.sample.Groups()} {
+		for _, t := range []observe.Table{m.sample.Work(), m.sample.Zones(), m.sample.Groups()} {
 			if len(t.Rows) > 0 {
 				lines = append(append(lines, drawTable(t, -1, width, height-len(lines))...), "")
 			}

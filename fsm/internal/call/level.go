@@ -70,6 +70,7 @@ const (
 	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for the copies of many members.
 	//   - A write in parts also needs room for the copies that the change feed makes (package uploads).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
+	//   - The node table has the zone and the machine of each node, and there is the parameter preferred-leaders (package topology).
 	LevelProduction = 12
 )
 

@@ -42,8 +42,10 @@ const (
 	fieldExpired = "redraft-expired"
 	fieldEvicted = "redraft-evicted"
 	fieldDigest  = "redraft-digest"
-	fieldShared  = "redraft-shared" // left out for the zero value
-	fieldNode    = "redraft-node-"  // followed by an ID
+	fieldShared  = "redraft-shared"   // left out for the zero value
+	fieldNode    = "redraft-node-"    // followed by an ID
+	fieldZone    = "redraft-zone-"    // followed by an ID; left out if empty
+	fieldMachine = "redraft-machine-" // likewise
 	fieldMap     = "redraft-map"
 )
 
@@ -102,6 +104,12 @@ func (st *State) clusterFields() (f fields) {
 	}
 	for _, n := range st.Nodes {
 		f.add(fieldNode+n.ID, n.Addr)
+		if n.Zone != "" {
+			f.add(fieldZone+n.ID, n.Zone)
+		}
+		if n.Machine != "" {
+			f.add(fieldMachine+n.ID, n.Machine)
+		}
 	}
 	if st.ClusterMap.Epoch > 0 {
 		f.add(fieldMap, string(st.ClusterMap.Encode()))
@@ -203,8 +211,26 @@ func (st *State) loadNamed(name, text string) error {
 		return ReadUser(st.Users, user, []byte(text))
 	}
 	if id, ok := strings.CutPrefix(name, fieldNode); ok {
-		st.Nodes = append(st.Nodes, NodeAddr{id, text})
+		st.Nodes = append(st.Nodes, NodeAddr{ID: id, Addr: text})
 	}
+	if id, ok := strings.CutPrefix(name, fieldZone); ok {
+		return st.loadLocation(id, func(n *NodeAddr) { n.Zone = text })
+	}
+	if id, ok := strings.CutPrefix(name, fieldMachine); ok {
+		return st.loadLocation(id, func(n *NodeAddr) { n.Machine = text })
+	}
+	return nil
+}
+
+var errNoAddress = errors.New("it does not follow the address of its node")
+
+// loadLocation calls set for the last row of the node table, which must have the given ID.
+func (st *State) loadLocation(id string, set func(*NodeAddr)) error {
+	last := len(st.Nodes) - 1
+	if last < 0 || st.Nodes[last].ID != id {
+		return errNoAddress
+	}
+	set(&st.Nodes[last])
 	return nil
 }
 

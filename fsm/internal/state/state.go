@@ -45,8 +45,12 @@ type State struct {
 	data   []any // the results of Section.New; see Of
 }
 
-// A NodeAddr is the address at which clients reach a node.
-type NodeAddr struct{ ID, Addr string }
+// A NodeAddr is a row of the node table: the address at which clients reach a node, and where the node runs.
+type NodeAddr struct {
+	ID, Addr string
+	// Zone and Machine are the node's availability-zone and machine-name. They are empty below call.LevelProduction.
+	Zone, Machine string
+}
 
 // New returns an empty state.
 func New(schema *Schema) *State {

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -92,7 +93,9 @@ func (s *Set) viewOf(number int) controller.View {
 	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(short, s.node.ID)}
 	for _, m := range c.Members(number) {
 		host, _ := core.SplitAddr(m.Addr)
-		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: host, Voter: m.Voter, Down: m.Down,
+		recorded := s.node.Machine.Node(m.ID)
+		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: cmp.Or(recorded.Machine, host), Zone: recorded.Zone,
+			Preferred: s.node.Machine.IsPreferredLeader(m.ID), Voter: m.Voter, Down: m.Down,
 			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag, DiskFull: slices.Contains(short, m.ID)})
 	}
 	return v

@@ -68,6 +68,7 @@ func (s *Survey) lines(members []core.Member, reports map[string]*report) []Line
 		maps.Copy(node, record{"id": member.ID, "addr": s.Node.ClientAddr(member.ID), "cluster_addr": member.Addr,
 			"self": flag(member.ID == s.Node.ID), "voter": flag(member.Voter), "up": flag(r.Node != nil), "lag": lagOf(member),
 			"draining": flag(m.Role(member.ID).Draining)})
+		s.addLocation(node, member.ID)
 		nodes = append(nodes, node)
 		copies = append(copies, r.Copies...)
 		followers = append(followers, r.Followers...)
@@ -77,9 +78,19 @@ func (s *Survey) lines(members []core.Member, reports map[string]*report) []Line
 	}
 	cluster := record{"id": s.Node.ClusterID(), "mode": cmp.Or(string(m.Mode), "single"), "epoch": decimal(m.Epoch),
 		"planning": flag(m.Balancing || controller.HasPlans()), "moves_total_slots": decimal(s.moves.total.Load()),
-		"move_failure": placement.LastFailure(m).Reason}
+		"move_failure": placement.LastFailure(m).Reason, "preferred_leaders": strings.Join(s.Node.Machine.PreferredLeaders(), " ")}
 	return slices.Concat([]Line{{"overview_cluster", cluster.String()}}, numbered("node", nodes...), s.groupLines(m),
 		numbered("copy", copies...), numbered("follower", followers...), numbered("wait", waits...))
+}
+
+// addLocation adds to a node's record where it runs. That comes from the node table, so it is also known for a node that is down.
+func (s *Survey) addLocation(r record, id string) {
+	recorded := s.Node.Machine.Node(id)
+	r["zone"] = recorded.Zone
+	r["machine"] = recorded.Machine
+	if s.Node.Machine.IsPreferredLeader(id) {
+		r["preferred"] = flag(true)
+	}
 }
 
 // groupLines describes the groups of a map, and the members of its data groups.

@@ -126,7 +126,7 @@ func about(member overview.Node, g func(c *overview.Cluster, n *overview.Node) e
 }
 
 // finish reaches the last goals of a subcommand. It returns the sentence in result, followed by how many nodes the cluster has and how many
-// of them may fail.
+// of them may fail. If the nodes have zones, it adds whether the cluster survives the loss of each.
 func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (string, error) {
 	if err := o.reach(ctx, goals...); err != nil {
 		return "", err
@@ -134,7 +134,11 @@ func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (st
 	if len(o.cluster.Nodes) == 1 {
 		return result + ". The cluster has one node, which must not fail.", nil
 	}
-	return fmt.Sprintf("%s. The cluster has %d nodes, and %d may fail.", result, len(o.cluster.Nodes), o.cluster.MayFail), nil
+	text := fmt.Sprintf("%s. The cluster has %d nodes, and %d may fail.", result, len(o.cluster.Nodes), o.cluster.MayFail)
+	if verdict := o.cluster.ZoneVerdict(); verdict != "" {
+		text += " " + verdict
+	}
+	return text, nil
 }
 
 // A stopwatch measures how long a condition has held.

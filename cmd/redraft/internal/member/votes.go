@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
-	"github.com/redraftdb/redraft/server/placement"
 )
 
 var errVotesPlanned = errors.New("refused: a spread cluster chooses its voters itself, up to five, and would undo this change")
@@ -23,7 +22,7 @@ func (o *Operator) Promote(ctx context.Context, name string) (string, error) {
 		switch {
 		case n.Voter:
 			return nil
-		case c.Mode == overview.Spread && len(filter(c.Nodes, func(n overview.Node) bool { return n.Voter })) >= placement.MaxVoters:
+		case c.Mode == overview.Spread && len(filter(c.Nodes, func(n overview.Node) bool { return n.Voter })) >= c.VoterLimit():
 			return errVotesPlanned
 		case !n.Up:
 			return refusal(n.Name() + " is down")

@@ -28,6 +28,10 @@ type Cluster struct {
 	Groups       []Group   `json:"groups"`   // ordered by number; empty if the asked node has not joined a cluster
 	Work         []Work    `json:"work"`     // the operations in progress
 	Problems     []Problem `json:"problems"` // the most severe first
+	// Zones are the availability zones of the nodes, ordered by name.
+	Zones []Zone `json:"zones,omitempty"`
+	// PreferredLeaders are the names in the parameter preferred-leaders.
+	PreferredLeaders []string `json:"preferred_leaders,omitempty"`
 }
 
 // Mode says whether a cluster has data groups.
@@ -58,6 +62,10 @@ type Node struct {
 	// Health is its state in a word or two, such as "up", "down", "behind" or "disk full". Severity rates that state.
 	Health   string   `json:"health"`
 	Severity Severity `json:"severity"`
+
+	Zone      string `json:"zone,omitempty"`      // its availability-zone
+	Machine   string `json:"machine,omitempty"`   // its machine-name
+	Preferred bool   `json:"preferred,omitempty"` // preferred-leaders names it
 
 	// Detailed is set if the node has described itself. Otherwise it is down or runs an older version, and the remaining fields are zero.
 	Detailed          bool   `json:"detailed"`
@@ -120,6 +128,17 @@ type Member struct {
 	CaughtUp bool   `json:"caught_up"` // implies Up
 	Leaving  bool   `json:"leaving"`
 	Lag      int64  `json:"lag"` // in entries, or Unknown
+}
+
+// A Zone is an availability zone that has at least one node.
+type Zone struct {
+	Name    string `json:"name"`
+	Nodes   int    `json:"nodes"`
+	NodesUp int    `json:"nodes_up"`
+	// Survivable is set if the cluster would keep serving all slots if the zone failed now.
+	Survivable bool `json:"survivable"`
+	// Stops has the numbers of the groups that would then lack a majority of voters that are up and have caught up.
+	Stops []int `json:"stops"`
 }
 
 // Work is an operation in progress.

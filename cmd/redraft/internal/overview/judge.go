@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // A judgement derives a Cluster from facts. The functions whose names begin with "check" add to the Cluster's Problems and Work.
@@ -17,7 +18,8 @@ type judgement struct {
 func (f *facts) judge() Cluster {
 	j := &judgement{f, Cluster{ID: f.cluster["id"], Mode: cmp.Or(Mode(f.cluster["mode"]), Single), Epoch: f.cluster.number("epoch"),
 		FeatureLevel: f.self().number("raft_feature_level"), Severity: OK, Writable: true,
-		Groups: []Group{}, Work: []Work{}, Problems: []Problem{}}}
+		PreferredLeaders: strings.Fields(f.cluster["preferred_leaders"]),
+		Groups:           []Group{}, Work: []Work{}, Problems: []Problem{}}}
 	for _, r := range f.groups {
 		j.Groups = append(j.Groups, newGroup(f, r))
 	}
@@ -28,6 +30,7 @@ func (f *facts) judge() Cluster {
 	isMember := checkMembership(j)
 	if isMember {
 		j.MayFail = mayFail(j.Groups)
+		j.Zones = zonesOf(&j.Cluster)
 		checkLeaders(j)
 		checkMigration(j)
 		checkRefusals(j)
@@ -35,6 +38,8 @@ func (f *facts) judge() Cluster {
 		checkVoters(j)
 		checkClocks(j)
 		checkPlacement(j)
+		checkZones(j)
+		checkPreference(j)
 	}
 	checkNodeWork(j)
 	j.conclude()

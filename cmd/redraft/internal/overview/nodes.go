@@ -16,6 +16,7 @@ import (
 func newNode(j *judgement, r record) Node {
 	n := Node{ID: r["id"], Addr: r["addr"], ClusterAddr: r["cluster_addr"], Self: r.is("self"), Role: roleOf(j, r), Voter: r.is("voter"),
 		Up: r.is("up"), Ready: r.is("ready"), Draining: r.is("draining"), Lag: Unknown,
+		Zone: r["zone"], Machine: r["machine"], Preferred: r.is("preferred"),
 		Detailed: r.is("detailed"), Version: r["redraft_version"], UptimeSeconds: r.number("uptime_in_seconds"),
 		Rejoins: r.is("rejoins"), ClockOffsetMillis: r.number("raft_clock_offset_ms"),
 		DiskFree: r.number("disk_free_bytes"), DiskReserved: r.number("disk_reserved_bytes"),
@@ -123,8 +124,19 @@ func lacksVote(j *judgement, n *Node) bool {
 		return false
 	}
 	root := j.root()
-	placed := n.Draining || len(memberships(j.Groups, n.ID)) > 1
-	return j.Mode != Spread || !placed || root.voters() < placement.MaxVoters
+	return j.Mode != Spread || !j.isPlaced(n) || root.voters() < j.VoterLimit()
+}
+
+// isPlaced reports whether a node is drained, or has a copy of a data group.
+func (c *Cluster) isPlaced(n *Node) bool { return n.Draining || len(memberships(c.Groups, n.ID)) > 1 }
+
+// VoterLimit returns the largest number of voters that group 0 keeps while the cluster is sharded.
+func (c *Cluster) VoterLimit() int {
+	var nodes []placement.Node
+	for _, n := range c.Nodes {
+		nodes = append(nodes, placement.Node{Zone: n.Zone, ReadOnlyReplica: !n.Voter && !c.isPlaced(&n)})
+	}
+	return placement.VoterLimit(nodes)
 }
 
 // checkNodes adds the warnings about individual nodes.

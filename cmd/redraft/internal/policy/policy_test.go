@@ -431,7 +431,7 @@ func testImports() map[string][]string {
 			"cmd/redraft/internal/encryption/encryptiontest", "cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	const topics = "clients cluster feed interop limits membership monitoring operations program routing spread undo upgrade versions"
+	const topics = "clients cluster feed interop limits membership monitoring operations program routing spread undo upgrade versions zones"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -22,6 +23,9 @@ func screen(c *overview.Cluster) string {
 	parts := []string{c.Headline + "\n" + summary(c)}
 	if len(c.Nodes) > 0 {
 		parts = append(parts, nodeTable(c))
+	}
+	if len(c.Zones) > 0 {
+		parts = append(parts, zoneTable(c))
 	}
 	if len(c.Groups) > 1 {
 		parts = append(parts, groupTable(c))
@@ -65,8 +69,12 @@ func summary(c *overview.Cluster) string {
 	if level == 0 && !c.Writable { // without a leader, the node may not have applied its log, so 0 means unknown
 		level = overview.Unknown
 	}
-	return fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %s\n", up, len(c.Nodes), c.MayFail, figure(keys),
+	text := fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %s", up, len(c.Nodes), c.MayFail, figure(keys),
 		figure(level))
+	if len(c.PreferredLeaders) > 0 {
+		text += "   Preferred leaders: " + strings.Join(c.PreferredLeaders, " ")
+	}
+	return text + "\n"
 }
 
 func nodeTable(c *overview.Cluster) string {
@@ -78,6 +86,27 @@ func nodeTable(c *overview.Cluster) string {
 				figure(n.CommandsPerSecond), n.Version}
 		}
 		rows = append(rows, append([]string{n.Name(), string(n.Role), n.Health, figure(n.Lag)}, details...))
+	}
+	addColumn(rows, "ZONE", c.Nodes, func(n overview.Node) string { return n.Zone })
+	addColumn(rows, "MACHINE", c.Nodes, func(n overview.Node) string { return n.Machine })
+	return table(rows)
+}
+
+// addColumn appends a column to the rows of the node table, unless no node has a value for it.
+func addColumn(rows [][]string, title string, nodes []overview.Node, value func(overview.Node) string) {
+	if !slices.ContainsFunc(nodes, func(n overview.Node) bool { return value(n) != "" }) {
+		return
+	}
+	rows[0] = append(rows[0], title)
+	for i, n := range nodes {
+		rows[i+1] = append(rows[i+1], cmp.Or(value(n), unknown))
+	}
+}
+
+func zoneTable(c *overview.Cluster) string {
+	rows := [][]string{{"ZONE", "NODES UP", "CLUSTER SURVIVES ITS LOSS"}}
+	for _, z := range c.Zones {
+		rows = append(rows, []string{z.Name, fmt.Sprintf("%d of %d", z.NodesUp, z.Nodes), c.Outlook(z)})
 	}
 	return table(rows)
 }

@@ -59,6 +59,7 @@ var (
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 
 	snapshotSinceLevel11 = []string{"redraft-changes", "redraft-tokens"}
+	snapshotSinceLevel12 = []string{"redraft-user-worker", "redraft-zone-", "redraft-machine-", "redraft-parameter-preferred-leaders"}
 
 	// Since level 10. A snapshot has the name of a module's type as a number, which follows the key.
 	loggedModules         = []string{"JSON.SET", "BF.INSERT", "FT.CREATE"}
@@ -204,11 +205,11 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 		}
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
-		11: {"redraft-once"}, 12: {"large once"}}
+		11: {"redraft-once"}, 12: {"large once", "redraft-locate"}}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
-			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules, 11: snapshotSinceLevel11, 12: {"redraft-user-worker"}}
+			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules, 11: snapshotSinceLevel11, 12: snapshotSinceLevel12}
 	case "spread-log":
 		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread,
 			11: {"redraft-once", "redraft-move-tokens"}}

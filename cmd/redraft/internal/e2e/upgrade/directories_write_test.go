@@ -76,6 +76,9 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 9 {
 		w.node.Args = append(w.node.Args, "--rename-command", "ECHO repeat")
 	}
+	if w.level >= 12 {
+		w.node.Args = append(w.node.Args, "--availability-zone", "north", "--machine-name", "rack7", "--preferred-leaders", "north")
+	}
 	harness.SmallDisk(w.t, w.node, 300)
 	w.node.Start().Ready()
 	w.connect()

@@ -1,0 +1,2 @@
+// Package zones tests clusters whose nodes are in availability zones: placement, repair, status, and preferred leaders.
+package zones

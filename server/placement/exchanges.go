@@ -1,0 +1,120 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// An exchange replaces a member of a healthy group with a node that suits it better. Only one exchange runs at a time in the whole cluster,
+// because each one copies a group, and changes the loads (groups per node) on which the next exchange depends.
+//
+// An exchange either lowers the group's crowding (zones.go), or keeps that and lowers the sum of the squares of the loads. So the exchanges
+// come to an end.
+//
+// During an exchange the group has four voters for a moment, and needs three. If the new member joins another member's zone, the group
+// cannot lose that zone meanwhile. No order of single changes avoids that. So a group with slots takes this risk for the sake of even loads
+// only with cluster-auto-balance, and a rebalance makes its exchanges before it moves slots into the new groups.
+
+// evenOutMembers starts the most helpful exchange, if nothing else is going on.
+func (p *planner) evenOutMembers() {
+	if len(p.steps) > 0 || (p.m.Balancing && !p.exchangesAreRequested()) {
+		return
+	}
+	if g, newcomer := p.nextExchange(); g != nil {
+		p.setMembers(g, g.Home, with(g.Members, newcomer))
+	}
+}
+
+// exchangesAreRequested reports whether exchanges are part of a rebalance that is running. That is the case in a cluster with zones or
+// preferred leaders, where a leader may be the member that has to go.
+func (p *planner) exchangesAreRequested() bool { return p.m.Balancing && p.located }
+
+// exchangesRemain reports whether a rebalance has to go on because of an exchange that is running or due.
+func (p *planner) exchangesRemain() bool {
+	if !p.exchangesAreRequested() {
+		return false
+	}
+	running := func(g *clustermap.Group) bool {
+		return p.majorityUp(g.Status.Voters) && (p.changing(g) || len(g.Members) > GroupSize)
+	}
+	due, _ := p.nextExchange()
+	return due != nil || slices.ContainsFunc(p.groups(), running)
+}
+
+// keepsLeader reports whether a node leads a group, and should therefore stay in it. Its successor might be a node that Redis Cluster
+// clients do not know as a master, so a leader is exchanged only at an operator's request.
+func (p *planner) keepsLeader(g *clustermap.Group, id string) bool {
+	return id == g.Status.Leader && !p.exchangesAreRequested()
+}
+
+// nextExchange returns the group of the most helpful exchange, and its new member. It returns nil if no exchange helps, or if other work
+// has to be finished first.
+func (p *planner) nextExchange() (best *clustermap.Group, newcomer string) {
+	groups := p.groups()
+	busy := func(g *clustermap.Group) bool {
+		return p.majorityUp(g.Status.Voters) && (p.changing(g) || len(g.Members) != p.size)
+	}
+	if !p.m.Moving().IsEmpty() || p.homesPending() || slices.ContainsFunc(groups, busy) {
+		return nil, ""
+	}
+	loads := p.loads()
+	lasting := p.lastingLoads()
+	// To beat this cost, an exchange must lower the crowding, or move a member to a node with at least two groups fewer.
+	lowest := []int{0, 0, 0, -1}
+	for _, g := range filter(groups, p.healthy) {
+		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && !p.keepsLeader(g, id) })
+		before := p.crowding(g.Members)
+		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
+			mayEvenOut := p.options.AutoBalance || !p.exposesZone(g, joining)
+			for _, leaving := range movable {
+				after := p.crowding(with(without(g.Members, leaving), joining))
+				loadCost := loads[joining] - loads[leaving]
+				if after[0] < before[0] { // the group gains a zone
+					loadCost = lasting[joining]
+				}
+				cost := append(minus(after, before), loadCost)
+				allowed := mayEvenOut || slices.Compare(after, before) < 0
+				if allowed && slices.Compare(cost, lowest) < 0 {
+					best, newcomer, lowest = g, joining, cost
+				}
+			}
+		}
+	}
+	return best, newcomer
+}
+
+// lastingLoads is like loads, but leaves out the members that will probably be exchanged because they share a zone. A repair that fills up
+// these loads usually ends with even loads, which matters because they may not be evened out afterwards.
+func (p *planner) lastingLoads() map[string]int {
+	loads := p.loads()
+	for _, g := range p.groups() {
+		for members := g.Members; ; {
+			crowded := filter(members, func(id string) bool {
+				return !p.pinned(g, id) && p.sharedZones(without(members, id)) < p.sharedZones(members)
+			})
+			leaving := cheapest(crowded, func(id string) []int { return []int{-loads[id]} })
+			if leaving == "" {
+				break
+			}
+			loads[leaving]--
+			members = without(members, leaving)
+		}
+	}
+	return loads
+}
+
+// exposesZone reports whether a group with slots survives the loss of a node's zone, but would not with that node as an additional voter.
+func (p *planner) exposesZone(g *clustermap.Group, joining string) bool {
+	zone := p.byID[joining].Zone
+	return zone != "" && !g.Slots.IsEmpty() && p.inZone(g.Members, zone) == 1
+}
+
+// minus returns the difference of two costs, element by element.
+func minus(a, b []int) []int {
+	difference := make([]int, len(a))
+	for i := range a {
+		difference[i] = a[i] - b[i]
+	}
+	return difference
+}
