@@ -53,7 +53,7 @@ type s3 struct {
 	rejectsCreate, rejectsReplace, wantsBareETag atomic.Bool
 }
 
-// Connect returns the store at url. It validates the settings, but sends no request. The only file that it reads is AWS_CA_BUNDLE.
+// Connect returns the store at url. It validates the settings, but sends no request. It reads only the certificates of CAs.
 func Connect(url string, c Config) (Store, error) {
 	l, err := parseURL(url)
 	if err != nil {

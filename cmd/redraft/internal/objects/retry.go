@@ -66,7 +66,8 @@ func (s *s3) isTransient(err error) bool {
 		return s.region == "" // the client has learned the region from the reply
 	}
 	switch reply.Code {
-	case "RequestTimeout", "InternalError", "SlowDown", "BadDigest", "IncompleteBody", "ExpiredToken", "OperationAborted":
+	case "RequestTimeout", "InternalError", "SlowDown", "BadDigest", "IncompleteBody", "ExpiredToken", "OperationAborted",
+		"ConditionalRequestConflict":
 		return true
 	}
 	return reply.StatusCode >= 500 || reply.StatusCode == http.StatusRequestTimeout || reply.StatusCode == http.StatusTooManyRequests

@@ -3,14 +3,11 @@ package objects
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"sync"
 	"time"
 
@@ -45,7 +42,7 @@ type (
 )
 
 func newTransport(c Config) (*transport, error) {
-	roots, err := loadCABundle(c.Getenv("AWS_CA_BUNDLE"))
+	roots, err := trustedCAs(c.Getenv("AWS_CA_BUNDLE"))
 	if err != nil {
 		return nil, err
 	}
@@ -62,22 +59,6 @@ func newTransport(c Config) (*transport, error) {
 		MaxIdleConnsPerHost: 8,
 		DisableCompression:  true,
 	}}, nil
-}
-
-// loadCABundle returns the certificates in a file. For an empty path it returns nil, which stands for the system's CAs.
-func loadCABundle(path string) (*x509.CertPool, error) {
-	if path == "" {
-		return nil, nil
-	}
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(content) {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate in PEM format", path)
-	}
-	return roots, nil
 }
 
 // proxyFrom is like http.ProxyFromEnvironment, for the given environment.

@@ -64,7 +64,7 @@ func (w *conditionalWrite) run(ctx context.Context) error {
 	}
 	err := w.send(ctx, w.wantsBareETag.Load())
 	if isConflict(err) {
-		return w.examineConflict(ctx)
+		return w.examineConflict(ctx, minio.ToErrorResponse(err).StatusCode)
 	}
 	if !rejectsCondition(err) {
 		return err
@@ -100,8 +100,8 @@ func (w *conditionalWrite) send(ctx context.Context, bareETag bool) error {
 //
 //   - An earlier attempt took effect, and only its reply was lost. The object then has the content of this write.
 //   - The store compares If-Match with the ETag without removing the quotes, as Ceph 16 does. The object then still has the version.
-func (w *conditionalWrite) examineConflict(ctx context.Context) error {
-	mayWantBareETag := w.version != "" && !w.wantsBareETag.Load()
+func (w *conditionalWrite) examineConflict(ctx context.Context, status int) error {
+	mayWantBareETag := w.version != "" && status == http.StatusPreconditionFailed && !w.wantsBareETag.Load()
 	if !w.retried && !mayWantBareETag {
 		return ErrConflict
 	}

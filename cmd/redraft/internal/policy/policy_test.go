@@ -462,6 +462,7 @@ func libraryUsers() map[string][]string {
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 		"filippo.io/age":                      {"cmd/redraft/internal/encryption", "cmd/redraft/internal/encryption/encryptiontest"},
 		"github.com/minio/minio-go/v7":        {"cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest"},
+		"golang.org/x/crypto":                 {"cmd/redraft/internal/objects"},
 		"golang.org/x/net":                    {"cmd/redraft/internal/objects"},
 		"github.com/johannesboyne/gofakes3":   {"cmd/redraft/internal/objects/objectstest"},
 	}
