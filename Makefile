@@ -316,10 +316,10 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, the simulator, faults with processes, the browser, the chart, fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, the simulator, faults with processes, the browser, the chart, a real S3 server, fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
 	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-all test-poison determinism' \
-	  'simulate-bugs simulate-nightly faults-short differential test-browser test-chart lint-heavy test-portable darwin' fuzz || status=1; exit $$status
+	  'simulate-bugs simulate-nightly faults-short differential test-browser test-chart test-object-store lint-heavy test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
@@ -336,6 +336,16 @@ test-long: references ## all tests in their long forms, with nodes as processes,
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
 	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
+
+# A test of whole nodes runs here if it has "Bucket" in its name. Package operations must stay in the network namespace of the server.
+BUCKET_TESTS ?= RealServer|Bucket
+BUCKET_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' 'StartBucket()' ./cmd)))
+
+.PHONY: test-object-store
+test-object-store: ## the S3 client and the tests with buckets against Ceph's radosgw; needs root (Debian: radosgw, ceph-mon, ceph-osd)
+	$(GO) mod download
+	cmd/redraft/testdata/radosgw.sh env REDRAFT_PROCESSES=1 REDRAFT_OPERATIONS=1 REDRAFT_TEST_ISOLATED=1 \
+	  $(GO_TEST) -count 1 -run '$(BUCKET_TESTS)' -p 1 -parallel 2 -v -timeout 30m ./cmd/redraft/internal/objects $(BUCKET_PACKAGES)
 
 .PHONY: test-browser
 test-browser: ## the console in a browser (Debian: chromium)
