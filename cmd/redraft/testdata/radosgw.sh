@@ -24,8 +24,9 @@ port=7480
 dir=$(mktemp -d)
 daemons=()
 finish() {
-  [ ${#daemons[@]} = 0 ] || kill -KILL "${daemons[@]}" 2>/dev/null || true
-  wait 2>/dev/null
+  exec 2>/dev/null # the shell would report each daemon that is killed
+  [ ${#daemons[@]} = 0 ] || kill -KILL "${daemons[@]}" || true
+  wait
   rm -rf "$dir"
 }
 trap finish EXIT
