@@ -24,6 +24,7 @@ func must(t testing.TB, err error) {
 }
 
 func newKey(t testing.TB) (public, private string) {
+	//lint:ignore SA1019 the tests must cover the keys of age before 1.3
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	return key.Recipient().String(), key.String()

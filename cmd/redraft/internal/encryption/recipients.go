@@ -52,6 +52,7 @@ func parseRecipient(word string) (age.Recipient, error) {
 	if strings.HasPrefix(word, "age1pq1") {
 		return age.ParseHybridRecipient(word)
 	}
+	//lint:ignore SA1019 age before 1.3, which distributions still ship, has only these keys
 	return age.ParseX25519Recipient(word)
 }
 

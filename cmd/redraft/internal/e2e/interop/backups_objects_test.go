@@ -266,7 +266,9 @@ func testEncryptedSchedule(t *harness.T) {
 
 	// Without the key, a restore must not fall back to the older backup.
 	restored := t.NewNode("restored")
-	restore := func(flags ...string) []string { return restored.RestoreArgs(append(flags, "--to-latest", "--from", dir)...) }
+	restore := func(flags ...string) []string {
+		return restored.RestoreArgs(append(flags, "--to-latest", "--from", dir)...)
+	}
 	t.MustRefuse("name the file with the private key in --backup-identity", restore()...)
 	t.MustRefuse("wrong key", restore("--backup-identity", wrongIdentity)...)
 	t.MustRefuse("backup-identity: open /nonexistent", restore("--backup-identity", "/nonexistent")...)

@@ -13,6 +13,7 @@ import (
 // NewKey generates a key pair. It returns the public key, and the path of a file with the private key, as age-keygen writes it.
 func NewKey(t testing.TB) (recipient, identityFile string) {
 	t.Helper()
+	//lint:ignore SA1019 the tests must cover the keys of age before 1.3
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
