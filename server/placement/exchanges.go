@@ -66,7 +66,7 @@ func (p *planner) nextExchange() (best *clustermap.Group, newcomer string) {
 		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && !p.keepsLeader(g, id) })
 		before := p.crowding(g.Members)
 		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
-			mayEvenOut := p.options.AutoBalance || !p.exposesZone(g, joining)
+			mayEvenOut := p.options.AutoBalance || g.Slots.IsEmpty() || !p.exposesZone(g.Members, joining)
 			for _, leaving := range movable {
 				after := p.crowding(with(without(g.Members, leaving), joining))
 				loadCost := loads[joining] - loads[leaving]
@@ -102,12 +102,6 @@ func (p *planner) lastingLoads() map[string]int {
 		}
 	}
 	return loads
-}
-
-// exposesZone reports whether a group with slots survives the loss of a node's zone, but would not with that node as an additional voter.
-func (p *planner) exposesZone(g *clustermap.Group, joining string) bool {
-	zone := p.byID[joining].Zone
-	return zone != "" && !g.Slots.IsEmpty() && p.inZone(g.Members, zone) == 1
 }
 
 // minus returns the difference of two costs, element by element.

@@ -73,8 +73,16 @@ func (p *planner) betterLocated(voters, demotable, candidates []string) []string
 		worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(extended, id)) })
 		return p.votersCost(without(extended, worst))
 	}
-	best := cheapest(candidates, func(id string) []int { return append(costWith(id), p.sharedZones(with(voters, id))) })
-	if best == "" || slices.Compare(costWith(best), p.votersCost(voters)) >= 0 {
+	present := p.votersCost(voters)
+	helps := func(id string) bool {
+		compared := len(present)
+		if p.exposesZone(voters, id) {
+			compared-- // a preferred leader, the last element of the cost, is not worth that risk
+		}
+		return slices.Compare(costWith(id)[:compared], present[:compared]) < 0
+	}
+	best := cheapest(filter(candidates, helps), func(id string) []int { return append(costWith(id), p.sharedZones(with(voters, id))) })
+	if best == "" {
 		return nil
 	}
 	return []string{best}

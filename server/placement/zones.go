@@ -52,6 +52,13 @@ func (p *planner) hasMajority(zone string, nodes []string) bool {
 	return 2*p.inZone(nodes, zone) > len(nodes)
 }
 
+// exposesZone reports whether voters survive the loss of a node's zone, but would not with that node as an additional voter.
+func (p *planner) exposesZone(voters []string, joining string) bool {
+	zone := p.byID[joining].Zone
+	survives := func(voters []string) bool { return 2*p.inZone(voters, zone) < len(voters) }
+	return zone != "" && survives(voters) && !survives(with(voters, joining))
+}
+
 // zoneSizes returns how many nodes that can vote are in each zone. It counts the nodes without a zone under the empty name.
 func zoneSizes(nodes []Node) map[string]int {
 	sizes := map[string]int{}

@@ -247,6 +247,15 @@ func TestPreferredNodeGetsVote(t *testing.T) {
 	w.checkSurvivesAnyZone()
 }
 
+func TestPreferenceDoesNotExposeZone(t *testing.T) {
+	t.Parallel()
+	w := zonedWorld(t, "aabc")
+	w.node("n02").Preferred = true
+	if w.round() {
+		w.fail("four voters would not survive the loss of zone a")
+	}
+}
+
 func TestRebalanceAwaitsPreferredLeader(t *testing.T) {
 	t.Parallel()
 	w := zonedWorld(t, "abc")

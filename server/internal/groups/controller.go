@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // This file connects the server to its controller, which opens and drops the data groups that the cluster map gives to this node.
@@ -94,6 +95,9 @@ func (s *Set) viewOf(number int) controller.View {
 	for _, m := range c.Members(number) {
 		host, _ := core.SplitAddr(m.Addr)
 		recorded := s.node.Machine.Node(m.ID)
+		if seeded.Bug == seeded.ZoneBlind {
+			recorded.Zone = ""
+		}
 		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: cmp.Or(recorded.Machine, host), Zone: recorded.Zone,
 			Preferred: s.node.Machine.IsPreferredLeader(m.ID), Voter: m.Voter, Down: m.Down,
 			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag, DiskFull: slices.Contains(short, m.ID)})

@@ -14,4 +14,6 @@ const (
 	Drop = "drop-unasked"
 	// RepeatUncertain: the router retries a write whose outcome is unknown.
 	RepeatUncertain = "repeat-uncertain"
+	// ZoneBlind: the planner does not learn the zones of the nodes.
+	ZoneBlind = "zone-blind"
 )

@@ -40,6 +40,7 @@ var seededBugs = []struct {
 	{"drop-unasked", []string{"step"}},
 	{"repeat-uncertain", []string{"isolate", "one-way", "flap", "links"}},
 	{"early-token-expiry", []string{"restore-paused"}},
+	{"zone-blind", []string{"zone-kill", "zone-cut"}},
 }
 
 // TestFindBugs shows that the simulator finds real bugs. It gives the nodes one bug at a time, and plays seeds until one has a violation.

@@ -54,6 +54,10 @@ func faults() []fault {
 		{name: "partition", weight: 2, inject: shared(inject.Partition), minNodes: 3, long: true},
 		{name: "links", weight: 3, inject: (*world).disturbLinks, minNodes: 2},
 
+		// Zones.
+		{name: zoneKill, weight: 1, inject: (*world).killZone, needs: hasZones},
+		{name: zoneCut, weight: 1, inject: (*world).cutZone, needs: hasZones},
+
 		// Disks.
 		{name: "power", weight: 4, inject: shared(inject.LosePower)},
 		{name: "slow-disk", weight: 4, inject: (*world).slowDisks},
@@ -94,6 +98,12 @@ func faults() []fault {
 	}
 }
 
+// faultNamed returns a fault from the table.
+func faultNamed(name string) fault {
+	all := faults()
+	return all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })]
+}
+
 // shared converts a fault from package inject to the type of fault.inject. Those faults are shared with the runs that use real processes.
 func shared(f inject.Fault) func(*world, *inject.Injector) {
 	return func(_ *world, i *inject.Injector) { f(i) }
@@ -102,6 +112,9 @@ func shared(f inject.Fault) func(*world, *inject.Injector) {
 // fits reports whether a plan may have the fault.
 func (f *fault) fits(p *Plan) bool {
 	if f.takesNodes && (p.Reshape || p.Clocks == minorityClocks) { // without one node, the wrong clocks may be a majority
+		return false
+	}
+	if f.takesNodes && hasZones(p) { // the planner repairs a layout only while no slots move, and in a run they always do
 		return false
 	}
 	return p.Nodes >= f.minNodes && (f.needs == nil || f.needs(p))
@@ -113,9 +126,8 @@ func (w *world) schedule(yield func(inject.Fault) bool) {
 		stopNoise := w.startNoise()
 		defer stopNoise()
 	}
-	all := faults()
 	for number, name := range w.plan.Faults {
-		f := all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })]
+		f := faultNamed(name)
 		if !yield(func(i *inject.Injector) { w.play(number+1, f, i) }) {
 			return
 		}

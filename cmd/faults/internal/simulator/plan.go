@@ -22,9 +22,10 @@ type Plan struct {
 
 	Nodes       int
 	Sharded     bool
-	Reshape     bool // the cluster starts with one group, and is sharded, drained and gathered (unsharded) during the faults
-	ClusterMode bool // every second node redirects its clients
-	WAN         bool // the nodes are far apart, and run with the profile "wan"
+	Reshape     bool   // the cluster starts with one group, and is sharded, drained and gathered (unsharded) during the faults
+	ClusterMode bool   // every second node redirects its clients
+	WAN         bool   // the nodes are far apart, and run with the profile "wan"
+	Zones       string // a letter for the availability zone of each node; empty if the nodes have no zones
 	Level       uint64
 	Settings    map[string]string // parameters of every node
 	Backups     bool              // the nodes write backups and an archive
@@ -70,6 +71,9 @@ func (p *Plan) chooserFor(purpose string) chooser {
 func NewPlan(seed uint64) *Plan {
 	p := &Plan{Seed: seed}
 	p.chooseCluster(p.chooserFor("cluster"))
+	if c := p.chooserFor("zones"); c.chance(4) || seed >= zoneSeeds {
+		p.chooseZones(c)
+	}
 	p.chooseSettings(p.chooserFor("settings"))
 	p.chooseWorkloads(p.chooserFor("workloads"))
 	p.chooseFaults(p.chooserFor("faults"))
@@ -113,6 +117,9 @@ func (p *Plan) chooseSettings(c chooser) {
 		p.Settings["redis-version"] = "8.6"
 	}
 	p.Backups = c.chance(15)
+	if p.Zones != "" && c.chance(40) {
+		p.Settings["preferred-leaders"] = pick(c, "a", "b", "c", "a b", "n2")
+	}
 }
 
 const (
@@ -146,6 +153,9 @@ func (p *Plan) chooseFaults(c chooser) {
 		f := pick(c, chosen...)
 		if f.long && slices.Contains(p.Faults, f.name) {
 			f = p.drawFault(fmt.Sprint("substitute ", number))
+		}
+		if p.Zones != "" && number%2 == 0 {
+			f = faultNamed(pick(c, zoneKill, zoneCut))
 		}
 		p.Faults = append(p.Faults, f.name)
 		maps.Copy(p.Settings, f.settings)
@@ -187,7 +197,7 @@ func (p *Plan) Shape() string {
 	for _, option := range []struct {
 		on   bool
 		word string
-	}{{p.Sharded, "sharded"}, {p.Reshape, "reshaping"}, {p.ClusterMode, "cluster mode"}, {p.WAN, "wan"}} {
+	}{{p.Zones != "", "zones " + p.Zones}, {p.Sharded, "sharded"}, {p.Reshape, "reshaping"}, {p.ClusterMode, "cluster mode"}, {p.WAN, "wan"}} {
 		if option.on {
 			words = append(words, option.word)
 		}

@@ -65,6 +65,24 @@ func TestChooseSeeds(t *testing.T) {
 	}
 }
 
+func TestZonePlans(t *testing.T) {
+	seeds, err := chooseSeeds("1-100", "zones", 1)
+	if err != nil || len(seeds) != 100 {
+		t.Fatalf("there are %d seeds, error %v", len(seeds), err)
+	}
+	layouts := map[string]bool{}
+	for _, seed := range seeds {
+		p := NewPlan(seed)
+		layouts[p.Zones] = true
+		if len(p.Zones) != p.Nodes || (!p.includes(zoneKill) && !p.includes(zoneCut)) {
+			t.Errorf("no zone is lost in %v", p)
+		}
+	}
+	if len(layouts) < 50 {
+		t.Errorf("100 plans have only %d layouts", len(layouts))
+	}
+}
+
 func TestParseSeeds(t *testing.T) {
 	for text, want := range map[string][]uint64{
 		"7": {7}, "1-3": {1, 2, 3}, "0-1, 9,4-4": {0, 1, 9, 4},

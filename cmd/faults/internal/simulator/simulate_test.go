@@ -23,7 +23,7 @@ import (
 
 var (
 	seedsFlag = flag.String("simulate.seeds", "3,13", "the `seeds` to play, such as 1-500,731")
-	withFlag  = flag.String("simulate.with", "", "the `name` of a workload or a fault; seeds without it are left out")
+	withFlag  = flag.String("simulate.with", "", "the `name` of a workload or a fault; seeds without it are left out. With zones, all runs have zones")
 	bugFlag   = flag.String("simulate.bug", "", "the `name` of a seeded bug that the nodes have")
 	repeat    = flag.Int("simulate.repeat", 1, "how many `times` to play each seed")
 	workers   = flag.Int("simulate.workers", runtime.NumCPU(), "how many `runs` to play side by side")
@@ -128,13 +128,20 @@ func newBatch(t *testing.T, bug, keep string) *Batch {
 // maxSeeds is the size of the largest batch.
 const maxSeeds = 1_000_000
 
-// chooseSeeds returns the seeds of a list whose plans include a workload or a fault, or all seeds if with is empty.
+// chooseSeeds returns the seeds of a list whose plans include a workload or a fault, or all seeds if with is empty. If with is "zones",
+// it adds zoneSeeds to each seed instead, so that every plan has zones.
 func chooseSeeds(list, with string, repeat int) ([]uint64, error) {
 	seeds, err := parseSeeds(list)
 	if err != nil {
 		return nil, err
 	}
-	if with != "" {
+	switch with {
+	case "":
+	case "zones":
+		for i := range seeds {
+			seeds[i] += zoneSeeds
+		}
+	default:
 		seeds = slices.DeleteFunc(seeds, func(seed uint64) bool { return !NewPlan(seed).includes(with) })
 	}
 	if len(seeds) == 0 {

@@ -41,6 +41,7 @@ type world struct {
 func newWorld(p *Plan, dir string) *world {
 	w := &world{plan: p, dir: dir, rand: p.chooserFor("world").Rand, network: &memnet.Network{Latency: p.Latency}}
 	w.Spread = p.Sharded
+	w.RootVoters = p.rootVoters()
 	w.Network = &links{network: w.network, ends: map[[2]string]func(){}}
 	w.network.Inject(memnet.Fault{Jitter: p.Latency}) // so that messages on different connections overtake each other
 	clients := w.network.Host("clients")
@@ -58,6 +59,9 @@ func (w *world) start() (err error) {
 		if w.plan.ClusterMode && i%2 == 1 {
 			m.settings["cluster-enabled"] = "yes"
 			m.node.Redirects = true
+		}
+		if hasZones(w.plan) {
+			m.settings[zoneParameter] = w.plan.Zones[i : i+1]
 		}
 		w.Nodes = append(w.Nodes, m.node)
 	}

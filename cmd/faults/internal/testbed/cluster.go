@@ -15,7 +15,9 @@ type Cluster struct {
 	Nodes   []*Node // the first node is never in cluster mode, so it does not redirect clients
 	Network Network
 	Spread  bool // the cluster may be sharded
-	Journal Journal
+	// RootVoters is how many voters group 0 keeps while the cluster is sharded, if its zones call for fewer than usual. Otherwise it is 0.
+	RootVoters int
+	Journal    Journal
 }
 
 // ErrNoLeader means that no node knows a leader of group 0.

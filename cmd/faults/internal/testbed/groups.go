@@ -1,6 +1,7 @@
 package testbed
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -98,7 +99,7 @@ func (c *Cluster) Groups() ([]Group, error) {
 
 // Copies returns the groups, and the copies that the members of each group hold. It returns an error unless the groups are complete: each
 // group has all its members, they have caught up, and none is leaving. All members must be voters, except that group 0 needs no more than
-// maxVoters voters.
+// the voters that it keeps.
 func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 	groups, err := c.Groups()
 	if err != nil {
@@ -122,7 +123,7 @@ func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 			if err != nil {
 				return nil, nil, err
 			}
-			tooFewVoters := len(groupCopy.Voters) < min(len(g.Members), maxVoters)
+			tooFewVoters := len(groupCopy.Voters) < min(len(g.Members), c.rootVoters())
 			wrongVoters := g.Number > 0 && !slices.Equal(groupCopy.Voters, g.Members)
 			if tooFewVoters || wrongVoters {
 				return nil, nil, fmt.Errorf("group %d has the members %v, and on %s the voters %v", g.Number, g.Members, n.ID, groupCopy.Voters)
@@ -137,6 +138,9 @@ const (
 	groupSize = 3 // members of a data group
 	maxVoters = 5 // voters of group 0 in a sharded cluster
 )
+
+// rootVoters returns how many voters group 0 keeps in a sharded cluster with enough nodes.
+func (c *Cluster) rootVoters() int { return cmp.Or(c.RootVoters, maxVoters) }
 
 // AwaitComplete waits until each node has a home group, and the groups are complete. After that, the cluster can survive the loss of any
 // one node's data.

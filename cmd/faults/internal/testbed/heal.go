@@ -61,11 +61,11 @@ func (c *Cluster) Recover() error {
 	return c.AwaitVoters()
 }
 
-// AwaitVoters waits until every node is a voter. In a sharded cluster, maxVoters voters are enough.
+// AwaitVoters waits until every node is a voter. In a sharded cluster, the voters that group 0 keeps are enough.
 func (c *Cluster) AwaitVoters() error {
 	want := len(c.Nodes)
 	if c.Spread {
-		want = min(want, maxVoters)
+		want = min(want, c.rootVoters())
 	}
 	return Await("the votes", func() error {
 		members, err := c.Nodes[0].Ask(Timeout, "RAFT", "MEMBERS")

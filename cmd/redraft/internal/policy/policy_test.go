@@ -233,7 +233,7 @@ func serverLayerImports() map[string][]string {
 			"fsm/logitem", "server/config", "server/consistency", "server/controller", "server/internal/commands", "server/internal/errs",
 			"server/pubsub", "server/pubsub/peers", "server/resp", "server/running", "server/stats", "server/topology",
 			"server/tracking", "server/internal/hotspots"},
-		"server/internal/groups": {"fsm/eviction", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
+		"server/internal/groups": {"server/internal/seeded", "fsm/eviction", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
 			"server/controller", "server/forward", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/output", "server/maxmemory", "server/pubsub", "server/push", "server/relay", "server/resp", "server/running",
 			"server/tracking"},
