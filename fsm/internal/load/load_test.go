@@ -145,6 +145,7 @@ func oldCluster(t *testing.T) *machinetest.Log {
 	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel), fsm.SetNode("n1", "host:1"), fsm.SetUser("alice", []string{"on"}), fsm.StartReplication(),
 		fsm.SetParameters(fsm.Setting{Name: fsm.ParamRequirePass, Value: "old"}, fsm.Setting{Name: fsm.ParamMaxMemory, Value: "1000000000"},
 			fsm.Setting{Name: fsm.ParamDatabases, Value: "20"}))
+	l.Apply(nil, fsm.LocateNode("n1", "north", "rack7"))
 	l.Ask("HSET", "h", "a", "1")
 	l.Ask("HPEXPIREAT", "h", "1800000000000", "FIELDS", "1", "a")
 	l.Ask("SCRIPT", "LOAD", "return 1")
@@ -167,7 +168,7 @@ func TestLoadOwnSnapshot(t *testing.T) {
 		t.Fatalf("%+v, error %v", s, err)
 	}
 	image := l.Image()
-	for _, name := range []string{"redraft-node-", "redraft-waiting", "redraft-skipped", "redraft-upload"} {
+	for _, name := range []string{"redraft-node-", "redraft-zone-", "redraft-machine-", "redraft-waiting", "redraft-skipped", "redraft-upload"} {
 		if !bytes.Contains(file, []byte(name)) || bytes.Contains(image, []byte(name)) {
 			t.Errorf("%s must be in the old snapshot, and not in the new one", name)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -58,6 +59,25 @@ func testStatusOfOneGroup(t *harness.T) {
 	first.Start()
 	second.Start()
 	awaitStatus(t, first, "a 2 of 2 no b 0 of 1 yes")
+}
+
+// TestZonesNeedFeatureLevel: nodes of earlier versions could not apply the item that records a zone.
+func TestZonesNeedFeatureLevel(t *testing.T) { harness.AlwaysSimulated(t, testZonesNeedFeatureLevel) }
+
+func testZonesNeedFeatureLevel(t *harness.T) {
+	old := t.NewNode("old", "--availability-zone", "a")
+	old.Level = fsm.LevelProduction - 1
+	old.Start().Ready()
+	upgraded := t.NewNode("upgraded", "--availability-zone", "b", "--join", old.Addr).Start().Ready()
+	harness.AwaitVoters(t, old, 2)
+	upgraded.ExpectError("feature level", "CONFIG", "SET", "preferred-leaders", "b")
+	if stdout, _, _ := t.Redraft("status", "-p", upgraded.Port()); strings.Contains(stdout, "ZONE") {
+		t.Errorf("the zones are recorded too early:\n%s", stdout)
+	}
+	old.Stop()
+	old.Level = 0
+	old.Start()
+	awaitStatus(t, upgraded, "a 1 of 1 no b 1 of 1 no")
 }
 
 // TestRepair gives zones to a cluster that was sharded without them, and then takes a zone away.
