@@ -63,7 +63,7 @@ func testHostIsNoRequestForHelp(t *harness.T) {
 	}
 	t.ExpectRun(1, "ping -host 127.0.0.2", "did you mean --host?")
 	for _, args := range []string{"check -h", "check --help x", "help check"} {
-		if out := t.ExpectRun(0, args, "redraft check FILE…", "undamaged"); strings.Contains(out, "redraft import") {
+		if out := t.ExpectRun(0, args, "redraft check FILE|URL…", "undamaged"); strings.Contains(out, "redraft import") {
 			t.Errorf("%s prints the help of other subcommands:\n%s", args, out)
 		}
 	}
