@@ -53,9 +53,9 @@ func must(t testing.TB, err error) {
 
 // fileBytes returns a file with the entries first to last.
 func fileBytes(cluster string, first, last uint64, skipped ...string) []byte {
-	b := appendHeader(nil, Header{Cluster: cluster, First: first, Skipped: skipped})
+	b := AppendHeader(nil, Header{Cluster: cluster, First: first, Skipped: skipped})
 	for i := first; i <= last; i++ {
-		b = appendEntry(b, testEntry(i))
+		b = AppendEntry(b, testEntry(i))
 	}
 	return b
 }
@@ -349,12 +349,12 @@ func FuzzDecoder(f *testing.F) {
 		// The second file has the input in frames with right checksums.
 		framed := appendFrame(appendFrame([]byte(magic), content[:len(content)/2], nil), content[len(content)/2:], nil)
 		for _, file := range [][]byte{content, framed} {
-			d, err := newDecoder(bytes.NewReader(file))
+			d, err := NewDecoder(bytes.NewReader(file))
 			for err == nil {
 				from := d.offset
 				var e Entry
-				e, err = d.entry()
-				if err == nil && !bytes.Equal(appendEntry(nil, e), file[from:d.offset]) {
+				e, err = d.Next()
+				if err == nil && !bytes.Equal(AppendEntry(nil, e), file[from:d.offset]) {
 					t.Fatalf("the entry at offset %d is %v", from, e)
 				}
 			}

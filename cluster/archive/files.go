@@ -81,12 +81,12 @@ func (f File) Header() (Header, error) {
 }
 
 // open opens the file and reads its header.
-func (f File) open() (*os.File, *decoder, error) {
+func (f File) open() (*os.File, *Decoder, error) {
 	file, err := os.Open(f.Path)
 	if err != nil {
 		return nil, nil, err
 	}
-	d, err := newDecoder(file)
+	d, err := NewDecoder(file)
 	if err == nil && d.First != f.First {
 		err = fmt.Errorf("it begins with entry %d, and its name says otherwise", d.First)
 	}

@@ -72,31 +72,31 @@ func appendFrame(dst, prefix, payload []byte) []byte {
 	return dst
 }
 
-// appendHeader appends the beginning of a file.
-func appendHeader(dst []byte, h Header) []byte {
+// AppendHeader appends the beginning of a file to dst.
+func AppendHeader(dst []byte, h Header) []byte {
 	words := strings.Join(append([]string{h.Cluster}, h.Skipped...), " ")
 	return appendFrame(append(dst, magic...), binary.LittleEndian.AppendUint64(nil, h.First), []byte(words))
 }
 
-// appendEntry appends the frame of an entry.
-func appendEntry(dst []byte, e Entry) []byte {
+// AppendEntry appends an entry to dst. The entries of a file follow its header, and must have consecutive indexes.
+func AppendEntry(dst []byte, e Entry) []byte {
 	head := [entryHead]byte{byte(e.Kind)}
 	binary.LittleEndian.PutUint64(head[1:], e.Index)
 	binary.LittleEndian.PutUint64(head[9:], e.Term)
 	return appendFrame(dst, head[:], e.Data)
 }
 
-// decoder reads the entries of one file. Its errors name the offset.
-type decoder struct {
+// Decoder reads the entries of one file. Its errors name the offset.
+type Decoder struct {
 	Header
 	in     *bufio.Reader
 	offset int64  // the end of the last valid frame
 	next   uint64 // the index of the next entry
 }
 
-// newDecoder reads the header of a file.
-func newDecoder(r io.Reader) (*decoder, error) {
-	d := &decoder{in: bufio.NewReaderSize(r, 64<<10)}
+// NewDecoder reads the header of a file, and returns a Decoder for its entries.
+func NewDecoder(r io.Reader) (*Decoder, error) {
+	d := &Decoder{in: bufio.NewReaderSize(r, 64<<10)}
 	var begin [len(magic)]byte
 	if _, err := io.ReadFull(d.in, begin[:]); err != nil {
 		return nil, d.fail(err)
@@ -120,8 +120,8 @@ func newDecoder(r io.Reader) (*decoder, error) {
 	return d, nil
 }
 
-// entry reads the next entry. It returns io.EOF if the file ends after the previous one.
-func (d *decoder) entry() (Entry, error) {
+// Next reads the next entry. It returns io.EOF if the file ends after the previous one.
+func (d *Decoder) Next() (Entry, error) {
 	if _, err := d.in.Peek(1); errors.Is(err, io.EOF) {
 		return Entry{}, io.EOF
 	}
@@ -143,7 +143,7 @@ func (d *decoder) entry() (Entry, error) {
 }
 
 // frame reads a frame, and returns its content in a newly allocated slice.
-func (d *decoder) frame() ([]byte, error) {
+func (d *Decoder) frame() ([]byte, error) {
 	var head [frameHead]byte
 	if _, err := io.ReadFull(d.in, head[:]); err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (d *decoder) frame() ([]byte, error) {
 }
 
 // fail adds the offset to an error.
-func (d *decoder) fail(err error) error {
+func (d *Decoder) fail(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errCut
 	}

@@ -34,12 +34,12 @@ func createPartial(disk fileutil.Disk, dir, node string, h Header, now time.Time
 	if err := disk.Sync(dir); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &partial{Header: h, disk: disk, file: file, created: now, buffer: appendHeader(nil, h)}, nil
+	return &partial{Header: h, disk: disk, file: file, created: now, buffer: AppendHeader(nil, h)}, nil
 }
 
 // add appends an entry. It is on disk after the next sync.
 func (p *partial) add(e Entry) error {
-	p.buffer = appendEntry(p.buffer, e)
+	p.buffer = AppendEntry(p.buffer, e)
 	p.last = e.Index
 	if len(p.buffer) < bufferBytes {
 		return nil
@@ -103,7 +103,7 @@ func completeLeftover(disk fileutil.Disk, f File) error {
 	file, d, err := f.open()
 	if err == nil {
 		for err == nil {
-			_, err = d.entry()
+			_, err = d.Next()
 		}
 		_ = file.Close() // it was only read
 		p.last, p.size = d.next-1, d.offset

@@ -24,7 +24,7 @@ type Reader struct {
 
 	current File
 	file    *os.File // nil between two files
-	decoder *decoder
+	decoder *Decoder
 }
 
 // NewReader returns a Reader that begins with the entry at firstIndex. It ignores the files of other clusters. warn is called for each
@@ -67,7 +67,7 @@ func (r *Reader) Next() (Entry, error) {
 				return Entry{}, err
 			}
 		}
-		e, err := r.decoder.entry()
+		e, err := r.decoder.Next()
 		switch {
 		case err != nil:
 			r.leave(err)

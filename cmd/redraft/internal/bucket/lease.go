@@ -1,0 +1,107 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
+)
+
+const (
+	// LeaseDuration is how long a lease lasts after it was written, by the store's clock.
+	LeaseDuration = 30 * time.Second
+
+	leaseName = "lease.json"
+)
+
+// A Lease says which cluster is using a prefix. A running cluster keeps renewing it, even if it is idle.
+type Lease struct {
+	Format  int    `json:"format"`
+	Cluster string `json:"cluster"`
+	Branch  string `json:"branch"`
+	Holder  string `json:"holder"` // the client address of the node that wrote the lease, for operators
+	// Nonce is a random string that is new at each renewal. The cluster's nodes learn it before the lease is written. A copy of the cluster
+	// has the same ID, but does not know the nonces that were chosen after the copy was made.
+	Nonce string `json:"nonce"`
+	// Acquired is the nonce with which the cluster last acquired the lease.
+	Acquired string `json:"acquired"`
+
+	Checkpoint Checkpoint `json:"checkpoint,omitzero"`
+	// Lag is how old the checkpoint was when the lease was written, in ms.
+	Lag int64 `json:"lag,omitempty"`
+
+	// Stored describes the object from which the lease was read.
+	Stored objects.Object `json:"-"`
+}
+
+// A Checkpoint is the latest time to which all groups of a branch can be restored. The zero value means that there is no such time yet.
+type Checkpoint struct {
+	Time   int64         `json:"time"` // in ms since the epoch, by the log's clock
+	Groups map[int]Reach `json:"groups"`
+}
+
+// A Reach says that a branch has all entries that a group had acknowledged at a time. Without it, a restore could not tell an idle group
+// from a group whose uploads have failed.
+type Reach struct {
+	Index uint64 `json:"index"` // the last entry in the branch
+	Sum   Sum    `json:"sum,string"`
+	Time  int64  `json:"time"` // in ms since the epoch, by the log's clock
+}
+
+// ReadLease returns the lease of a prefix, or the zero Lease if there is none.
+func ReadLease(ctx context.Context, store objects.Store) (Lease, error) {
+	return readLease(ctx, store, leaseName)
+}
+
+// ReadFinalLease returns the last lease that a branch had before another branch acquired the prefix, or the zero Lease.
+func ReadFinalLease(ctx context.Context, store objects.Store, branch string) (Lease, error) {
+	return readLease(ctx, store, branch+"/"+leaseName)
+}
+
+func readLease(ctx context.Context, store objects.Store, name string) (l Lease, err error) {
+	l.Stored, err = readRecord(ctx, store, name, &l)
+	isComplete := isBranchName(l.Branch) && l.Nonce != ""
+	switch {
+	case errors.Is(err, objects.ErrNotFound):
+		return Lease{}, nil
+	case err == nil && !isComplete:
+		return Lease{}, fmt.Errorf("%s: %w", store.URL(name), ErrDamaged)
+	case err != nil:
+		return Lease{}, err
+	}
+	return l, nil
+}
+
+// Exists reports whether the lease was found in the store.
+func (l *Lease) Exists() bool { return l.Nonce != "" }
+
+// Remaining returns how much longer the lease lasted when it was read. It is 0 if the lease had expired, or does not exist.
+func (l *Lease) Remaining() time.Duration {
+	if !l.Exists() {
+		return 0
+	}
+	return max(0, LeaseDuration-l.Stored.Age)
+}
+
+// Describe names the cluster that holds the lease, for an error message.
+func (l *Lease) Describe() string {
+	return fmt.Sprintf("cluster %s (node %s, branch %s)", l.Cluster, l.Holder, l.Branch)
+}
+
+// Replace writes next in place of l. It returns objects.ErrConflict if somebody else has written the lease since l was read.
+//
+// If next is for another branch, l is first saved in its own branch, because a restore of that branch needs its checkpoint.
+func (l *Lease) Replace(ctx context.Context, store objects.Store, next Lease) error {
+	next.Format = format
+	if !l.Exists() {
+		return store.Create(ctx, leaseName, encodeRecord(&next))
+	}
+	if next.Branch != l.Branch {
+		if err := store.Replace(ctx, l.Branch+"/"+leaseName, encodeRecord(l), ""); err != nil {
+			return err
+		}
+	}
+	return store.Replace(ctx, leaseName, encodeRecord(&next), l.Stored.Version)
+}

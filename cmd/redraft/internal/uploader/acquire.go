@@ -1,0 +1,147 @@
+package uploader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
+)
+
+const (
+	// minRemaining is how much longer the lease must last for a round to use it. Otherwise it is renewed first.
+	minRemaining = permitMargin + drainWait + tick
+	// incumbentGrace is how long a cluster leaves an expired lease to its holder. After an outage of the store, every lease has expired, and
+	// the cluster that was using the prefix should be the one that continues.
+	incumbentGrace = renewInterval + 5*time.Second
+)
+
+// hold performs step 1 of a round. It returns a lease that the cluster holds for at least minRemaining, and whose branch has a description.
+func (c *coordinator) hold(ctx context.Context) (*held, error) {
+	h, err := c.readLease(ctx)
+	if err != nil {
+		c.expiry = expiryWatch{}
+		return nil, err
+	}
+	switch {
+	case !c.isOurs(ctx, &h.Lease):
+		h, err = c.acquire(ctx, &h.Lease)
+	case time.Until(h.until) < minRemaining:
+		h, err = c.install(ctx, &h.Lease, h)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.described != h.Acquired {
+		branch := bucket.Branch{Name: h.Branch, Cluster: h.Cluster, Replaces: c.memo.get().Replaces}
+		if err := branch.Create(ctx, c.Store); err != nil {
+			return nil, fmt.Errorf("describing the branch: %w", err)
+		}
+		c.described = h.Acquired
+	}
+	return h, nil
+}
+
+// isOurs reports whether this cluster has written a lease, rather than another cluster or a copy of this one. It asks the other nodes if
+// this node does not know the lease, and takes over what they remember.
+func (c *coordinator) isOurs(ctx context.Context, l *bucket.Lease) bool {
+	knows := func(a answer) bool {
+		return l.Cluster == c.Cluster.ClusterID() && slices.Contains(a.Memo.Nonces, l.Nonce)
+	}
+	if knows(answer{Memo: c.memo.get()}) {
+		return true
+	}
+	answers := c.pollAll(ctx, poll{}, func(answers []answer) bool { return slices.ContainsFunc(answers, knows) })
+	for _, a := range answers {
+		c.memo.learn(max(a.Memo.Branch, c.memo.get().Branch), nil, a.Memo.Replaces) // names of branches begin with their creation time
+	}
+	return slices.ContainsFunc(answers, knows)
+}
+
+// An expiryWatch remembers since when a coordinator has seen that a lease has expired.
+type expiryWatch struct {
+	nonce string
+	since time.Time
+}
+
+// expiredFor returns how long the lease with a nonce has been seen to be expired.
+func (w *expiryWatch) expiredFor(nonce string) time.Duration {
+	if w.nonce != nonce {
+		*w = expiryWatch{nonce, time.Now()}
+	}
+	return time.Since(w.since)
+}
+
+var errNotLeader = errors.New("the cluster does not hold the lease, and cannot acquire it without a leader")
+
+// acquire takes over a lease that is not the cluster's, unless its holder may be running.
+func (c *coordinator) acquire(ctx context.Context, old *bucket.Lease) (*held, error) {
+	memo := c.memo.get()
+	isReplaced := old.Exists() && memo.Replaces[old.Branch] == old.Nonce
+	switch {
+	case old.Remaining() > 0:
+		return nil, fmt.Errorf("%s is using %s. If that is another cluster or a copy of this one, give each cluster its own prefix. "+
+			"If it has stopped, its lease expires within %v", old.Describe(), c.Store.URL(""), bucket.LeaseDuration)
+	case !c.Cluster.Leads(0):
+		return nil, errNotLeader
+	case old.Exists() && !isReplaced && c.expiry.expiredFor(old.Nonce) < incumbentGrace:
+		return nil, fmt.Errorf("the lease of %s has expired, and this cluster is about to take it over", old.Describe())
+	}
+	next := &held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: c.progress().asOf}
+	if memo.Branch != "" && memo.Branch != old.Branch {
+		// The cluster continues its own branch, unless a copy of the cluster has written to that branch since.
+		final, err := bucket.ReadFinalLease(ctx, c.Store, memo.Branch)
+		if err != nil {
+			return nil, err
+		}
+		if !final.Exists() || !old.Exists() || c.isOurs(ctx, &final) {
+			next.Branch = memo.Branch
+			next.Checkpoint = final.Checkpoint
+			return c.install(ctx, old, next)
+		}
+	}
+	return c.beginBranch(ctx, old, next)
+}
+
+// fork leaves the branch of h, because a group's log contradicts it.
+func (c *coordinator) fork(ctx context.Context, h *held) error {
+	c.Log.Warn("the bucket has entries that this cluster's log contradicts: the cluster was rolled back or copied", "branch", h.Branch)
+	next, err := c.beginBranch(ctx, &h.Lease, &held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: h.asOf})
+	if err == nil {
+		*h = *next
+	}
+	return err
+}
+
+// beginBranch installs a lease for a new branch.
+func (c *coordinator) beginBranch(ctx context.Context, old *bucket.Lease, next *held) (*held, error) {
+	next.Branch = bucket.NewBranchName(time.Now())
+	h, err := c.install(ctx, old, next)
+	if err != nil {
+		return nil, err
+	}
+	if old.Exists() && c.memo.get().Replaces[old.Branch] != old.Nonce {
+		c.Log.Warn("the prefix has another history that this cluster was not restored from, so a restore has to name its branch",
+			"url", c.Store.URL(""), "branch", h.Branch, "other", old.Branch)
+	} else {
+		c.Log.Info("the cluster begins a branch in the bucket", "url", c.Store.URL(""), "branch", h.Branch)
+	}
+	return h, nil
+}
+
+// install tells all nodes the next nonce, writes a lease in place of old, and reads it back. Reading it back also detects most races in a
+// store that ignores the condition of a write.
+func (c *coordinator) install(ctx context.Context, old *bucket.Lease, next *held) (*held, error) {
+	nonce := c.nonce
+	c.pollAll(ctx, poll{Nonces: []string{nonce}, Replaces: c.memo.get().Replaces}, always)
+	if err := c.writeLease(ctx, old, next); err != nil {
+		return nil, err
+	}
+	h, err := c.readLease(ctx)
+	if err == nil && h.Nonce != nonce {
+		return nil, errors.New("another node has written the lease at the same time")
+	}
+	return h, err
+}

@@ -1,0 +1,105 @@
+package uploader
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// neededGroups returns the groups that a checkpoint must cover: group 0, and each group that has had slots or may have some by now.
+func neededGroups(m *clustermap.Map) (numbers []int) {
+	for i := range m.Groups {
+		g := &m.Groups[i]
+		unused := g.Slots.IsEmpty() && g.Incoming.IsEmpty() && g.LastAttempt == 0
+		if g.Number == 0 || !unused {
+			numbers = append(numbers, g.Number)
+		}
+	}
+	return numbers
+}
+
+// reports are the reports of a poll, by the number of the group.
+type reports map[int]report
+
+// reportsIn collects the reports in answers. Around an election, two nodes may report on one group. Then the later reach counts.
+func reportsIn(answers []answer) reports {
+	all := reports{}
+	for _, a := range answers {
+		for _, r := range a.Reports {
+			if other, ok := all[r.Group]; !ok || r.Reach.Time > other.Reach.Time {
+				all[r.Group] = r
+			}
+		}
+	}
+	return all
+}
+
+func (all reports) areDrained(groups []int) bool {
+	return !slices.ContainsFunc(groups, func(number int) bool { return !all[number].Drained })
+}
+
+func (all reports) anyDiverged() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(all)), func(r report) bool { return r.Diverged })
+}
+
+// uploaded returns the value of result.Uploaded.
+func (all reports) uploaded() map[int]uint64 {
+	indexes := map[int]uint64{}
+	for number, r := range all {
+		if r.Uploaded != 0 {
+			indexes[number] = r.Uploaded
+		}
+	}
+	return indexes
+}
+
+// problem returns the first problem of the groups. A missing report is normal during an election, so it counts only if isLate is set.
+func (all reports) problem(groups []int, isLate bool) error {
+	for _, number := range groups {
+		r, ok := all[number]
+		switch {
+		case r.Problem != "":
+			return fmt.Errorf("group %d: %s", number, r.Problem)
+		case !ok && isLate:
+			return fmt.Errorf("no node uploads group %d: check that the group has a leader, and that all nodes have the same backup-url", number)
+		}
+	}
+	return nil
+}
+
+// checkpoint returns the latest time to which all of the groups can be restored, and its age. ok is false if they have no time in common.
+func (all reports) checkpoint(groups []int) (c bucket.Checkpoint, age time.Duration, ok bool) {
+	c = bucket.Checkpoint{Time: math.MaxInt64, Groups: map[int]bucket.Reach{}}
+	var from int64
+	for _, number := range groups {
+		r := all[number]
+		c.Groups[number] = r.Reach
+		c.Time = min(c.Time, r.Reach.Time)
+		from = max(from, r.From)
+		age = max(age, time.Duration(r.AgeMS)*time.Millisecond)
+	}
+	return c, age, c.Time != 0 && c.Time >= from
+}
+
+// advanceCheckpoint gives h the checkpoint that follows from the reports, if that is later than the one it has.
+//
+// A group that has left the cluster map gives no report, and its last entries may be missing. So the checkpoint moves only to a time after
+// the group had left, when other groups had all its slots.
+func (c *coordinator) advanceCheckpoint(h *held, all reports, needed []int) {
+	hasLeft := func(number int) bool { return !slices.Contains(needed, number) }
+	if c.departure.IsZero() && slices.ContainsFunc(slices.Collect(maps.Keys(h.Checkpoint.Groups)), hasLeft) {
+		c.departure = time.Now()
+	}
+	checkpoint, age, ok := all.checkpoint(needed)
+	asOf := time.Now().Add(-age)
+	if ok && checkpoint.Time > h.Checkpoint.Time && !asOf.Before(c.departure) {
+		h.Checkpoint = checkpoint
+		h.asOf = asOf
+		c.departure = time.Time{}
+	}
+}
