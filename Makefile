@@ -338,7 +338,7 @@ test-compose: build ## the end-to-end test on docker-compose, where a Docker eng
 	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
 
 # A test of whole nodes runs here if it has "Bucket" in its name. Package operations must stay in the network namespace of the server.
-BUCKET_TESTS ?= RealServer|Bucket
+BUCKET_TESTS ?= RealServer|Bucket|Drill|Archive|ShardedByCommand|DisasterRecovery
 BUCKET_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' 'StartBucket()' ./cmd)))
 
 .PHONY: test-object-store

@@ -154,7 +154,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		case d.Found:
 			n.log.Info("all expected nodes are there and empty: this node founds the cluster", "nodes", expect)
 			n.clocks.Found(answers, asked)
-			if err := n.createCluster(); err != nil {
+			if err := n.found(ctx); err != nil {
 				return err
 			}
 			return n.options.onRecoveryStep("founded")
@@ -166,6 +166,25 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// found creates the cluster, once all expected nodes have promised to join it. They keep waiting while it loads its first data.
+func (n *Node) found(ctx context.Context) (err error) {
+	var data *FirstData
+	if choose := n.options.Discovery.ChooseFirstData; choose != nil {
+		n.showWait("the node is restoring the data of the cluster", nil)
+		data, err = choose(ctx)
+	}
+	switch {
+	case err != nil:
+		return err
+	case data == nil:
+		return n.createCluster()
+	}
+	if err := n.createFromData(ctx, data); err != nil {
+		return err
+	}
+	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })
 }
 
 // failuresOf joins the errors of the nodes that have not answered.

@@ -205,6 +205,21 @@ groups:
           summary: "{{ $labels.instance }} cannot write to its archive."
           description: Read archive_last_error in INFO persistence.
 
+      - alert: RedraftBucketFailing
+        expr: max by (job) (redraft_bucket_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of cluster {{ $labels.job }} to its bucket fail."
+          description: Run redraft status, or read bucket_last_error in INFO persistence.
+
+      - alert: RedraftBucketStale
+        expr: min by (job) (redraft_bucket_restorable_age_seconds) > 900
+        labels: {severity: critical}
+        annotations:
+          summary: "The newest restorable point of cluster {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+          description: If all nodes were lost now, so would be all writes since then. Run redraft status to see why the uploads have stopped.
+
       - alert: RedraftGroupNoLeader
         expr: |
           max by (job, group) (redraft_group_slots) > 0

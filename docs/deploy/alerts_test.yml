@@ -198,6 +198,21 @@ tests:
           - {labels: '{alertname="RedraftBackupFailing", job="redraft", instance="a"}', value: 1}
           - {labels: '{alertname="RedraftArchiveFailing", job="redraft", instance="a"}', value: 1}
 
+  - name: The uploads to the bucket have stopped in one cluster. In another, one node is cut off and only seems to lack them.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_bucket_failing{job="stopped", instance="a"}', values: 0 1x30}
+      - {series: 'redraft_bucket_restorable_age_seconds{job="stopped", instance="a"}', values: 5+60x30}
+      - {series: 'redraft_bucket_failing{job="working", instance="a"}', values: 0x19 1}
+      - {series: 'redraft_bucket_restorable_age_seconds{job="working", instance="a"}', values: 5x30}
+      - {series: 'redraft_bucket_restorable_age_seconds{job="working", instance="b"}', values: 5+60x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftBucketFailing", job="stopped"}', value: 1}
+          - {labels: '{alertname="RedraftBucketStale", job="stopped"}', value: 1}
+
   - name: A group with slots has no leader, or none of its members answers.
     interval: 1m
     input_series:

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,14 +22,14 @@ func backupParameters() []*parameter.Spec {
 		{Name: "archive-dir", Flags: parameter.Immutable, Usage: "path",
 			Help: "directory in which this node archives the log entries it has applied, for point-in-time recovery; empty to disable"},
 		{Name: "archive-keep", Kind: parameter.Int, Default: "7", Max: 36500, Usage: "days",
-			Help: "minimum retention period of the archive; older files are deleted; 0 never deletes anything"},
+			Help: "minimum retention period of the archive in archive-dir and at backup-url; older files are deleted; 0 never deletes anything"},
 		{Name: "undo-keep", Kind: parameter.Int, Default: "24", Max: 876000, Usage: "hours",
 			Help: "how long this node keeps the files needed to undo a FLUSHALL, FLUSHDB or SWAPDB; 0 disables undo"},
 		{Name: "undo-disk-percent", Kind: parameter.Int, Default: "25", Max: 100, Usage: "percent",
 			Help: "percentage of the disk that undo files may use; the oldest are deleted when they exceed it, or when the disk runs " +
 				"low on space"},
 	}
-	return append(local, objectStoreParameters()...)
+	return slices.Concat(local, objectStoreParameters(), bucketParameters())
 }
 
 // checkFileName checks dbfilename. It rejects paths, and names that could clash with the node's own files in the data directory.
@@ -36,7 +37,7 @@ func checkFileName(value string) (string, error) {
 	if strings.ContainsAny(value, `/\`) || value == "." || value == ".." {
 		return "", errors.New("dbfilename can't be a path, just a filename")
 	}
-	for _, reserved := range []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp"} {
+	for _, reserved := range []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp", "restore.parts", "bucket.json"} {
 		if strings.HasPrefix(value, reserved) {
 			return "", errors.New("the data directory has a file of its own with such a name")
 		}

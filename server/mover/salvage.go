@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -20,7 +19,7 @@ import (
 //  2. The slots that the map still assigns to the abandoned group arrive in group 0, as in any attempt.
 //  3. When the abandoned group has no slots left, it is dropped from the map, and the slots are balanced.
 //
-// Salvage may be interrupted, repeated, and called on several nodes at once. Fencing group 0 returns the number of the last
+// Salvage may be interrupted, repeated, and called on several nodes at once. Fencing returns the number of the last
 // attempt. Salvage then reads the map, and uses the next number. So if another call moves the slots first, group 0 rejects this call's
 // attempt as outdated.
 //
@@ -38,7 +37,18 @@ type Salvaged struct {
 
 // Salvage moves an abandoned group's slots to group 0, but only those in the set available. Their keys come from Config.Machine, which must
 // not belong to a running group. The Mover must not be used for anything else.
-func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvaged, err error) {
+func (m *Mover) Salvage(ctx context.Context, available slots.Set) (Salvaged, error) {
+	return m.salvageTo(ctx, 0, available)
+}
+
+// Restore is like Salvage, for a Mover of clustermap.RestoreGroup. It moves the slots in set to a data group. Only one node may call it, and
+// calls must not overlap.
+func (m *Mover) Restore(ctx context.Context, set slots.Set, target int) error {
+	_, err := m.salvageTo(ctx, target, set)
+	return err
+}
+
+func (m *Mover) salvageTo(ctx context.Context, target int, available slots.Set) (result Salvaged, err error) {
 	number, err := m.fenceAll(ctx)
 	if err != nil {
 		return result, err
@@ -50,7 +60,7 @@ func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvag
 	result.Slots = g.Slots.Intersect(available)
 	result.Left = g.Slots.Minus(available)
 	if !result.Slots.IsEmpty() {
-		result.Keys, err = m.sendSalvaged(ctx, fsm.Attempt{From: g.Number, Number: number + 1, Slots: result.Slots})
+		result.Keys, err = m.sendSalvaged(ctx, fsm.Attempt{From: g.Number, To: target, Number: number + 1, Slots: result.Slots})
 	}
 	if err == nil && result.Left.IsEmpty() {
 		err = m.dropSalvaged(ctx)
@@ -61,9 +71,10 @@ func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvag
 	return result, m.catchUp(ctx, 0)
 }
 
-// dropSalvaged removes the group from the map, and asks the planner to move the slots out of group 0 again.
+// dropSalvaged removes the group from the map, and asks the planner to move the slots out of group 0 again. Restored slots are
+// already where they belong.
 func (m *Mover) dropSalvaged(ctx context.Context) error {
-	balance := m.c.Map().Mode == clustermap.Spread
+	balance := m.c.Map().Mode == clustermap.Spread && !m.c.Map().IsRestoring()
 	change := clustermap.Do(clustermap.Step{DropUnsealed: &m.c.Group}, clustermap.Step{SetBalancing: &balance})
 	_, err := m.propose(ctx, Moved, 0, fsm.ChangeMap(change))
 	if _, lookupErr := m.abandoned(ctx); errors.Is(lookupErr, ErrNotAbandoned) { // the change fails if it is applied twice
@@ -83,20 +94,22 @@ func (m *Mover) abandoned(ctx context.Context) (*clustermap.Group, error) {
 	return nil, ErrNotAbandoned
 }
 
-// fenceAll fences all groups that are not abandoned. It returns the number of the abandoned group's last attempt that group 0 knows about.
+// fenceAll fences all groups that are not abandoned. It returns the number of the abandoned group's last attempt that any of them knows
+// about.
 func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 	if _, err := m.abandoned(ctx); err != nil {
 		return 0, err
 	}
 	cm := m.c.Map()
-	for _, g := range slices.Backward(cm.Groups) { // group 0 comes last, so its number is the result
+	for _, g := range cm.Groups {
 		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // a group that is still being created has never been a target
 			continue
 		}
-		number, err = m.fence(ctx, g.Number)
+		last, err := m.fence(ctx, g.Number)
 		if err != nil && !errors.Is(err, clustermap.ErrNoGroup) {
 			return 0, fmt.Errorf("all other groups have to answer, or be abandoned too: %w", err)
 		}
+		number = max(number, last)
 	}
 	return number, nil
 }

@@ -38,8 +38,10 @@ func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.S
 	service := backup.NewService(backup.Options{
 		BackupDir:  c.Get("backup-dir"),
 		ArchiveDir: c.Get("archive-dir"),
-		Disk:       o.Disk,
-		Access:     o.BackupAccess(),
+		Bucket: backup.BucketOptions{URL: c.Get("backup-url"), DataDir: c.Get("dir"), ClientAddr: o.Addresses.Client,
+			Interval: func() time.Duration { return time.Duration(c.Int("backup-interval")) * time.Second }},
+		Disk:   o.Disk,
+		Access: o.BackupAccess(),
 		LastDue: func(now time.Time) time.Time {
 			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // the value has been validated
 			return schedule.Last(now)
@@ -77,18 +79,26 @@ func backupWarnings(c *config.Config) []string {
 
 // scheduleWarnings returns a warning if the configuration sets a schedule for backups, but no directory.
 func scheduleWarnings(c *config.Config) []string {
-	if c.Given("backup-schedule") && c.Get("backup-schedule") != "" && c.Get("backup-dir") == "" {
-		return []string{"backup-schedule is set, but no backups are written: set backup-dir too"}
+	if c.Given("backup-schedule") && c.Get("backup-schedule") != "" && c.Get("backup-dir") == "" && c.Get("backup-url") == "" {
+		return []string{"backup-schedule is set, but no backups are written: set backup-dir too, or backup-url"}
 	}
 	return nil
 }
 
-// addTo sets the fields of o that make package cluster report new snapshots and keep log entries for the archive.
+// addTo sets the fields of o that make package cluster report new snapshots, keep log entries for the archive, and pass on the
+// requests about uploads.
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
-	if c.Get("archive-dir") != "" {
+	if c.Get("archive-dir") != "" || c.Get("backup-url") != "" {
 		o.Archive = b.Service
 		o.OpenArchive = b.OpenArchive
+	}
+	askServer := o.HandleAsk
+	o.HandleAsk = func(ctx context.Context, from string, request []byte) ([]byte, error) {
+		if len(request) > 0 && request[0] == backup.AskBucket {
+			return b.Answer(ctx, request)
+		}
+		return askServer(ctx, from, request)
 	}
 }
 
@@ -108,6 +118,10 @@ func (b nodeBackups) Status() server.BackupStatus {
 		ArchiveGaps:   s.Archive.Gaps,
 		LastBase:      s.Bases.Newest,
 		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
+		Branch:        s.Bucket.Branch,
+		Restorable:    s.Bucket.Restorable,
+		RestorableAge: s.Bucket.Age,
+		BucketErr:     s.Bucket.Err,
 		UndoFlushes:   undo.Flushes,
 		UndoBytes:     undo.Bytes,
 	}

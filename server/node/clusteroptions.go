@@ -93,7 +93,11 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.Join = reportFailures(in.findMember(joining.NewFunc(o, in.server.JoinTLS, giveUp)), given.Process.OnWaiting)
 	c.Contents = func() string { return strings.Join(in.lostBy(in.meeting), ", ") }
 	c.Discovery = joining.NewDiscovery(o)
-	c.ChooseFirstData = firstdata.NewLoader(o, in.machine, in.server, in.log).Choose
+	loader := firstdata.NewLoader(o, in.machine, in.server, in.log)
+	c.ChooseFirstData = func(s cluster.Start) (*cluster.FirstData, error) { return loader.ChooseWithBucket(in.ctx, s) }
+	if c.Discovery != nil {
+		c.Discovery.ChooseFirstData = loader.FromBucket
+	}
 	c.MayRemove = in.server.CheckRemove
 	c.IsStandby = in.server.IsStandby
 	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))

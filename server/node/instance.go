@@ -103,6 +103,13 @@ func (in *instance) serve() (err error) {
 
 	// 4. Serve.
 	in.server.Ready()
+	err = in.awaitKeys(ctx)
+	if ctx.Err() != nil {
+		return stopError(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	in.resume()
 	in.log.Info("ready for clients", "node", in.node.ID(), "cluster", in.node.ClusterID())
 	in.owner.publish(in)

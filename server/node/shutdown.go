@@ -65,6 +65,7 @@ func (in *instance) close() error {
 
 // kill is the variant of close for Node.Kill. Running commands get no time to finish.
 func (in *instance) kill(cause error) error {
+	in.backups.AbortUploads()
 	in.http.Close()
 	_ = in.server.Close(in.ctx) // the context has ended, so Close does not wait; closeServer reports any commands that still run
 	return errors.Join(in.backups.close(in.log), in.closeCluster(cause), closeServer(in.log, in.server))

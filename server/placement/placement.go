@@ -78,21 +78,25 @@ type Options struct {
 // Plan is like the function Plan, but uses all the options in o.
 func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
 	staysUnsharded := !m.IsSpread() && !o.AutoBalance
-	if len(nodes) == 0 || staysUnsharded || len(m.Unsalvaged()) > 0 {
+	awaitsSalvage := len(m.Unsalvaged()) > 0 && !m.IsRestoring()
+	if len(nodes) == 0 || staysUnsharded || awaitsSalvage {
 		return Decision{}
 	}
 	p := newPlanner(m, nodes)
 	p.options = o
 	var d Decision
-	switch m.Mode {
-	case clustermap.Single:
+	switch {
+	case m.IsRestoring(): // the groups need their members before they can take the restored slots
+		p.repairMembers()
+		p.evenOutMembers()
+	case m.Mode == clustermap.Single:
 		p.do(clustermap.Step{SetMode: new(clustermap.Spread)}, clustermap.Step{SetBalancing: new(true)})
-	case clustermap.Gathering:
+	case m.Mode == clustermap.Gathering:
 		p.cleanUp()
 		p.gather()
 		p.repairMembers()
 		d.Promote = ids(p.possibleVoters())
-	case clustermap.Spread:
+	case m.Mode == clustermap.Spread:
 		p.cleanUp()
 		p.adopt()
 		p.planMoves()

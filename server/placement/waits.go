@@ -63,6 +63,8 @@ func (w waiting) ofCluster() string {
 // ofGroup returns what a data group waits for, or "".
 func (w waiting) ofGroup(g *clustermap.Group) string {
 	switch {
+	case w.m.IsRestoring() && g.Number == clustermap.RestoreGroup:
+		return "the first node to restore its keys"
 	case w.m.IsAbandoned(g.Number):
 		return "RAFT SALVAGE; until then no group changes"
 	case g.Founder != 0:

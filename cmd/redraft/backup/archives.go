@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
@@ -73,9 +72,8 @@ func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *gr
 	return a
 }
 
-// OpenArchive starts archiving a group. It is meant for cluster.Options.OpenArchive. Options.ArchiveDir must be set, and Start must have
-// been called.
-func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchive {
+// openInDirectory starts archiving a group in Options.ArchiveDir.
+func (s *Service) openInDirectory(group int, applied archive.Log) *groupArchive {
 	a := newGroupArchive(s, s.archiveDir(), group, applied)
 	s.mu.Lock()
 	defer s.mu.Unlock()

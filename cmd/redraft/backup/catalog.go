@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
 )
@@ -23,10 +24,14 @@ type Catalog struct {
 	groups  map[int]*groupFiles // by number; there is always group 0
 	damaged []error             // errors of files with an unreadable header, which may belong to any cluster
 	access  *Access             // opens the bases
+	bucket  *bucketFiles        // nil unless the files are a branch in a bucket
 }
 
 // openBase returns the decrypted content of a base, and an upper bound of its size. The reader fails when ctx ends.
 func (c *Catalog) openBase(ctx context.Context, base Info) (io.ReadCloser, int64, error) {
+	if c.bucket != nil {
+		return c.bucket.open(ctx, base)
+	}
 	return c.access.Open(ctx, base.Path)
 }
 
@@ -37,6 +42,7 @@ type groupFiles struct {
 	dirs      []string // the directories that contain archive files
 	reaches   []reach
 	histories []cluster.History
+	source    *bucket.Source // if it is set, all entries come from there
 }
 
 // Find looks for backups and archives. Each path is a backup, or a directory that is searched recursively. If the files come from several
@@ -82,22 +88,10 @@ func (f *finder) filesOf(name string) *groupFiles {
 	return groups[group]
 }
 
-// addURL records what is at a URL.
-func (f *finder) addURL(url string) error {
-	err := f.addBackup(url, true)
-	if errors.Is(err, errNotObject) {
-		return f.addPrefix(url)
-	}
-	return err
-}
-
-// addPrefix handles a URL that names a bucket or a prefix.
-func (f *finder) addPrefix(url string) error { return naming(url, errNotObject) }
-
 // walk records the files at and below a path.
 func (f *finder) walk(path string) error {
 	if objects.IsURL(path) {
-		return f.addURL(path)
+		return f.addBackup(path, true)
 	}
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {

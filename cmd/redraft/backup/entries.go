@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,13 +16,21 @@ import (
 
 // groupReader reads the files of one group. It takes each entry from a node's own files if it can, and otherwise from an archive.
 type groupReader struct {
+	ctx       context.Context
 	files     *groupFiles
 	warn      func(error)
 	histories []*openHistory
 	bases     []Info // from the archive and the histories, newest first
 
-	archive     *archive.Reader // nil until it is needed
-	archiveNext uint64          // the index of the entry that archive returns next
+	archive     entryReader // nil until it is needed
+	archiveNext uint64      // the index of the entry that archive returns next
+}
+
+// An entryReader reads consecutive entries from an archive in directories or in a bucket.
+type entryReader interface {
+	Next() (archive.Entry, error)
+	Skipped() []string
+	Close()
 }
 
 // openHistory is a cluster.History, that is, a node's directory with snapshots and a log. The log is opened when it is first needed.
@@ -54,8 +63,8 @@ func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
 
 // newGroupReader returns a reader for a group's files. It rereads the histories, because their nodes may have moved on. The caller must
 // call close.
-func newGroupReader(files *groupFiles, warn func(error)) *groupReader {
-	r := &groupReader{files: files, warn: warn, bases: slices.Clone(files.bases)}
+func newGroupReader(ctx context.Context, files *groupFiles, warn func(error)) *groupReader {
+	r := &groupReader{ctx: ctx, files: files, warn: warn, bases: slices.Clone(files.bases)}
 	for _, found := range files.histories {
 		h := &openHistory{History: found}
 		if h.isStores() {
@@ -119,16 +128,28 @@ func (r *groupReader) whyMissing(index uint64) error {
 	return err
 }
 
-func (r *groupReader) seekArchive(index uint64) (err error) {
+func (r *groupReader) seekArchive(index uint64) error {
 	if r.archive != nil {
 		if r.archiveNext == index {
 			return nil
 		}
 		r.archive.Close()
+		r.archive = nil
 	}
+	opened, err := r.openArchive(index)
+	if err != nil {
+		return err
+	}
+	r.archive = opened
 	r.archiveNext = index
-	r.archive, err = archive.NewReader(r.files.name, r.files.dirs, index, r.warn)
-	return err
+	return nil
+}
+
+func (r *groupReader) openArchive(index uint64) (entryReader, error) {
+	if r.files.source != nil {
+		return r.files.source.NewReader(r.ctx, index, r.warn), nil
+	}
+	return archive.NewReader(r.files.name, r.files.dirs, index, r.warn)
 }
 
 // skipped returns the names of the entries that the group has skipped. nextIndex is the index of the entry that will be read next.

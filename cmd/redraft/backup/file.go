@@ -12,6 +12,9 @@
 //	service.go   what a node does by itself: it runs the archive, and reports the state of the archive and the backups
 //	series.go    scheduled backups and base backups, and which of them are deleted
 //	archives.go  the archive of each group; reach.go proves that an idle group's archive is complete
+//	uploads.go   connects the Service to package uploader, which keeps the archive in a bucket
+//	bucket.go    finds the files in a bucket; startup.go restores from there when a node starts
+//	parts.go     prepares the restore of a sharded cluster; refill.go finishes it
 //	catalog.go   finds backups, archives and the files of nodes; entries.go reads their entries, and flushes.go lists their flushes
 //	locked.go    what a catalog does about encrypted backups for which there is no key
 //	restore.go   brings the machine of one group to a point in time

@@ -68,6 +68,7 @@ type handover struct {
 // entry's time.
 func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	s := r.newState()
+	target = r.Catalog.resolve(target)
 	initial, err := r.replay(ctx, target, nil)
 	switch {
 	case err != nil && target.Group != 0:
@@ -132,7 +133,7 @@ func (r *Rebuild) newState() *State {
 	for _, err := range r.Catalog.damaged {
 		r.Warn(err)
 	}
-	return &State{cluster: r.Catalog.Cluster, needsSlots: true, needsRoot: true}
+	return &State{catalog: r.Catalog, needsSlots: true, needsRoot: true}
 }
 
 // add adds the state of a group to s. After an error it returns nil. The error matters only if the group had slots; see State.Check.

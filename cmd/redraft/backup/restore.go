@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
 )
 
 // TimeLayout is how the time of an entry is shown. time.RFC3339 parses it.
@@ -75,7 +76,7 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	if files == nil {
 		return Result{}, errors.New("there are no files of this group")
 	}
-	entries := newGroupReader(files, r.Warn)
+	entries := newGroupReader(ctx, files, r.Warn)
 	defer entries.close()
 	base := r.loadBase(ctx, entries.bases)
 	result := Result{Base: base, Index: base.Index, Group: r.Target.Group}
@@ -92,10 +93,19 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	result.Index, err = r.apply(ctx, entries, base.Index)
 	result.Time = time.UnixMilli(r.Machine.Clock()).UTC()
 	result.reach = max(r.Machine.Clock(), entries.reach(result.Index))
+	if errors.Is(err, bucket.ErrGap) && endsBeforeGap(files.source, result.Index) {
+		err = io.EOF
+	}
 	if _, wanted := r.Target.limits(); errors.Is(err, io.EOF) && wanted <= entries.reach(result.Index) {
 		err = nil
 	}
 	return result, r.explain(result, err)
+}
+
+// endsBeforeGap reports whether a gap after the entry at index is the end of what can be restored. That is so if the checkpoint comes before
+// the gap: the uploads had resumed, but the cluster stopped before a base backup could close the gap.
+func endsBeforeGap(source *bucket.Source, index uint64) bool {
+	return source.Confirmed.Time != 0 && index >= source.Confirmed.Index
 }
 
 // loadBase loads the first suitable backup in bases, which must be ordered newest first. It returns the zero value if no backup is
@@ -171,6 +181,12 @@ func (r *Replay) explain(reached Result, err error) error {
 			return fmt.Errorf("the files end with %s, before the target: choose a node that is up to date, or use --to-latest", at)
 		}
 		return fmt.Errorf("%w: choose a later target, or add the directory of another node or an archive", err)
+	case r.Catalog.bucket != nil && ended && !r.Target.isLatest():
+		return fmt.Errorf("the archive ends with %s, before the target: `redraft restore --list` shows what can be restored", at)
+	case r.Catalog.bucket != nil && !ended && err != nil && reached.Index == 0:
+		return fmt.Errorf("no base backup from before the target can be read, and neither can the first entry: %w", err)
+	case r.Catalog.bucket != nil && !ended && err != nil:
+		return fmt.Errorf("%w. The last state before that is %s", err, at)
 	case reached.Index == 0:
 		if ended {
 			err = errors.New("there are no entries")

@@ -14,10 +14,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/periodic"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/uploader"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
@@ -41,6 +43,8 @@ type Node interface {
 type Options struct {
 	// BackupDir is empty if scheduled backups are disabled, and ArchiveDir is empty if the archive is disabled.
 	BackupDir, ArchiveDir string
+	// Bucket says where and how often the node uploads the cluster's archive.
+	Bucket BucketOptions
 	// Disk performs all changes to files in both directories.
 	Disk fileutil.Disk
 	// Access has the keys for which scheduled backups are encrypted, and the settings for object stores. It may be nil.
@@ -66,6 +70,7 @@ type Options struct {
 type Status struct {
 	Backups, Bases SeriesStatus
 	Archive        archive.Status
+	Bucket         BucketStatus
 }
 
 // Service makes the backups of a node, and keeps its archive. Its methods may be called from any goroutine.
@@ -73,6 +78,8 @@ type Service struct {
 	options Options
 	node    atomic.Pointer[Node] // nil until Start
 	backups series
+	uploads atomic.Pointer[uploader.Uploader] // nil without a bucket
+	root    atomic.Pointer[groupArchives]     // the archives of group 0; nil until Start
 
 	mu       sync.Mutex            // guards archives and gaps, and orders OpenArchive and Close
 	archives map[int]*groupArchive // by the number of the group
@@ -105,10 +112,30 @@ func (s *Service) Start(n Node) error {
 			}
 		}))
 	}
-	if s.options.ArchiveDir != "" {
-		s.OpenArchive(0, applied)
+	if s.options.Bucket.URL != "" {
+		if err := s.startUploads(n); err != nil {
+			return err
+		}
 	}
+	s.root.Store(new(s.openArchives(0, applied)))
 	return nil
+}
+
+// OpenArchive starts archiving a group, in Options.ArchiveDir and in the bucket, if they are set. It is meant for
+// cluster.Options.OpenArchive. Start must have been called.
+func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchive {
+	return s.openArchives(group, applied)
+}
+
+func (s *Service) openArchives(group int, applied archive.Log) (all groupArchives) {
+	if s.options.ArchiveDir != "" {
+		all = append(all, s.openInDirectory(group, applied))
+	}
+	log, confirms := applied.(uploader.Log)
+	if u := s.uploads.Load(); u != nil && confirms {
+		all = append(all, u.OpenGroup(group, log))
+	}
+	return all
 }
 
 // awaitCheck waits until the next check is due. It returns false if ctx ends first.
@@ -151,6 +178,9 @@ func (s *Service) Close(ctx context.Context) error {
 	s.mu.Unlock()
 	ended := make(chan struct{})
 	go func() {
+		if u := s.uploads.Load(); u != nil {
+			u.Close()
+		}
 		s.running.Wait()
 		close(ended)
 	}()
@@ -227,12 +257,17 @@ func (c cancelable) Read(p []byte) (int, error) {
 }
 
 // Archived returns the index of the last entry that the archive no longer needs from the node's log.
-func (s *Service) Archived() uint64 { return s.Status().Archive.Last }
+func (s *Service) Archived() uint64 {
+	if root := s.root.Load(); root != nil {
+		return root.Archived()
+	}
+	return 0
+}
 
 // Flush archives the applied entries now. It returns when that is done or has failed, or when ctx ends.
 func (s *Service) Flush(ctx context.Context) {
-	if a := s.archive(0); a != nil {
-		a.Flush(ctx)
+	if root := s.root.Load(); root != nil {
+		root.Flush(ctx)
 	}
 }
 
@@ -254,5 +289,8 @@ func (s *Service) Status() Status {
 		status.Bases.Err = cmp.Or(status.Bases.Err, bases.Err)
 	}
 	status.Archive.Gaps += s.gaps
+	if u := s.uploads.Load(); u != nil {
+		status.Bucket = BucketStatus(u.Status())
+	}
 	return status
 }

@@ -180,6 +180,9 @@ func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 	missing := slots.All()
 	for round, failures := 1, 0; ; round++ {
 		m := s.options.Map()
+		if m.IsRestoring() {
+			return all, errors.New("the keys of the cluster are still being restored: try again later")
+		}
 		if lost := m.Unsalvaged(); len(lost) > 0 {
 			return all, fmt.Errorf("the groups %v are abandoned: finish with RAFT SALVAGE first", lost)
 		}

@@ -16,7 +16,7 @@ import (
 
 // A State is an earlier state of a cluster, as far as a Rebuild could reconstruct it.
 type State struct {
-	cluster  string
+	catalog  *Catalog
 	groups   []*groupState // each slot is taken from the first group that has it
 	failures []error       // the errors of the groups that are left out
 
@@ -149,5 +149,5 @@ func (s *State) write(w io.Writer, fields ...[2]string) error {
 		}
 	}
 	all.assign()
-	return all.write(w, s.cluster, fields...)
+	return all.write(w, s.catalog.Cluster, fields...)
 }

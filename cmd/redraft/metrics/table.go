@@ -29,6 +29,7 @@ func table(o *observed) []section {
 		{"Live migration link, on the leader only", func(s *sample) bool { return s.migrates() && s.leads() }, migrationLinkMetrics()},
 		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
 		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
+		{"Uploads of the whole cluster, with backup-url", func(s *sample) bool { return s.attached && s.BucketOn }, bucketMetrics()},
 		{"Certificates, with TLS", func(s *sample) bool { return len(s.certificates) > 0 }, certificateMetrics()},
 	}
 }
@@ -216,6 +217,18 @@ func backupMetrics() []metric {
 			func(s *sample) bool { return s.Backups.BackupErr != nil }),
 		timestamp("backup_last_timestamp_seconds", "When this node's newest backup was started; 0 if it has no backup.",
 			func(s *sample) time.Time { return s.Backups.LastBackup }),
+	}
+}
+
+func bucketMetrics() []metric {
+	return []metric{
+		boolean("bucket_failing", "1 if the uploads to the bucket fail, or are late by more than 50 seconds.",
+			func(s *sample) bool { return s.Backups.BucketErr != nil }),
+		number(gauge, "bucket_restorable_age_seconds",
+			"Age of the newest point to which the cluster can be restored from the bucket; the node's uptime if it knows of no such point.",
+			func(s *sample) float64 { return s.Backups.RestorableAge.Seconds() }),
+		timestamp("bucket_restorable_timestamp_seconds", "The time of that point; 0 if there is none.",
+			func(s *sample) time.Time { return s.Backups.Restorable }),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
 	"github.com/redraftdb/redraft/fsm/internal/components/source"
@@ -15,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/settings"
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/ownership"
 )
 
 // Options say how a Loader makes the first state of a cluster.
@@ -61,6 +63,7 @@ type Loader struct {
 	options Options
 	summary Summary
 
+	sharded bool   // the file has fieldRestoring
 	level   uint64 // the feature level of the cluster that has written the file
 	db      int    // the database that the RDB file has selected
 	last    []byte // the key that was read last
@@ -137,6 +140,10 @@ func (l *Loader) Finish() (Summary, error) {
 				s.ExpiredKeys++
 			}
 		})
+	}
+	if l.sharded {
+		st.ClusterMap = clustermap.Restoring()
+		st.SetOwnership(new(ownership.State))
 	}
 	search.Rebuild(st) // without the expired keys; the cluster builds the indexes in steps
 	transactions.ForgetChanges(st)

@@ -114,6 +114,9 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	return err
 }
 
+// fieldRestoring marks a file without the keys of database 0, from which a sharded cluster is restored; see clustermap.Restoring.
+const fieldRestoring = "redraft-restoring"
+
 // readAux reads the auxiliary fields that a new cluster keeps, and ignores all others.
 func (l *Loader) readAux(name string, value []byte) error {
 	st := l.scratch.State()
@@ -131,6 +134,8 @@ func (l *Loader) readAux(name string, value []byte) error {
 		return checkSource(st, value)
 	case name == state.FieldOwnership:
 		return checkOwnership(value)
+	case name == fieldRestoring:
+		l.sharded = true
 	case name == state.FieldLevel:
 		l.level, _ = strconv.ParseUint(string(value), 10, 64) // 0 if it is damaged
 	case name == state.FieldFormat, name == scripting.FieldScript, name == scripting.FieldLibrary, strings.HasPrefix(name, state.FieldUser):

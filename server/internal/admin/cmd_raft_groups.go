@@ -70,6 +70,9 @@ func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([
 			return problem
 		}
 		m := rf.Node.ClusterMap()
+		if m.IsRestoring() {
+			return errs.Restoring
+		}
 		steps, refusal := plan(m)
 		if len(steps) == 0 {
 			return refusal

@@ -31,6 +31,12 @@ type BackupStatus struct {
 	LastBase    time.Time // when the archive's newest base backup was started; zero if none is known
 	ArchiveErr  error     // error of the last attempt to write entries or a base backup
 
+	// These are about the uploads of the whole cluster to backup-url.
+	Branch        string        // the cluster's branch in the bucket; empty if it is not known
+	Restorable    time.Time     // the newest time to which the cluster can be restored; zero if there is none yet
+	RestorableAge time.Duration // the time since then, or since the node started
+	BucketErr     error         // why uploads fail or are late
+
 	UndoFlushes int   // entries with a flush that this node can undo
 	UndoBytes   int64 // disk space that the undo files use
 }

@@ -275,3 +275,6 @@ const ScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
 // Installing is used instead of Loading for a read that did not run because the node is loading the leader's snapshot. The longer text
 // distinguishes it from Loading, which may also be the reply of a command that has run.
 const Installing = Loading + " from the leader's snapshot"
+
+// Restoring is used instead of Loading while the keys of a sharded cluster are being restored.
+const Restoring = Loading + " from a backup"

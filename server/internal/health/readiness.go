@@ -53,13 +53,15 @@ func (ch *Checker) CheckReady(ctx context.Context) error {
 	return nil
 }
 
-// CheckSourceLoaded returns an error while a migration makes reads fail with LOADING. The error does not name any address.
+// CheckSourceLoaded returns an error while a migration or a restore makes reads fail with LOADING. The error does not name any address.
 //
 // Only probes may depend on this check. A node must be able to start, join and stop during the migration, because the migration needs a
 // leader and may need an operator.
 func (ch *Checker) CheckSourceLoaded() error {
 	source := ch.Node.Machine.Source()
 	switch {
+	case ch.Node.ClusterMap().IsRestoring():
+		return errors.New("the keys of the cluster are being restored from a backup")
 	case !source.Incomplete():
 		return nil
 	case source.Stopped != "":

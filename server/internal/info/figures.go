@@ -42,6 +42,7 @@ type Figures struct {
 
 	Backups              core.BackupStatus
 	BackupsOn, ArchiveOn bool
+	BucketOn             bool
 
 	Storage groups.Storage // zero before core.Node.Attach
 	Spread  *SpreadFigures // nil unless the cluster is sharded
@@ -72,7 +73,7 @@ func (rep *Reporter) Figures(machineFigures MachineFigures) Figures {
 		Accepted: rep.Node.Stats.Connections.Load(), Rejected: rep.Node.Stats.Rejected.Load(),
 		Received: rep.Node.Stats.NetIn.Load(), Sent: rep.Node.Stats.NetOut.Load(),
 		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),
-		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "",
+		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "", BucketOn: rep.bucketOn(),
 	}
 	f.RedisVersion = rep.Node.Machine.Dialect().Release
 	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()

@@ -59,7 +59,7 @@ func (rep *Reporter) loadState(now time.Time) loadState {
 	l := loadState{Reading: meter.Reading{Began: rep.Node.Stats.Started}}
 	lacksData := rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || rep.Node.Machine.Unloaded()
 	loadsAtStart := m != nil && !ready
-	l.loading = lacksData || loadsAtStart
+	l.loading = lacksData || loadsAtStart || rep.Node.ClusterMap().IsRestoring()
 	l.async = m != nil && !l.loading
 	if m == nil {
 		m = rep.LongWork.migration.Load()

@@ -25,7 +25,8 @@ func (rep *Reporter) Describe(line func(name, value string)) {
 	v := rep.viewWithoutLocks()
 	wanted := []string{"redraft_version", "uptime_in_seconds", "connected_clients", "instantaneous_ops_per_sec", "used_memory", "maxmemory",
 		"loading", "async_loading", "rdb_last_bgsave_status", "disk_free_bytes", "disk_reserved_bytes", "backup_in_progress",
-		"backup_last_error", "archive_last_error", "raft_clock_offset_ms", "raft_log_clock_offset_ms", "raft_wrong_clocks", "raft_feature_level"}
+		"backup_last_error", "archive_last_error", "raft_clock_offset_ms", "raft_log_clock_offset_ms", "raft_wrong_clocks", "raft_feature_level",
+		"bucket_enabled", "bucket_branch", "bucket_restorable_time", "bucket_restorable_age_seconds", "bucket_last_error"}
 	for _, section := range rep.sections() {
 		for _, f := range section.fields {
 			if slices.Contains(wanted, f.name) {

@@ -125,9 +125,12 @@ func removedGate(s *session, e *commands.Info, _ [][]byte) string {
 
 // spreadGate refuses what cannot work in a sharded cluster.
 func spreadGate(s *session, e *commands.Info, args [][]byte) string {
+	m := s.node.ClusterMap()
 	switch {
-	case !s.node.ClusterMap().IsSpread():
+	case !m.IsSpread():
 		return ""
+	case m.IsRestoring() && (e.Route != commands.OnSession || e.Writes()): // nothing is acknowledged before the restore is complete
+		return errs.Restoring
 	case s.batch.inOnce || s.multi.token().by != nil: // the router refuses the command, unless it was applied before the cluster was sharded
 		return ""
 	case s.multi.open:

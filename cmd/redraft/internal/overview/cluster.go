@@ -32,6 +32,8 @@ type Cluster struct {
 	Zones []Zone `json:"zones,omitempty"`
 	// PreferredLeaders are the names in the parameter preferred-leaders.
 	PreferredLeaders []string `json:"preferred_leaders,omitempty"`
+	// Bucket is nil if no node has a backup-url.
+	Bucket *Bucket `json:"bucket,omitempty"`
 }
 
 // Mode says whether a cluster has data groups.

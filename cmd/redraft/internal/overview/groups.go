@@ -131,6 +131,9 @@ func leaderOf(f *facts, g *Group, knownLeader string) string {
 	return ""
 }
 
+// isRestoring reports whether the group only stands for the keys that are still being restored; see clustermap.Restoring.
+func (g *Group) isRestoring() bool { return g.Abandoned && len(g.Members) == 0 }
+
 func groupHealth(f *facts, g *Group) (string, Severity) {
 	outage := Warning
 	if g.isNeeded() {
@@ -138,6 +141,8 @@ func groupHealth(f *facts, g *Group) (string, Severity) {
 	}
 	down := count(g.Members, func(m Member) bool { return !m.Up })
 	switch {
+	case g.isRestoring():
+		return "being restored", outage
 	case g.Abandoned:
 		return "abandoned", outage
 	case g.voters() == 0 && !g.isNeeded():

@@ -31,6 +31,7 @@ func (f *facts) judge() Cluster {
 	if isMember {
 		j.MayFail = mayFail(j.Groups)
 		j.Zones = zonesOf(&j.Cluster)
+		j.Bucket = bucketOf(f)
 		checkLeaders(j)
 		checkMigration(j)
 		checkRefusals(j)
@@ -40,6 +41,7 @@ func (f *facts) judge() Cluster {
 		checkPlacement(j)
 		checkZones(j)
 		checkPreference(j)
+		checkBucket(j)
 	}
 	checkNodeWork(j)
 	j.conclude()

@@ -89,6 +89,10 @@ func TestAvailableClusters(t *testing.T) {
 		{"clocks", "node1:raft_wrong_clocks=c:1 node0:raft_log_clock_offset_ms=-5000", "log-time-wrong clock-wrong", "", 1},
 		{"files", "node2:rdb_last_bgsave_status=err,backup_last_error=x,archive_last_error=y",
 			"snapshot-failed backup-failed archive-failed", "", 1},
+		{"uploads", "node0:bucket_enabled=1 node1:bucket_enabled=1 node2:bucket_enabled=1", "", "", 1},
+		{"failing uploads", "node0:bucket_enabled=1 node1:bucket_enabled=1,bucket_last_error=x", "bucket-failed bucket-unset", "", 1},
+		{"outdated error of uploads", "node0:bucket_enabled=1,bucket_last_error=x node1:bucket_enabled=1,bucket_restorable_time=5 " +
+			"node2:bucket_enabled=1", "", "", 1},
 		{"paused", "node2:paused_actions=write", "paused", "", 1},
 		{"the smallest group decides", spread, "", "", 0},
 		{"group of earlier nodes", spread + "node2:detailed=0 copy2 copy3", "", "", 0},

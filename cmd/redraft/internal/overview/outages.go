@@ -44,6 +44,9 @@ func checkLeaders(j *judgement) {
 		headline := leaderlessHeadline(j)
 		moved := movedVoter(j, &g)
 		switch {
+		case g.isRestoring():
+			j.fail("restoring", "The keys are being restored from a backup", fmt.Sprintf("The cluster serves no clients until it has all "+
+				"its keys, and %d slots are left. If that number stays the same, read the log of the node that created the cluster.", g.SlotCount))
 		case g.Abandoned:
 			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
 		case g.votersUp() < g.majority():

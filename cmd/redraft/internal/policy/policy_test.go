@@ -138,7 +138,7 @@ func programImports() map[string][]string {
 	return map[string][]string{
 		"cmd/redraft": {"server/config", "server/node", "server/resp/client", "cmd/redraft/*"},
 		"cmd/redraft/internal/subcommands": {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "server", "server/*",
-			"cmd/redraft/*"},
+			"cluster/fileutil", "cmd/redraft/*"},
 		"cmd/redraft/internal/dial": {"server/resp/client"},
 
 		"cmd/redraft/internal/encryption":                nil,
@@ -153,7 +153,11 @@ func programImports() map[string][]string {
 		"cmd/redraft/metrics": {"cluster", "server"},
 		"cmd/redraft/daemon":  nil,
 		"cmd/redraft/backup": {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*",
-			"cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
+			"snapshot/meter", "cmd/redraft/internal/bucket", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects",
+			"cmd/redraft/internal/uploader"},
+		"cmd/redraft/internal/bucket": {"cluster/archive", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
+		"cmd/redraft/internal/uploader": {"cluster/archive", "cluster/entry", "cluster/fileutil", "cluster/periodic", "fsm/clustermap",
+			"cmd/redraft/internal/bucket", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
 		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
 		"cmd/bench/load":       {"server/stats"},
 		"cmd/faults":           {"cmd/internal/linux", "cmd/faults/*"}, // it uses the program only from outside
@@ -294,7 +298,7 @@ func nodeImports() map[string][]string {
 	const setup = "server/node/internal/setup"
 	return map[string][]string{
 		"server/node": {"cluster/fileutil", "cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
-			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
+			"fsm/slots", "fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
 		setup: {"cluster/fileutil", "cluster/datadir", "fsm/command", "server/config", "server/internal/bind", "server/internal/certs",
 			"cmd/redraft/backup"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
@@ -431,7 +435,8 @@ func testImports() map[string][]string {
 			"cmd/redraft/internal/encryption/encryptiontest", "cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	const topics = "clients cluster feed interop limits membership monitoring operations program routing spread undo upgrade versions zones"
+	const topics = "clients cluster disaster feed interop limits membership monitoring operations program routing spread undo upgrade " +
+		"versions zones"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}

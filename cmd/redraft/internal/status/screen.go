@@ -71,6 +71,9 @@ func summary(c *overview.Cluster) string {
 	}
 	text := fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %s", up, len(c.Nodes), c.MayFail, figure(keys),
 		figure(level))
+	if c.Bucket != nil {
+		text += "   Restorable: " + c.Bucket.Age()
+	}
 	if len(c.PreferredLeaders) > 0 {
 		text += "   Preferred leaders: " + strings.Join(c.PreferredLeaders, " ")
 	}

@@ -13,20 +13,22 @@ import (
 
 const snapshotFiles = "the snapshots of a data directory are group-0/snapshots/*/state.bin"
 
-func checkCommand(env *cli.Env) cli.Command {
+func (p *Program) checkCommand() cli.Command {
 	return cli.Command{
 		Name: "check", Usage: "FILE|URL…", MaxArgs: cli.AnyArgs, Files: true,
 		Summary: "check that backups, snapshots or other RDB files are complete and undamaged",
-		Details: "A file may be an object in a bucket, named s3://bucket/key. An encrypted file needs --backup-identity.",
+		Details: "A file may be an object in a bucket, named s3://bucket/key. The backup-url of a cluster is checked by " +
+			"restoring it into a temporary directory, to the latest state unless you give a target. Encrypted data needs --backup-identity.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			access := addAccessFlags(env, flags)
-			return func(paths []string) error { return check(env, access, paths) }
+			access := addAccessFlags(p.Env, flags)
+			point := addPointFlags(flags)
+			return func(paths []string) error { return p.check(access, point, paths) }
 		},
 	}
 }
 
-// check verifies the RDB files at paths, and stops at the first file that fails.
-func check(env *cli.Env, access *backup.Access, paths []string) error {
+// check verifies the RDB files and archives at paths, and stops at the first that fails.
+func (p *Program) check(access *backup.Access, point *pointFlags, paths []string) error {
 	if len(paths) == 0 {
 		return errors.New("no file given; " + snapshotFiles)
 	}
@@ -38,14 +40,20 @@ func check(env *cli.Env, access *backup.Access, paths []string) error {
 			return fmt.Errorf("%s has entries of an archive, and is no RDB file: to check an archive, "+
 				"try `redraft restore --to-latest` with an empty --dir", path)
 		}
-		err := access.Verify(env.Context, path)
+		isArchive := access.IsBucketArchive(p.Context, path)
+		err := checkPoint(point, isArchive)
+		if err == nil && isArchive {
+			err = p.checkArchive(access, path, point)
+		} else if err == nil {
+			err = access.Verify(p.Context, path)
+		}
 		if errors.Is(err, syscall.EISDIR) {
 			return fmt.Errorf("%s: is a directory; %s", path, snapshotFiles)
 		}
 		if err != nil {
 			return err
 		}
-		env.Printf("%s: OK\n", path)
+		p.Printf("%s: OK\n", path)
 	}
 	return nil
 }

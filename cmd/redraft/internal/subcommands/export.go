@@ -1,7 +1,6 @@
 package subcommands
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
-	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/objects"
 )
 
@@ -48,7 +46,7 @@ func (p *Program) exportCommand() cli.Command {
 
 func (e *export) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&e.dirs, "dir", nil,
-		"data `directory` of a node, an archive directory, a parent of several, or the path or s3:// URL of a backup; may be repeated")
+		"data `directory` of a node, an archive directory, a parent of several, a backup, or a backup-url; may be repeated")
 	flags.BoolVar(&e.list, "list", false, "list each FLUSHALL, FLUSHDB and SWAPDB that can be undone, instead of writing a file")
 	flags.StringVar(&e.flush, "before-flush", "", "export the state just before a flush or SWAPDB: either last, or an `entry` shown by --list")
 	e.point = addPointFlags(flags)
@@ -87,13 +85,16 @@ func (e *export) run(args []string) error {
 	if err := e.check(args); err != nil {
 		return err
 	}
-	e.awaitFiles()
-	catalog, err := e.access.Find(e.program.Context, e.dirs, e.cluster, true)
+	if !objects.IsURL(e.dirs[0]) || len(e.dirs) > 1 {
+		e.awaitFiles()
+	}
+	catalog, err := search{access: e.access, paths: e.dirs, cluster: e.cluster, point: e.point, withNodes: true}.find(e.program.Context)
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run this command as the user of the node, or with sudo", err)
 	} else if err != nil {
 		return err
 	}
+	defer catalog.Close()
 	if e.list {
 		warnOfDamage(e.program.Env, catalog.Damaged()...)
 		return printFlushes(e.program.Env, catalog.Flushes())
@@ -119,11 +120,7 @@ func (e *export) awaitFiles() {
 
 // write rebuilds the state, and writes it to path.
 func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string) error {
-	defaults, err := cmdline.Parse(nil, func(string) string { return "" }) // defaults suffice: the relevant parameters are in the log
-	if err != nil {
-		return err
-	}
-	offline, err := e.program.newOffline(defaults.Node)
+	offline, err := e.program.newScratch()
 	if err != nil {
 		return err
 	}
@@ -157,7 +154,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 // an unencrypted file. Other targets may be in a place that must not get such data.
 func (e *export) makeTemporaryDir(target string) (string, error) {
 	if objects.IsURL(target) || e.access.Recipients != "" {
-		return os.MkdirTemp(cmp.Or(e.program.Getenv("TMPDIR"), "/tmp"), "redraft-export.*.tmp")
+		return temporaryDir(e.program.Env, "export")
 	}
 	return os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".*.tmp")
 }

@@ -77,15 +77,16 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 const targetHelp = "The connection flags refer to the redraft node, whose password can also be set in " + targetPasswordVariable +
 	". The certificate flags apply to both sides."
 
-func importCommand(env *cli.Env) cli.Command {
+func (p *Program) importCommand() cli.Command {
 	return cli.Command{
 		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE|URL… | --from redis://host:port [--follow] [--overwrite]",
 		Summary: "copy data from another server or from RDB files into a cluster",
 		Details: "It copies keys and function libraries from a running server, a managed service or a Redis Cluster, or from RDB files " +
 			"written by redraft, Redis or Valkey. A file may be encrypted, or be an object named s3://bucket/key. " +
+			"The backup-url of a cluster stands for its latest state, or for the target that you give. " +
 			"The cluster must be empty unless you pass --keep-existing or --overwrite. " + targetHelp,
 		MaxArgs: cli.AnyArgs, Files: true,
-		Define: func(flags *pflag.FlagSet) cli.Run { return defineImport(env, flags) },
+		Define: func(flags *pflag.FlagSet) cli.Run { return p.defineImport(flags) },
 	}
 }
 
@@ -96,10 +97,13 @@ type importFlags struct {
 	changes                         string
 	selection                       transfer.Selection
 	access                          *backup.Access
+	point                           *pointFlags // for the archive in a bucket
+	program                         *Program
 }
 
-func defineImport(env *cli.Env, flags *pflag.FlagSet) cli.Run {
-	f := &importFlags{transferFlags: newTransferFlags(env, flags, "from"), access: addAccessFlags(env, flags)}
+func (p *Program) defineImport(flags *pflag.FlagSet) cli.Run {
+	f := &importFlags{transferFlags: newTransferFlags(p.Env, flags, "from"), program: p, access: addAccessFlags(p.Env, flags),
+		point: addPointFlags(flags)}
 	flags.Lookup("from").Usage += ". This can also be the path or the s3:// URL of an RDB file"
 	flags.BoolVar(&f.keepExisting, "keep-existing", false, "allow a cluster that already has keys, and add only the keys and libraries "+
 		"that are missing. Clients can keep writing during the import")
@@ -125,9 +129,26 @@ func (f *importFlags) run(args []string) error {
 	if err := f.checkAccess(files); err != nil {
 		return err
 	}
-	if len(files) > 0 || f.keepExisting {
+	isArchive := len(files) == 1 && f.access.IsBucketArchive(f.env.Context, files[0])
+	if err := checkPoint(f.point, isArchive); err != nil {
+		return err
+	}
+	add := func(files ...string) error {
 		return addData(f.env, transfer.AddOptions{Options: o, Selection: f.selection, Files: files, Open: f.opener(files),
 			KeepExisting: f.keepExisting})
+	}
+	if isArchive {
+		return f.program.withRebuilt("import", f.access, files[0], f.point, func(_ context.Context, r *rebuild, state *backup.State) error {
+			f.env.Notef("importing cluster %s %s", r.Catalog.Cluster, describeGroups(state.Groups()))
+			path, err := state.Merge()
+			if err != nil {
+				return err
+			}
+			return add(path)
+		})
+	}
+	if len(files) > 0 || f.keepExisting {
+		return add(files...)
 	}
 	return importData(f.env, transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
 }

@@ -24,6 +24,7 @@ import (
 type pointFlags struct {
 	time, index string
 	latest      bool
+	branch      string
 }
 
 func addPointFlags(flags *pflag.FlagSet) *pointFlags {
@@ -31,10 +32,11 @@ func addPointFlags(flags *pflag.FlagSet) *pointFlags {
 	flags.StringVar(&f.time, "to-time", "", "apply all entries up to this `time`, such as 2026-12-17T10:00:00Z")
 	flags.StringVar(&f.index, "to-index", "", "apply all entries up to this `index`; use GROUP/INDEX for an entry of a data group")
 	flags.BoolVar(&f.latest, "to-latest", false, "apply all entries in the files")
+	flags.StringVar(&f.branch, "branch", "", "`name` of the branch to follow, if the history in a bucket has forked")
 	return f
 }
 
-// given returns how many of the flags are set.
+// given returns how many targets are set.
 func (f *pointFlags) given() int { return countTrue(f.time != "", f.hasIndex(), f.latest) }
 
 func (f *pointFlags) hasIndex() bool { return f.index != "" && f.index != "0" }
@@ -48,7 +50,7 @@ func countTrue(conditions ...bool) (n int) {
 	return n
 }
 
-// target returns the point in history that the flags select. At most one of the flags may be set.
+// target returns the point in history that the flags select. At most one target may be set.
 func (f *pointFlags) target() (t backup.Target, err error) {
 	switch {
 	case f.time != "":
@@ -79,14 +81,20 @@ type rebuild struct {
 	env         *cli.Env
 	printed     time.Time
 	stopLoading func()
+	warnings    int // how often damage was reported
 }
 
 // newRebuild returns a rebuild that keeps its temporary files in dir. The caller must call close, which removes dir.
 func newRebuild(env *cli.Env, offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
 	r := &rebuild{env: env, printed: time.Now(), stopLoading: func() {}}
 	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
-		Warn: func(err error) { warnOfDamage(env, err) }}
+		Warn: r.warn}
 	return r
+}
+
+func (r *rebuild) warn(err error) {
+	r.warnings++
+	warnOfDamage(r.env, err)
 }
 
 func warnOfDamage(env *cli.Env, errs ...error) {

@@ -47,9 +47,9 @@ func (p *Program) Commands() []cli.Command {
 		// Data.
 		backupCommand(p.Env),
 		p.restoreCommand(),
-		checkCommand(p.Env),
+		p.checkCommand(),
 		p.exportCommand(),
-		importCommand(p.Env),
+		p.importCommand(),
 		compareCommand(p.Env),
 		changes.Command(p.Env, p.UntilSignal),
 

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -32,6 +33,14 @@ func (o *Options) checkBackupAccess() error {
 	}
 	if err := a.Check(o.Config.Get("backup-url")); err != nil {
 		return fmt.Errorf("backup-url: %w", err)
+	}
+	c := o.Config
+	restores := c.Get("backup-restore") != "no"
+	switch {
+	case restores && c.Get("backup-url") == "":
+		return errors.New("backup-restore needs backup-url")
+	case !restores && c.Get("backup-restore-time")+c.Get("backup-restore-branch") != "":
+		return errors.New("backup-restore-time and backup-restore-branch need backup-restore yes")
 	}
 	if !IsURL(o.Restore) {
 		return nil
