@@ -61,7 +61,7 @@ func (p *planner) planVoters() (promote, demote []string) {
 	return nil, demote
 }
 
-// betterLocated returns the one of the candidates that would best replace a demotable voter, or nil if the voters cannot be improved. The
+// betterLocated returns the candidate that would best replace a demotable voter, or nil if the voters cannot be improved. The
 // candidate is promoted first, because the remaining voters might not survive the loss of a zone that the present voters survive: 3-2-0
 // reaches 2-2-1 through 3-2-1, and not through 2-2-0.
 func (p *planner) betterLocated(voters, demotable, candidates []string) []string {

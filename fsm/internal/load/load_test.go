@@ -168,7 +168,8 @@ func TestLoadOwnSnapshot(t *testing.T) {
 		t.Fatalf("%+v, error %v", s, err)
 	}
 	image := l.Image()
-	for _, name := range []string{"redraft-node-", "redraft-zone-", "redraft-machine-", "redraft-waiting", "redraft-skipped", "redraft-upload"} {
+	for _, name := range []string{"redraft-node-", "redraft-zone-", "redraft-machine-", "redraft-waiting", "redraft-skipped",
+		"redraft-upload"} {
 		if !bytes.Contains(file, []byte(name)) || bytes.Contains(image, []byte(name)) {
 			t.Errorf("%s must be in the old snapshot, and not in the new one", name)
 		}

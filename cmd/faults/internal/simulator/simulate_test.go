@@ -23,7 +23,7 @@ import (
 
 var (
 	seedsFlag = flag.String("simulate.seeds", "3,13", "the `seeds` to play, such as 1-500,731")
-	withFlag  = flag.String("simulate.with", "", "the `name` of a workload or a fault; seeds without it are left out. With zones, all runs have zones")
+	withFlag  = flag.String("simulate.with", "", "the `name` of a workload or a fault that each run must have, or zones")
 	bugFlag   = flag.String("simulate.bug", "", "the `name` of a seeded bug that the nodes have")
 	repeat    = flag.Int("simulate.repeat", 1, "how many `times` to play each seed")
 	workers   = flag.Int("simulate.workers", runtime.NumCPU(), "how many `runs` to play side by side")
