@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,6 +42,7 @@ func (n *Node) ownReport() ([]byte, error) {
 		r.State = id.Founding
 		if n.options.Discovery != nil {
 			r.Expect = n.options.Discovery.Expect
+			r.FirstData = n.options.Discovery.FirstData
 			r.Clock = n.options.WallClock().UnixMilli()
 			if seen := n.seen.Load(); seen != nil {
 				r.Seen = *seen
@@ -144,6 +146,10 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		asked := n.clocks.Elapsed()
 		answers := n.askAll(ctx)
 		d := founding.Step(expect, before, answers)
+		if other := n.otherFirstData(answers); other != "" { // a promise does no harm, but the cluster must not be created
+			d.Found = false
+			d.Waiting = other
+		}
 		if d.State != before {
 			if err := n.dir.Save(func(id *datadir.Identity) { id.Founding = d.State }); err != nil {
 				return err
@@ -166,6 +172,18 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// otherFirstData says which empty node would create the cluster with other data than this one, or returns "".
+func (n *Node) otherFirstData(answers []founding.Answer) string {
+	own := n.options.Discovery.FirstData
+	for _, a := range answers {
+		if a.Err == nil && !a.Report.Member && a.Report.FirstData != own {
+			return fmt.Sprintf("the node at %s would start the cluster with %s, and this one with %s: give all nodes the same settings",
+				a.Addr, cmp.Or(a.Report.FirstData, "no data"), cmp.Or(own, "no data"))
+		}
+	}
+	return ""
 }
 
 // found creates the cluster, once all expected nodes have promised to join it. They keep waiting while it loads its first data.

@@ -378,6 +378,9 @@ type Discovery struct {
 	ReplaceTimeout time.Duration
 	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node never creates a cluster.
 	HasData bool
+	// FirstData describes the settings on which ChooseFirstData depends. Any node may be the one that creates the cluster, so none does
+	// unless all of them have the same text.
+	FirstData string
 	// ChooseFirstData is called on the node that the others have agreed on, just before it creates the cluster. It returns the data that the
 	// cluster starts with, or nil for an empty cluster. An error ends the start. ChooseFirstData may be nil.
 	ChooseFirstData func(ctx context.Context) (*FirstData, error)

@@ -38,6 +38,8 @@ type Report struct {
 	State
 	// Expect is the number of nodes that it expects, or 0 if it does not take part in bootstrapping a cluster.
 	Expect int `json:"expect,omitempty"`
+	// FirstData describes what the node would create the cluster with; empty for no data. The protocol does not use it.
+	FirstData string `json:"first_data,omitempty"`
 	// Seen is the Decision.Seen from the node's last round.
 	Seen []string `json:"seen,omitempty"`
 	// Clock is its wall clock, in ms since the epoch, or 0. The protocol does not use it. The founder needs it for its first timestamp.

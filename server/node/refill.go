@@ -11,7 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// awaitKeys returns when the cluster has all its keys. That is at once, unless a sharded cluster is being restored. The server must be ready.
+// awaitKeys returns when the cluster has all its keys. It has to wait only while a sharded cluster is being restored. The server must be
+// ready.
 func (in *instance) awaitKeys(ctx context.Context) error {
 	controller := server.ControllerOf(in.server)
 	send := func(ctx context.Context, rdb io.Reader, set slots.Set, target int) error {

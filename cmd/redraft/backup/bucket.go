@@ -22,7 +22,7 @@ type bucketFiles struct {
 	store      objects.Store
 	identities encryption.Identities
 	branch     *bucket.Branch
-	stopped    bucket.Replaced // the branches that a cluster replaces if it is restored from the catalog
+	replaced   bucket.Replaced // the branches that a cluster replaces if it is restored from the catalog
 }
 
 // A BranchChoice says which branch of a bucket is wanted. The zero value stands for the only branch that has not been replaced.
@@ -70,7 +70,7 @@ func (c *Catalog) chooseBranch(ctx context.Context, choice BranchChoice) error {
 	if len(all) == 0 {
 		return fmt.Errorf("%w at %s", errEmptyPrefix, url)
 	}
-	b.stopped = all.Stopped()
+	b.replaced = all.AsReplaced()
 	if choice.Cluster != "" {
 		all = slices.DeleteFunc(all, func(b *bucket.Branch) bool { return b.Cluster != choice.Cluster })
 	}
@@ -100,12 +100,14 @@ func (c *Catalog) listBranch(ctx context.Context, at time.Time) error {
 	switch {
 	case groups[0] == nil:
 		return fmt.Errorf("%s has no backup", store.URL(branch.Name))
-	case !at.IsZero() && len(spans) > 0 && !slices.ContainsFunc(spans, covers):
+	case !branch.Lease.Exists() && len(groups) > 1 && at.IsZero():
+		return fmt.Errorf("the lease of %s is lost, so nothing says which time all its groups have reached: choose a time", store.URL(branch.Name))
+	case !at.IsZero() && branch.Lease.Exists() && len(spans) > 0 && !slices.ContainsFunc(spans, covers):
 		return fmt.Errorf("%s cannot be restored to %s, only %s", store.URL(branch.Name), at.UTC().Format(TimeLayout), bucket.DescribeSpans(spans))
 	}
 	c.groups = map[int]*groupFiles{}
 	for number, g := range groups {
-		confirmed := branch.Lease.Checkpoint.Groups[number]
+		confirmed := branch.Lease.Checkpoint.Groups[number].Reach
 		files := &groupFiles{name: logName(c.Cluster, number), reaches: []reach{{Index: confirmed.Index, Time: confirmed.Time}},
 			source: &bucket.Source{Group: g, Store: store, Identities: c.bucket.identities, Confirmed: confirmed}}
 		for _, b := range g.Bases {
@@ -138,7 +140,7 @@ func (c *Catalog) resolve(t Target) Target {
 	if c.bucket == nil || !t.isLatest() {
 		return t
 	}
-	if checkpoint := c.bucket.branch.Lease.Checkpoint; len(checkpoint.Groups) > 1 {
+	if checkpoint := c.bucket.branch.Lease.Checkpoint; checkpoint.DataGroups() > 0 {
 		return Target{Time: time.UnixMilli(checkpoint.Time)}
 	}
 	return t
@@ -170,23 +172,30 @@ func (c *Catalog) Close() {
 	}
 }
 
-// IsBucketArchive reports whether name is the s3:// URL of a prefix, which FindInBucket can search, rather than a file or an object.
-func (a *Access) IsBucketArchive(ctx context.Context, name string) bool {
+// IsBucketArchive reports whether name is the s3:// URL of a prefix, which FindInBucket can search, rather than a file or an object. It
+// returns an error if there is nothing at the URL, or if the store cannot be reached.
+func (a *Access) IsBucketArchive(ctx context.Context, name string) (bool, error) {
 	if !objects.IsURL(name) {
-		return false
+		return false, nil
+	}
+	if err := a.Check(""); err != nil {
+		return false, err
 	}
 	r, _, err := a.openObject(ctx, name)
 	if err == nil {
 		_ = r.Close() // it was only read
 	}
-	return errors.Is(err, errNotObject) // whoever opens the object reports any other error
+	if errors.Is(err, errNotObject) {
+		return true, nil
+	}
+	return false, err
 }
 
 // A BranchSummary says what can be restored from a branch.
 type BranchSummary struct {
 	Name, Cluster string
 	Running       bool   // its cluster holds the lease
-	ReplacedBy    string // the branch of a cluster that was restored after this one had stopped; empty if there is none
+	ReplacedBy    string // the branch of a cluster that was restored in its place; empty if there is none
 	// Periods are the times to which it can be restored, the oldest first. Each has its first and its last moment.
 	Periods   [][2]time.Time
 	Shards    int // the number of data groups at its end; 0 unless the cluster was sharded
@@ -214,7 +223,7 @@ func (a *Access) ListBucket(ctx context.Context, url string, warn func(error)) (
 		if err != nil {
 			return nil, err
 		}
-		s := BranchSummary{Name: b.Name, Cluster: b.Cluster, Running: b.Running, Shards: max(0, len(b.Lease.Checkpoint.Groups)-1)}
+		s := BranchSummary{Name: b.Name, Cluster: b.Cluster, Running: b.Running, Shards: b.Lease.Checkpoint.DataGroups()}
 		if successor := all.Successor(b); successor != nil {
 			s.ReplacedBy = successor.Name
 		}

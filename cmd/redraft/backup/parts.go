@@ -48,16 +48,16 @@ type part struct {
 // If the old cluster was sharded and nodes is 2 or more, the new one is sharded too, with that many data groups. If nodes is 0, a cluster
 // that is restored from a bucket keeps its number of groups, and any other gets a single group.
 func (s *State) Prepare(disk fileutil.Disk, dataDir string, nodes int) (path string, err error) {
+	if err := DiscardRestore(disk, dataDir); err != nil {
+		return "", err
+	}
 	if b := s.catalog.bucket; b != nil {
-		if err := uploader.NoteRestore(disk, dataDir, b.store.URL(""), b.stopped); err != nil {
+		if err := uploader.NoteRestore(disk, dataDir, b.store.URL(""), b.replaced); err != nil {
 			return "", err
 		}
 		if nodes == 0 {
 			nodes = s.dataGroups()
 		}
-	}
-	if err := DiscardParts(dataDir); err != nil {
-		return "", err
 	}
 	if nodes < 2 || s.dataGroups() == 0 {
 		return s.Merge()
@@ -79,8 +79,13 @@ func (s *State) dataGroups() (n int) {
 	return n
 }
 
-// DiscardParts deletes the keys that an earlier restore has left in a data directory for a sharded cluster.
-func DiscardParts(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, partsDir)) }
+// DiscardRestore deletes what State.Prepare has left in a data directory that belongs to no cluster. Otherwise the next cluster there would
+// claim to be the restored one.
+func DiscardRestore(disk fileutil.Disk, dataDir string) error {
+	return errors.Join(discardParts(dataDir), uploader.Forget(disk, dataDir))
+}
+
+func discardParts(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, partsDir)) }
 
 // writeRoot writes the file of step 2 to Rebuild.Dir.
 func (s *State) writeRoot() (path string, err error) {

@@ -26,7 +26,8 @@ const (
 	refillPoll = 100 * time.Millisecond
 	// settleTime is how long the cluster map must stay unchanged before keys are sent, so that the groups have their final members.
 	settleTime = time.Second
-	// refillNotice is how often a node logs why the restore does not proceed.
+	// If the restore does not proceed, a node logs why after firstNotice, and then once per refillNotice.
+	firstNotice  = 5 * time.Second
 	refillNotice = 30 * time.Second
 )
 
@@ -50,7 +51,8 @@ func (r *Refill) Run(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	changed, noticed := began, began.Add(5*time.Second-refillNotice)
+	changed := began
+	noticeAt := began.Add(firstNotice)
 	var epoch uint64
 	for m := r.Map(); m.IsRestoring(); m = r.Map() {
 		if m.Epoch != epoch {
@@ -62,13 +64,13 @@ func (r *Refill) Run(ctx context.Context) error {
 		case p == nil:
 			why = errors.New("the node that has created the cluster restores its keys. If that node is lost, start again with empty nodes")
 		case len(targets) < p.Groups:
-			why = fmt.Errorf("%d of %d nodes are ready for their keys: start the others, or restore again with --nodes", len(targets), p.Groups)
+			why = fmt.Errorf("%d of %d nodes are ready for their keys: start the others", len(targets), p.Groups)
 		case time.Since(changed) >= settleTime:
 			why = r.sendAll(ctx, p, targets[:p.Groups])
 			changed = time.Now()
 		}
-		if why != nil && ctx.Err() == nil && time.Since(noticed) >= refillNotice {
-			noticed = time.Now()
+		if why != nil && ctx.Err() == nil && !time.Now().Before(noticeAt) {
+			noticeAt = time.Now().Add(refillNotice)
 			r.Log.Warn("the cluster serves no clients until its keys are restored", "reason", why)
 		}
 		select {
@@ -80,7 +82,7 @@ func (r *Refill) Run(ctx context.Context) error {
 	if p != nil {
 		r.Log.Info("the keys of the sharded cluster are restored", "groups", p.Groups, "took", time.Since(began).Round(time.Millisecond))
 	}
-	if err := DiscardParts(r.DataDir); err != nil {
+	if err := discardParts(r.DataDir); err != nil {
 		r.Log.Warn("the files of the restore are no longer needed, but cannot be deleted", "error", err)
 	}
 	return nil
@@ -118,7 +120,7 @@ func (r *Refill) sendAll(ctx context.Context, p *plan, targets []int) error {
 		target := targets[b.share]
 		send := func(rdb io.Reader) error { return r.Send(ctx, rdb, set, target) }
 		if err := readSlots(ctx, filepath.Join(r.DataDir, partsDir, b.file), set, send); err != nil {
-			return fmt.Errorf("restoring keys to group %d: %w", target, err)
+			return fmt.Errorf("restoring keys to group %d: %w. If they don't fit, start again with more nodes or more memory", target, err)
 		}
 		r.Log.Info("restoring the keys of the sharded cluster", "slots_left", source.Slots.Len()-set.Len())
 	}

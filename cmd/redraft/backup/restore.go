@@ -93,10 +93,13 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	result.Index, err = r.apply(ctx, entries, base.Index)
 	result.Time = time.UnixMilli(r.Machine.Clock()).UTC()
 	result.reach = max(r.Machine.Clock(), entries.reach(result.Index))
-	if errors.Is(err, bucket.ErrGap) && endsBeforeGap(files.source, result.Index) {
+	_, wanted := r.Target.limits()
+	// A bucket lists the time of the last entry before a gap or the end as restorable, so that time counts as reached.
+	isAtListedEnd := files.source != nil && wanted <= r.Machine.Clock()
+	if errors.Is(err, bucket.ErrGap) && (isAtListedEnd || endsBeforeGap(files.source, result.Index)) {
 		err = io.EOF
 	}
-	if _, wanted := r.Target.limits(); errors.Is(err, io.EOF) && wanted <= entries.reach(result.Index) {
+	if errors.Is(err, io.EOF) && (isAtListedEnd || wanted <= entries.reach(result.Index)) {
 		err = nil
 	}
 	return result, r.explain(result, err)

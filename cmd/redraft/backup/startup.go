@@ -35,7 +35,8 @@ type Startup struct {
 	Skip       []string
 	Log        *slog.Logger
 
-	expired string // the nonce of the lease that Find has seen expire
+	version string    // the version of the lease that Find has read; empty if there was none
+	readAt  time.Time // when that was
 }
 
 // Find waits until the lease of the old cluster has expired, and reports whether the prefix has anything to restore. It returns an error if
@@ -53,15 +54,11 @@ func (s *Startup) Find(ctx context.Context) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.expired = lease.Nonce
+	s.version = lease.Stored.Version
+	s.readAt = time.Now()
 	if remaining := lease.Remaining(); remaining > 0 {
 		s.Log.Info("waiting for the lease of the old cluster to expire", "cluster", lease.Cluster, "seconds", int(remaining.Seconds()))
-		select {
-		case <-time.After(remaining):
-		case <-ctx.Done():
-			return false, context.Cause(ctx)
-		}
-		if err := s.checkStopped(ctx, store); err != nil {
+		if err := s.checkStopped(ctx, store, remaining); err != nil {
 			return false, err
 		}
 	}
@@ -69,6 +66,9 @@ func (s *Startup) Find(ctx context.Context) (found bool, err error) {
 	switch {
 	case err != nil:
 		return false, err
+	case len(branches) == 0 && lease.Checkpoint.Time != 0:
+		return false, fmt.Errorf("the objects of %s are missing at %s: to start without them, delete the lease there too", lease.Describe(),
+			store.URL(""))
 	case len(branches) == 0 && s.AllowEmpty:
 		s.Log.Info("the bucket has nothing to restore, so the cluster starts empty", "url", store.URL(""))
 		return false, nil
@@ -79,10 +79,15 @@ func (s *Startup) Find(ctx context.Context) (found bool, err error) {
 	return true, nil
 }
 
-// checkStopped returns an error if the lease has been written since Find first read it.
-func (s *Startup) checkStopped(ctx context.Context, store objects.Store) error {
+// checkStopped waits, and then returns an error if the lease has been written since Find first read it.
+func (s *Startup) checkStopped(ctx context.Context, store objects.Store, wait time.Duration) error {
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 	lease, err := bucket.ReadLease(ctx, store)
-	if err == nil && lease.Nonce != s.expired {
+	if err == nil && lease.Stored.Version != s.version {
 		return fmt.Errorf("%s is still running, and renews its lease at %s: join that cluster, or stop all its nodes first",
 			lease.Describe(), store.URL(""))
 	}
@@ -120,7 +125,7 @@ func (s *Startup) Load(ctx context.Context, load func(path string) error) error 
 	if err != nil {
 		return err
 	}
-	return s.checkStopped(ctx, catalog.bucket.store)
+	return s.checkStopped(ctx, catalog.bucket.store, bucket.IncumbentGrace-time.Since(s.readAt))
 }
 
 // newRebuild returns a Rebuild that logs its progress.

@@ -37,13 +37,14 @@ type BucketStatus struct {
 // bucketCluster adapts a cluster.Node to the interface uploader.Cluster.
 type bucketCluster struct{ *cluster.Node }
 
-func (c bucketCluster) Others() (ids []string) {
-	for _, m := range c.Members(0) {
-		if m.ID != c.ID() {
-			ids = append(ids, m.ID)
+func (c bucketCluster) Members() (all, voters []string) {
+	for _, m := range c.Node.Members(0) {
+		all = append(all, m.ID)
+		if m.Voter {
+			voters = append(voters, m.ID)
 		}
 	}
-	return ids
+	return all, voters
 }
 
 func (c bucketCluster) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {

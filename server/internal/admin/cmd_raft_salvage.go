@@ -117,6 +117,9 @@ func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink
 	if problem == "" {
 		problem = awaitCurrentMap(caller)
 	}
+	if problem == "" && rf.Node.ClusterMap().IsRestoring() {
+		problem = errs.Restoring
+	}
 	if problem == "" {
 		problem = caller.Client().Untimed(func() string {
 			caller.HandOff() // salvage may read a whole group from disk

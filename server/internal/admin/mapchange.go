@@ -74,6 +74,9 @@ func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) erro
 	if !cl.Node.Machine.HasLevel(fsm.LevelGroups) {
 		return errors.New(errs.SlotsNeedUpgrade)
 	}
+	if m.IsRestoring() {
+		return errors.New(errs.Restoring)
+	}
 	if m.Mode == clustermap.Gathering {
 		return errors.New(errs.SlotsGathering)
 	}

@@ -89,7 +89,7 @@ func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (
 		return g.submit(ctx, f.Items), nil
 	}
 	g := s.node.ClusterMap().Group(f.Group)
-	if g == nil {
+	if g == nil || (g.Number != 0 && len(g.Members) == 0) { // see clustermap.Restoring
 		return a, clustermap.ErrNoGroup
 	}
 	id := g.Status.Leader

@@ -129,7 +129,7 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	switch {
 	case !m.IsSpread():
 		return ""
-	case m.IsRestoring() && (e.Route != commands.OnSession || e.Writes()): // nothing is acknowledged before the restore is complete
+	case m.IsRestoring() && (e.Route != commands.OnSession || e.Writes()): // a restore that fails must not take acknowledged writes with it
 		return errs.Restoring
 	case s.batch.inOnce || s.multi.token().by != nil: // the router refuses the command, unless it was applied before the cluster was sharded
 		return ""

@@ -16,7 +16,7 @@ var bugsFlag = flag.String("simulate.bugs", "", "the `names` of the seeded bugs 
 // bugSeeds is the number of seeds, starting at 1, within which each bug must be revealed.
 const bugSeeds = 200
 
-// seededBugs has the name of each bug in the packages named seeded, and the faults that are likely to reveal it. Seeds with those faults are
+// seededBugs has the name of each bug in the packages named seeded, and the faults or workloads that are likely to reveal it. Such seeds are
 // played first, which only saves time.
 var seededBugs = []struct {
 	name   string
@@ -40,6 +40,7 @@ var seededBugs = []struct {
 	{"drop-unasked", []string{"step"}},
 	{"repeat-uncertain", []string{"isolate", "one-way", "flap", "links"}},
 	{"early-token-expiry", []string{"restore-paused"}},
+	{"skip-at-takeover", []string{"bucket"}},
 	{"zone-blind", []string{"zone-kill", "zone-cut"}},
 }
 
@@ -81,7 +82,8 @@ func seedsByFaults(faults []string) (seeds []uint64) {
 	counts := map[uint64]int{}
 	for seed := uint64(1); seed <= bugSeeds; seed++ {
 		seeds = append(seeds, seed)
-		for _, name := range NewPlan(seed).Faults {
+		plan := NewPlan(seed)
+		for _, name := range slices.Concat(plan.Faults, plan.Workloads) {
 			if slices.Contains(faults, name) {
 				counts[seed]++
 			}
@@ -109,6 +111,7 @@ func TestBugsAreListed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	files = append(files, "../../../redraft/internal/seeded/bugs.go")
 	var inSource []string
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -125,8 +128,9 @@ func TestBugsAreListed(t *testing.T) {
 	}
 	for _, bug := range seededBugs {
 		for _, name := range bug.faults {
-			if !slices.ContainsFunc(faults(), func(f fault) bool { return f.name == name }) {
-				t.Errorf("%s: there is no fault %q", bug.name, name)
+			isWorkload := slices.ContainsFunc(workloads(), func(w workloadKind) bool { return w.name == name })
+			if !isWorkload && !slices.ContainsFunc(faults(), func(f fault) bool { return f.name == name }) {
+				t.Errorf("%s: there is no fault or workload %q", bug.name, name)
 			}
 		}
 	}

@@ -11,6 +11,7 @@
 //	world.go      the machines and the network of a run; machine.go and process.go run one node
 //	noise.go      small faults that run alongside the others
 //	files.go      checks backups and archives
+//	bucket.go     the object store, and restores from it
 //	paths.go      counts the rare paths that a run has reached
 //	batch.go      plays many runs, each in a process of its own
 //

@@ -183,7 +183,7 @@ func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
 // suitsLateSnapshot reports whether a late snapshot can do harm: its receiver must hold the only reachable copy of some entries, and must
 // have no newer snapshot. So nothing may make the nodes take snapshots.
 func suitsLateSnapshot(p *Plan) bool {
-	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.hasWorkload)
+	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "bucket", "settings", "filler", "large"}, p.hasWorkload)
 	return isTrio(p) && !p.WAN && !takesSnapshots
 }
 

@@ -34,6 +34,7 @@ const (
 	pathArchives          = "archives compared"
 	pathGroupArchives     = "archives of a data group compared"
 	pathBackup            = "backup file verified"
+	pathBucket            = "restored from the bucket"
 	pathZoneLost          = "all slots served without a zone"
 	pathStep              = "fault at the step " // followed by the step's name
 )
@@ -66,7 +67,7 @@ var loggedPaths = []struct{ name, message string }{
 func pathNames() []string {
 	names := []string{pathInstallDuringMove, pathCrashPoint, pathIOError, pathTornLog, pathDroppedLog, pathLostName, pathLostRename,
 		pathCloneRefused, pathCloneTookOver, pathFork, pathReplay, pathProbe, pathAbandoned, pathLateSnapshot, pathReplaced, pathArchives,
-		pathGroupArchives, pathBackup, pathZoneLost}
+		pathGroupArchives, pathBackup, pathBucket, pathZoneLost}
 	for _, p := range loggedPaths {
 		names = append(names, p.name)
 	}

@@ -136,6 +136,10 @@ func (p *Plan) chooseWorkloads(c chooser) {
 	}
 	p.Pace = pick(c, 16, 24, 32, 48) * (2 + len(p.Workloads)) / 6
 	p.NoExpiry = c.chance(35) && p.Clocks != minorityClocks
+	if p.hasWorkload("bucket") {
+		p.Settings["backup-url"] = bucketURL
+		p.Settings["backup-interval"] = pick(p.chooserFor("bucket"), "1", "1", "3", "10")
+	}
 	if p.hasWorkload("large") {
 		p.Capacity = 2 << 30
 		p.Settings["max-log-bytes"] = "64mb"

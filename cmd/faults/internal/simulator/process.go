@@ -65,6 +65,7 @@ func (p *process) options() (node.Options, error) {
 	}
 	boot := time.Now().Add(-time.Hour)
 	o := node.Options{Config: c, Network: p.host, Log: slog.New(newLogHandler(p)), Restore: m.restore}
+	o.Process.Getenv = storeEnvironment
 	o.Testing = node.Testing{
 		FS:           p.mount,
 		FeatureLevel: m.level,

@@ -33,6 +33,7 @@ func workloads() []workloadKind {
 		{"settings", 35, nil, plain(new(workload.Settings))},
 		{"digests", 50, nil, plain(new(workload.Digests))},
 		{"backups", 20, nil, (*world).newBackups},
+		{"bucket", 15, func(p *Plan) bool { return p.Clocks == rightClocks || p.Clocks == skewedClocks }, (*world).newBucket},
 		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
 		{"moves", 100, func(p *Plan) bool { return p.Sharded }, (*world).newMoves},
 	}

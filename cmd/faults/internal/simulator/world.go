@@ -35,6 +35,7 @@ type world struct {
 
 	wrongClocks *inject.WrongClocks // nil unless the plan has minorityClocks
 	feed        *workload.Feed      // nil unless the plan has the feed workload
+	store       *store              // nil unless the plan has the bucket workload
 }
 
 // newWorld returns a world without machines.
@@ -51,6 +52,11 @@ func newWorld(p *Plan, dir string) *world {
 
 // start creates the machines of the plan, and starts the cluster.
 func (w *world) start() (err error) {
+	if w.plan.hasWorkload("bucket") {
+		if err := w.startStore(); err != nil {
+			return err
+		}
+	}
 	for i := range w.plan.Nodes {
 		m, err := w.newMember(fmt.Sprint("n", i+1))
 		if err != nil {
@@ -161,6 +167,9 @@ func (w *world) close() (violations error) {
 	for _, m := range w.machines {
 		m.Kill()
 		violations = errors.Join(violations, m.Failure(), m.log.Close())
+	}
+	if w.store != nil {
+		_ = w.store.server.Close() // its clients are gone
 	}
 	return violations
 }

@@ -33,8 +33,8 @@ type Branch struct {
 	Running bool `json:"-"`
 }
 
-// Replaced lists the branches that had stopped when a cluster was restored, with the nonce of each branch's last lease. The restored
-// cluster takes their place, unless they continue after all. So a trial restore beside a running cluster replaces nothing.
+// Replaced lists the branches that existed when a cluster was restored, with the nonce of each branch's lease at that time. The restored
+// cluster takes their place, unless they renew their lease afterwards. So a trial restore beside a running cluster replaces nothing.
 type Replaced map[string]string
 
 // NewBranchName returns a name for a branch that is created now.
@@ -67,7 +67,7 @@ func (b *Branch) Create(ctx context.Context, store objects.Store) error {
 // Branches are the branches of a prefix, the oldest first.
 type Branches []*Branch
 
-// ReadBranches returns the branches of a prefix. A damaged lease or description is passed to warn, and treated as missing.
+// ReadBranches returns the branches of a prefix. It calls warn if the lease is missing, or if it or a description is damaged.
 func ReadBranches(ctx context.Context, store objects.Store, warn func(error)) (all Branches, err error) {
 	tolerate := func(err error) error {
 		if errors.Is(err, ErrDamaged) {
@@ -77,6 +77,7 @@ func ReadBranches(ctx context.Context, store objects.Store, warn func(error)) (a
 		return err
 	}
 	current, err := ReadLease(ctx, store)
+	isDamaged := errors.Is(err, ErrDamaged)
 	if err := tolerate(err); err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func ReadBranches(ctx context.Context, store objects.Store, warn func(error)) (a
 			b.Lease = current
 			b.Running = current.Remaining() > 0
 		} else {
-			b.Lease, err = ReadFinalLease(ctx, store, name)
+			b.Lease, err = ReadSavedLease(ctx, store, name)
 		}
 		if err := tolerate(err); err != nil {
 			return nil, err
@@ -109,6 +110,9 @@ func ReadBranches(ctx context.Context, store objects.Store, warn func(error)) (a
 			b.Cluster = b.Lease.Cluster
 		}
 		all = append(all, b)
+	}
+	if len(all) > 0 && !current.Exists() && !isDamaged {
+		warn(fmt.Errorf("%s is missing, so the last minute of a sharded cluster cannot be restored", store.URL(leaseName)))
 	}
 	return all, nil
 }
@@ -126,15 +130,13 @@ func (all Branches) Successor(b *Branch) *Branch {
 	return nil
 }
 
-// Stopped returns what a cluster replaces if it is restored now.
-func (all Branches) Stopped() Replaced {
-	stopped := Replaced{}
+// AsReplaced returns what a cluster replaces if it is restored now.
+func (all Branches) AsReplaced() Replaced {
+	replaced := Replaced{}
 	for _, b := range all {
-		if !b.Running {
-			stopped[b.Name] = b.Lease.Nonce
-		}
+		replaced[b.Name] = b.Lease.Nonce
 	}
-	return stopped
+	return replaced
 }
 
 // ErrFork is wrapped by the error of Choose if several branches are equally suitable.
@@ -152,7 +154,7 @@ func (all Branches) Choose(name string, at time.Time) (*Branch, error) {
 	}
 	usable := all.without((*Branch).IsIncomplete)
 	if len(usable) == 0 {
-		return nil, errors.New("it has no complete backup yet")
+		return nil, errors.New("no cluster has finished its first backup there. To start without data, delete everything below that prefix")
 	}
 	existing := usable.without(func(b *Branch) bool {
 		created, _ := branchCreation(b.Name)

@@ -95,7 +95,8 @@ func TestGoldenFormat(t *testing.T) {
 	h.base(2)
 	s := h.upload(3, 5, 6)
 	lease := Lease{Cluster: "c", Branch: testBranch, Holder: "192.0.2.1:6379", Nonce: "N", Acquired: "A", Lag: 5,
-		Checkpoint: Checkpoint{Time: 7000, Groups: map[int]Reach{0: {Index: s.Last, Sum: s.Sum, Time: 7000}}}}
+		Checkpoint: Checkpoint{Time: 7000, Groups: map[int]GroupRecord{0: {Reach: Reach{Index: s.Last, Sum: s.Sum, Time: 7000}},
+			1: {Since: 1000, Left: 3000, Abandoned: true}}}}
 	branch := Branch{Name: testBranch, Cluster: "c", Replaces: Replaced{"20261216T100000Z-aaaaaa": "M"}}
 	if err := errors.Join(new(Lease).Replace(t.Context(), h.store, lease), branch.Create(t.Context(), h.store)); err != nil {
 		t.Fatal(err)
@@ -177,7 +178,7 @@ func TestSpansAndExpiry(t *testing.T) {
 	h.upload(6, 11, 20)
 	h.upload(31, 31, 40)
 	h.base(35)
-	b := &Branch{Lease: Lease{Checkpoint: Checkpoint{Time: 50000, Groups: map[int]Reach{0: {Index: 40, Time: 50000}}}}}
+	b := &Branch{Lease: Lease{Checkpoint: Checkpoint{Time: 50000, Groups: map[int]GroupRecord{0: {Reach: Reach{Index: 40, Time: 50000}}}}}}
 	spans := func() string { return fmt.Sprint(b.Spans(map[int]*Group{0: h.list()})) }
 	for _, step := range []struct {
 		cutoff int64
@@ -189,6 +190,28 @@ func TestSpansAndExpiry(t *testing.T) {
 	}
 	if names := h.list().Names(); len(names) != 2 {
 		t.Errorf("left: %v", names)
+	}
+}
+
+// A group limits the periods only while it may have had slots.
+func TestSpansOfGroupsThatComeAndGo(t *testing.T) {
+	root := &Group{Bases: []Base{{Index: 1, Time: 10}}}
+	data := &Group{Bases: []Base{{Index: 5, Time: 40}}, Segments: []Segment{{Start: 6, First: 6, Last: 9, Time: 50}}}
+	reach := Reach{Index: 9, Time: 60}
+	for _, c := range []struct {
+		name   string
+		record GroupRecord
+		want   string
+	}{
+		{"added during an outage", GroupRecord{Reach: Reach{Index: 9, Time: 100}, Since: 30}, "[{10 30} {40 100}]"},
+		{"dropped", GroupRecord{Reach: reach, Left: 80}, "[{40 100}]"},
+		{"abandoned", GroupRecord{Reach: reach, Left: 80, Abandoned: true}, "[{40 60} {80 100}]"},
+	} {
+		checkpoint := Checkpoint{Time: 100, Groups: map[int]GroupRecord{0: {Reach: Reach{Index: 1, Time: 100}}, 1: c.record}}
+		b := &Branch{Lease: Lease{Checkpoint: checkpoint}}
+		if got := fmt.Sprint(b.Spans(map[int]*Group{0: root, 1: data, 2: {}})); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
 	}
 }
 

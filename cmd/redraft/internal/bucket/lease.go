@@ -12,6 +12,9 @@ import (
 const (
 	// LeaseDuration is how long a lease lasts after it was written, by the store's clock.
 	LeaseDuration = 30 * time.Second
+	// IncumbentGrace is how long another cluster watches an expired lease before it acts on it. After an outage of the store, every lease
+	// has expired, and a running cluster needs up to ten seconds to notice that the store is back.
+	IncumbentGrace = 15 * time.Second
 
 	leaseName = "lease.json"
 )
@@ -22,9 +25,11 @@ type Lease struct {
 	Cluster string `json:"cluster"`
 	Branch  string `json:"branch"`
 	Holder  string `json:"holder"` // the client address of the node that wrote the lease, for operators
-	// Nonce is a random string that is new at each renewal. The cluster's nodes learn it before the lease is written. A copy of the cluster
-	// has the same ID, but does not know the nonces that were chosen after the copy was made.
+	// Nonce is a random string that a majority of the cluster's voters has saved before the lease was written. A renewal changes it if
+	// such a majority answers. A copy of the cluster has the same ID, but does not know the nonces that were chosen after the copy was made.
 	Nonce string `json:"nonce"`
+	// Serial counts the writes of the lease, so that each of them changes the object.
+	Serial uint64 `json:"serial"`
 	// Acquired is the nonce with which the cluster last acquired the lease.
 	Acquired string `json:"acquired"`
 
@@ -38,8 +43,30 @@ type Lease struct {
 
 // A Checkpoint is the latest time to which all groups of a branch can be restored. The zero value means that there is no such time yet.
 type Checkpoint struct {
-	Time   int64         `json:"time"` // in ms since the epoch, by the log's clock
-	Groups map[int]Reach `json:"groups"`
+	Time int64 `json:"time"` // in ms since the epoch, by the log's clock
+	// Groups has group 0, and the groups that have had slots. A group that has left the cluster stays until its objects have expired.
+	Groups map[int]GroupRecord `json:"groups"`
+}
+
+// A GroupRecord is what a checkpoint says about a group. The times are in ms since the epoch, by the log's clock.
+type GroupRecord struct {
+	Reach
+	// Since is a time up to which the group had no slots; 0 if none is known.
+	Since int64 `json:"since,omitempty"`
+	// Left is the time of the first checkpoint after the group had left the cluster; 0 if it has not.
+	Left int64 `json:"left,omitempty"`
+	// Abandoned is set if the group was lost while it may have had slots. Its log then ends before other groups took them.
+	Abandoned bool `json:"abandoned,omitempty"`
+}
+
+// DataGroups returns how many data groups the cluster had at the checkpoint. It is 0 unless the cluster was sharded.
+func (c *Checkpoint) DataGroups() (n int) {
+	for number, g := range c.Groups {
+		if number != 0 && g.Left == 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // A Reach says that a branch has all entries that a group had acknowledged at a time. Without it, a restore could not tell an idle group
@@ -55,8 +82,9 @@ func ReadLease(ctx context.Context, store objects.Store) (Lease, error) {
 	return readLease(ctx, store, leaseName)
 }
 
-// ReadFinalLease returns the last lease that a branch had before another branch acquired the prefix, or the zero Lease.
-func ReadFinalLease(ctx context.Context, store objects.Store, branch string) (Lease, error) {
+// ReadSavedLease returns the copy of the lease in a branch, or the zero Lease. If another branch has acquired the prefix, that is the
+// branch's last lease.
+func ReadSavedLease(ctx context.Context, store objects.Store, branch string) (Lease, error) {
 	return readLease(ctx, store, branch+"/"+leaseName)
 }
 
@@ -90,16 +118,22 @@ func (l *Lease) Describe() string {
 	return fmt.Sprintf("cluster %s (node %s, branch %s)", l.Cluster, l.Holder, l.Branch)
 }
 
+// SaveInBranch writes a copy of the lease to its branch.
+func (l *Lease) SaveInBranch(ctx context.Context, store objects.Store) error {
+	return store.Replace(ctx, l.Branch+"/"+leaseName, encodeRecord(l), "")
+}
+
 // Replace writes next in place of l. It returns objects.ErrConflict if somebody else has written the lease since l was read.
 //
 // If next is for another branch, l is first saved in its own branch, because a restore of that branch needs its checkpoint.
 func (l *Lease) Replace(ctx context.Context, store objects.Store, next Lease) error {
 	next.Format = format
+	next.Serial = l.Serial + 1
 	if !l.Exists() {
 		return store.Create(ctx, leaseName, encodeRecord(&next))
 	}
 	if next.Branch != l.Branch {
-		if err := store.Replace(ctx, l.Branch+"/"+leaseName, encodeRecord(l), ""); err != nil {
+		if err := l.SaveInBranch(ctx, store); err != nil {
 			return err
 		}
 	}

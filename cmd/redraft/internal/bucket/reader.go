@@ -69,7 +69,7 @@ type Reader struct {
 	pending     []*Segment // the rest of the chain, for which no download has begun
 	downloads   []*download
 	downloading sync.WaitGroup
-	// rivals are the dead ends of the chain that no checkpoint has overruled, by their last index. They must have the same entries as the
+	// rivals are the segments beside the chain that begin after the checkpoint, by their last index. They must have the same entries as the
 	// chain. Otherwise two copies of the cluster have written to the branch, and nothing says which of them counts.
 	rivals map[uint64][]*Segment
 

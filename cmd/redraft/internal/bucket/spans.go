@@ -1,7 +1,9 @@
 package bucket
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -11,51 +13,68 @@ type Span struct{ From, To int64 }
 // Spans returns the periods to which a branch can be restored, the oldest first. groups has the listings of its groups, by their numbers.
 // It judges by the names of the objects alone.
 func (b *Branch) Spans(groups map[int]*Group) []Span {
-	checkpoint := b.Lease.Checkpoint
+	checkpoint := &b.Lease.Checkpoint
 	root := groups[0]
 	if root == nil {
 		return nil
 	}
 	latest := checkpoint.Time
-	if len(checkpoint.Groups) <= 1 { // a single group can also be restored to entries that came after the checkpoint
+	if checkpoint.DataGroups() == 0 { // a single group can also be restored to entries that came after the checkpoint
 		latest = max(latest, root.Head().Time, root.NewestBase().Time)
 	}
-	spans := []Span{{From: 0, To: latest}}
-	for number, g := range groups {
-		own := g.spans()
-		confirmed, isNeeded := checkpoint.Groups[number]
-		switch {
-		case len(own) == 0 && (isNeeded || number == 0):
-			return nil
-		case len(own) == 0:
-			continue
-		case number == 0 && own[0].From == 0: // the time of the first entry is not in any name
-			own[0].From = g.Segments[0].Time
-			if len(g.Bases) > 0 {
-				own[0].From = min(own[0].From, g.Bases[0].Time)
-			}
-		}
-		var periods []Span
-		for _, s := range own {
-			if s.last >= confirmed.Index && s.From <= confirmed.Time {
-				s.To = max(s.To, confirmed.Time)
-			}
-			periods = append(periods, s.Span)
-		}
-		if !isNeeded && number != 0 { // it has no slots at the checkpoint, so its end is no limit
-			periods[len(periods)-1].To = math.MaxInt64
-		}
-		if !isNeeded && number != 0 && periods[0].From > checkpoint.Time { // nor had it any before
-			continue
-		}
-		spans = intersect(spans, periods)
-	}
-	for number := range checkpoint.Groups {
-		if groups[number] == nil {
-			return nil
+	spans := intersect([]Span{{From: root.firstTime(), To: latest}}, root.periods(checkpoint.Groups[0]))
+	for number, record := range checkpoint.Groups {
+		if number != 0 {
+			spans = intersect(spans, cmp.Or(groups[number], new(Group)).periods(record))
 		}
 	}
 	return spans
+}
+
+// firstTime returns the earliest time in the names of a group's objects.
+func (g *Group) firstTime() int64 {
+	first := int64(math.MaxInt64)
+	if len(g.Bases) > 0 {
+		first = g.Bases[0].Time
+	}
+	if len(g.Segments) > 0 {
+		first = min(first, g.Segments[0].Time)
+	}
+	return first
+}
+
+// periods returns the times at which a group is no obstacle to a restore: either its state can be rebuilt, or it had no slots.
+func (g *Group) periods(record GroupRecord) (all []Span) {
+	if record.Since != 0 {
+		all = append(all, Span{From: 0, To: record.Since})
+	}
+	own := g.spans()
+	for i, s := range own {
+		if s.last >= record.Index && s.From <= record.Time {
+			s.To = max(s.To, record.Time)
+		}
+		if i == len(own)-1 && record.Left != 0 && !record.Abandoned { // its log ends after it has given away its slots
+			s.To = math.MaxInt64
+		}
+		all = append(all, s.Span)
+	}
+	if record.Left != 0 {
+		all = append(all, Span{From: record.Left, To: math.MaxInt64})
+	}
+	return merge(all)
+}
+
+// merge sorts periods, and joins those that overlap.
+func merge(spans []Span) (merged []Span) {
+	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	for _, s := range spans {
+		if n := len(merged); n > 0 && s.From <= merged[n-1].To {
+			merged[n-1].To = max(merged[n-1].To, s.To)
+		} else {
+			merged = append(merged, s)
+		}
+	}
+	return merged
 }
 
 // intersect returns the times that are in both lists, each of which must be in order.

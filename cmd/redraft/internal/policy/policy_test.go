@@ -157,15 +157,16 @@ func programImports() map[string][]string {
 			"cmd/redraft/internal/uploader"},
 		"cmd/redraft/internal/bucket": {"cluster/archive", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
 		"cmd/redraft/internal/uploader": {"cluster/archive", "cluster/entry", "cluster/fileutil", "cluster/periodic", "fsm/clustermap",
-			"cmd/redraft/internal/bucket", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
-		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
-		"cmd/bench/load":       {"server/stats"},
-		"cmd/faults":           {"cmd/internal/linux", "cmd/faults/*"}, // it uses the program only from outside
-		"cmd/faults/history":   nil,
-		"cmd/faults/network":   {"cmd/internal/linux"},
-		"cmd/internal/linux":   nil,
-		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
-		"cmd/internal/suspend": nil,
+			"cmd/redraft/internal/bucket", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects", "cmd/redraft/internal/seeded"},
+		"cmd/redraft/internal/seeded": nil,
+		"cmd/bench":                   {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
+		"cmd/bench/load":              {"server/stats"},
+		"cmd/faults":                  {"cmd/internal/linux", "cmd/faults/*"}, // it uses the program only from outside
+		"cmd/faults/history":          nil,
+		"cmd/faults/network":          {"cmd/internal/linux"},
+		"cmd/internal/linux":          nil,
+		"cmd/faults/node":             {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
+		"cmd/internal/suspend":        nil,
 	}
 }
 
@@ -424,7 +425,7 @@ func testImports() map[string][]string {
 			"cmd/faults/internal/workload"},
 		"cmd/faults/internal/simdisk": {"cluster/fileutil"},
 		"cmd/faults/internal/simulator": {"cluster/archive", "cluster/datadir", "cluster/memnet", "cmd/faults/*", "fsm", "server/config",
-			"server/node", "snapshot"},
+			"cmd/redraft/backup", "server/node", "snapshot"},
 		"cmd/faults/internal/retry":   {"cmd/faults/node"},
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
@@ -469,7 +470,7 @@ func libraryUsers() map[string][]string {
 		"github.com/minio/minio-go/v7":        {"cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest"},
 		"golang.org/x/crypto":                 {"cmd/redraft/internal/objects"},
 		"golang.org/x/net":                    {"cmd/redraft/internal/objects"},
-		"github.com/johannesboyne/gofakes3":   {"cmd/redraft/internal/objects/objectstest"},
+		"github.com/johannesboyne/gofakes3":   {"cmd/redraft/internal/objects/objectstest", "cmd/faults/internal/simulator"},
 	}
 }
 

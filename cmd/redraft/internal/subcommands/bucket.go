@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -32,16 +31,30 @@ type search struct {
 
 // find returns the catalog of the files, which the caller must close.
 func (s search) find(ctx context.Context) (*backup.Catalog, error) {
-	hasArchive := slices.ContainsFunc(s.paths, func(path string) bool { return s.access.IsBucketArchive(ctx, path) })
+	hasArchive, err := namesArchive(ctx, s.access, s.paths)
 	switch {
-	case hasArchive && len(s.paths) > 1:
-		return nil, errors.New("the archive in a bucket is complete, and cannot be combined with other files: name only its URL")
+	case err != nil:
+		return nil, err
 	case hasArchive:
 		return s.findInBucket(ctx)
 	case s.point.branch != "":
 		return nil, errBranchWithoutArchive
 	}
 	return s.access.Find(ctx, s.paths, s.cluster, s.withNodes)
+}
+
+// namesArchive reports whether paths consists of the URL of an archive in a bucket. It is an error if there are other paths too.
+func namesArchive(ctx context.Context, access *backup.Access, paths []string) (bool, error) {
+	for _, path := range paths {
+		isArchive, err := access.IsBucketArchive(ctx, path)
+		if isArchive && len(paths) > 1 {
+			return false, errors.New("the archive in a bucket is complete, and cannot be combined with other files: name only its URL")
+		}
+		if isArchive || err != nil {
+			return isArchive, err
+		}
+	}
+	return false, nil
 }
 
 var errBranchWithoutArchive = errors.New("--branch needs the archive in a bucket: name the backup-url of a cluster")

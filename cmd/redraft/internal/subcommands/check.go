@@ -1,6 +1,7 @@
 package subcommands
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"syscall"
@@ -40,8 +41,8 @@ func (p *Program) check(access *backup.Access, point *pointFlags, paths []string
 			return fmt.Errorf("%s has entries of an archive, and is no RDB file: to check an archive, "+
 				"try `redraft restore --to-latest` with an empty --dir", path)
 		}
-		isArchive := access.IsBucketArchive(p.Context, path)
-		err := checkPoint(point, isArchive)
+		isArchive, err := access.IsBucketArchive(p.Context, path)
+		err = cmp.Or(err, checkPoint(point, isArchive))
 		if err == nil && isArchive {
 			err = p.checkArchive(access, path, point)
 		} else if err == nil {

@@ -129,8 +129,8 @@ func (f *importFlags) run(args []string) error {
 	if err := f.checkAccess(files); err != nil {
 		return err
 	}
-	isArchive := len(files) == 1 && f.access.IsBucketArchive(f.env.Context, files[0])
-	if err := checkPoint(f.point, isArchive); err != nil {
+	isArchive, err := namesArchive(f.env.Context, f.access, files)
+	if err := cmp.Or(err, checkPoint(f.point, isArchive)); err != nil {
 		return err
 	}
 	add := func(files ...string) error {

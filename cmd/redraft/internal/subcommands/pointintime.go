@@ -81,12 +81,16 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isArchive := len(s.paths) == 1 && (s.paths[0] == o.Config.Get("backup-url") || s.access.IsBucketArchive(ctx, s.paths[0]))
-	switch {
-	case p.list && (len(s.paths) > 1 || !objects.IsURL(s.paths[0])):
+	if p.list && (len(s.paths) > 1 || !objects.IsURL(s.paths[0])) {
 		return errors.New("--list needs the archive in a bucket: name the backup-url of a cluster with --from")
-	case p.list:
+	}
+	if p.list {
 		return printBranches(ctx, p.program.Env, s.access, s.paths[0])
+	}
+	isArchive, err := namesArchive(ctx, s.access, s.paths)
+	switch {
+	case err != nil:
+		return err
 	case isArchive && p.point.given() == 0:
 		return errNoTarget
 	case isArchive:

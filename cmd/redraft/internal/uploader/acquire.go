@@ -10,13 +10,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
 )
 
-const (
-	// minRemaining is how much longer the lease must last for a round to use it. Otherwise it is renewed first.
-	minRemaining = permitMargin + drainWait + tick
-	// incumbentGrace is how long a cluster leaves an expired lease to its holder. After an outage of the store, every lease has expired, and
-	// the cluster that was using the prefix should be the one that continues.
-	incumbentGrace = renewInterval + 5*time.Second
-)
+// minRemaining is how much longer the lease must last for a round to use it. Otherwise it is renewed first.
+const minRemaining = permitMargin + drainWait + tick
 
 // hold performs step 1 of a round. It returns a lease that the cluster holds for at least minRemaining, and whose branch has a description.
 func (c *coordinator) hold(ctx context.Context) (*held, error) {
@@ -25,11 +20,18 @@ func (c *coordinator) hold(ctx context.Context) (*held, error) {
 		c.expiry = expiryWatch{}
 		return nil, err
 	}
+	isOurs := c.isOurs(ctx, &h.Lease)
+	if h.Exists() {
+		c.waiting = !isOurs
+	}
+	if h.Exists() && h.Branch == c.memo.get().Branch {
+		c.disowned = !isOurs
+	}
 	switch {
-	case !c.isOurs(ctx, &h.Lease):
+	case !isOurs:
 		h, err = c.acquire(ctx, &h.Lease)
 	case time.Until(h.until) < minRemaining:
-		h, err = c.install(ctx, &h.Lease, h)
+		h, err = c.install(ctx, &h.Lease, *h)
 	}
 	if err != nil {
 		return nil, err
@@ -68,7 +70,7 @@ type expiryWatch struct {
 
 // expiredFor returns how long the lease with a nonce has been seen to be expired.
 func (w *expiryWatch) expiredFor(nonce string) time.Duration {
-	if w.nonce != nonce {
+	if w.nonce != nonce || w.since.IsZero() {
 		*w = expiryWatch{nonce, time.Now()}
 	}
 	return time.Since(w.since)
@@ -86,19 +88,20 @@ func (c *coordinator) acquire(ctx context.Context, old *bucket.Lease) (*held, er
 			"If it has stopped, its lease expires within %v", old.Describe(), c.Store.URL(""), bucket.LeaseDuration)
 	case !c.Cluster.Leads(0):
 		return nil, errNotLeader
-	case old.Exists() && !isReplaced && c.expiry.expiredFor(old.Nonce) < incumbentGrace:
-		return nil, fmt.Errorf("the lease of %s has expired, and this cluster is about to take it over", old.Describe())
+	case c.waiting && !isReplaced && c.expiry.expiredFor(old.Nonce) < bucket.IncumbentGrace:
+		return nil, errors.New("the lease of another cluster has expired, and this cluster is about to take it over")
 	}
-	next := &held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: c.progress().asOf}
-	if memo.Branch != "" && memo.Branch != old.Branch {
+	next := held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: c.progress().asOf}
+	if memo.Branch != "" && memo.Branch != old.Branch && !c.disowned {
 		// The cluster continues its own branch, unless a copy of the cluster has written to that branch since.
-		final, err := bucket.ReadFinalLease(ctx, c.Store, memo.Branch)
+		saved, err := bucket.ReadSavedLease(ctx, c.Store, memo.Branch)
 		if err != nil {
 			return nil, err
 		}
-		if !final.Exists() || !old.Exists() || c.isOurs(ctx, &final) {
+		if !saved.Exists() || !old.Exists() || c.isOurs(ctx, &saved) {
 			next.Branch = memo.Branch
-			next.Checkpoint = final.Checkpoint
+			next.Checkpoint = saved.Checkpoint
+			next.Nonce = saved.Nonce
 			return c.install(ctx, old, next)
 		}
 	}
@@ -108,7 +111,7 @@ func (c *coordinator) acquire(ctx context.Context, old *bucket.Lease) (*held, er
 // fork leaves the branch of h, because a group's log contradicts it.
 func (c *coordinator) fork(ctx context.Context, h *held) error {
 	c.Log.Warn("the bucket has entries that this cluster's log contradicts: the cluster was rolled back or copied", "branch", h.Branch)
-	next, err := c.beginBranch(ctx, &h.Lease, &held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: h.asOf})
+	next, err := c.beginBranch(ctx, &h.Lease, held{Lease: bucket.Lease{Acquired: c.nonce, Nonce: h.Nonce}, asOf: h.asOf})
 	if err == nil {
 		*h = *next
 	}
@@ -116,12 +119,13 @@ func (c *coordinator) fork(ctx context.Context, h *held) error {
 }
 
 // beginBranch installs a lease for a new branch.
-func (c *coordinator) beginBranch(ctx context.Context, old *bucket.Lease, next *held) (*held, error) {
+func (c *coordinator) beginBranch(ctx context.Context, old *bucket.Lease, next held) (*held, error) {
 	next.Branch = bucket.NewBranchName(time.Now())
 	h, err := c.install(ctx, old, next)
 	if err != nil {
 		return nil, err
 	}
+	c.disowned = false
 	if old.Exists() && c.memo.get().Replaces[old.Branch] != old.Nonce {
 		c.Log.Warn("the prefix has another history that this cluster was not restored from, so a restore has to name its branch",
 			"url", c.Store.URL(""), "branch", h.Branch, "other", old.Branch)
@@ -131,16 +135,25 @@ func (c *coordinator) beginBranch(ctx context.Context, old *bucket.Lease, next *
 	return h, nil
 }
 
-// install tells all nodes the next nonce, writes a lease in place of old, and reads it back. Reading it back also detects most races in a
-// store that ignores the condition of a write.
-func (c *coordinator) install(ctx context.Context, old *bucket.Lease, next *held) (*held, error) {
-	nonce := c.nonce
-	c.pollAll(ctx, poll{Nonces: []string{nonce}, Replaces: c.memo.get().Replaces}, always)
-	if err := c.writeLease(ctx, old, next); err != nil {
+var errNoMajority = errors.New("the lease cannot be written, because no majority of the voters answers and can write to its disk")
+
+// install has the nodes save the next nonce, writes a lease in place of old, and reads it back. Reading it back also detects most races in a
+// store that ignores the condition of a write. next.Nonce is the cluster's last nonce, or empty. The nodes must not forget it, because the
+// write may fail.
+func (c *coordinator) install(ctx context.Context, old *bucket.Lease, next held) (*held, error) {
+	isRenewal := next.Nonce != "" && next.Acquired == old.Acquired
+	nonces := slices.DeleteFunc([]string{next.Nonce, c.nonce}, func(nonce string) bool { return nonce == "" })
+	answers := c.pollAll(ctx, poll{Nonces: nonces, Replaces: c.memo.get().Replaces}, c.isSavedByMajority)
+	if c.isSavedByMajority(answers) {
+		next.Nonce = c.nonce
+	} else if !isRenewal {
+		return nil, errNoMajority
+	}
+	if err := c.writeLease(ctx, old, &next); err != nil {
 		return nil, err
 	}
 	h, err := c.readLease(ctx)
-	if err == nil && h.Nonce != nonce {
+	if err == nil && h.Nonce != next.Nonce {
 		return nil, errors.New("another node has written the lease at the same time")
 	}
 	return h, err

@@ -72,18 +72,20 @@ func (all reports) problem(groups []int, isLate bool) error {
 	return nil
 }
 
-// checkpoint returns the latest time to which all of the groups can be restored, and its age. ok is false if they have no time in common.
-func (all reports) checkpoint(groups []int) (c bucket.Checkpoint, age time.Duration, ok bool) {
-	c = bucket.Checkpoint{Time: math.MaxInt64, Groups: map[int]bucket.Reach{}}
+// commonTime returns the latest time to which all of the groups can be restored, and its age. The time is 0 if they have none in common.
+func (all reports) commonTime(groups []int) (timestamp int64, age time.Duration) {
+	timestamp = math.MaxInt64
 	var from int64
 	for _, number := range groups {
 		r := all[number]
-		c.Groups[number] = r.Reach
-		c.Time = min(c.Time, r.Reach.Time)
+		timestamp = min(timestamp, r.Reach.Time)
 		from = max(from, r.From)
 		age = max(age, time.Duration(r.AgeMS)*time.Millisecond)
 	}
-	return c, age, c.Time != 0 && c.Time >= from
+	if timestamp < from {
+		return 0, 0
+	}
+	return timestamp, age
 }
 
 // advanceCheckpoint gives h the checkpoint that follows from the reports, if that is later than the one it has.
@@ -91,15 +93,35 @@ func (all reports) checkpoint(groups []int) (c bucket.Checkpoint, age time.Durat
 // A group that has left the cluster map gives no report, and its last entries may be missing. So the checkpoint moves only to a time after
 // the group had left, when other groups had all its slots.
 func (c *coordinator) advanceCheckpoint(h *held, all reports, needed []int) {
-	hasLeft := func(number int) bool { return !slices.Contains(needed, number) }
-	if c.departure.IsZero() && slices.ContainsFunc(slices.Collect(maps.Keys(h.Checkpoint.Groups)), hasLeft) {
-		c.departure = time.Now()
+	old := h.Checkpoint
+	for number, g := range old.Groups {
+		if g.Left == 0 && !slices.Contains(needed, number) && c.departure.IsZero() {
+			c.departure = time.Now()
+		}
 	}
-	checkpoint, age, ok := all.checkpoint(needed)
+	timestamp, age := all.commonTime(needed)
 	asOf := time.Now().Add(-age)
-	if ok && checkpoint.Time > h.Checkpoint.Time && !asOf.Before(c.departure) {
-		h.Checkpoint = checkpoint
-		h.asOf = asOf
-		c.departure = time.Time{}
+	if timestamp <= old.Time || asOf.Before(c.departure) {
+		return
 	}
+	groups := map[int]bucket.GroupRecord{}
+	for number, g := range old.Groups {
+		if g.Left == 0 {
+			g.Left = timestamp
+			g.Abandoned = c.Map().IsAbandoned(number)
+		}
+		if !c.retention.hasDeleted(number) {
+			groups[number] = g
+		}
+	}
+	for _, number := range needed {
+		g, isKnown := old.Groups[number]
+		if !isKnown && number != 0 {
+			g.Since = old.Time
+		}
+		groups[number] = bucket.GroupRecord{Reach: all[number].Reach, Since: g.Since}
+	}
+	h.Checkpoint = bucket.Checkpoint{Time: timestamp, Groups: groups}
+	h.asOf = asOf
+	c.departure = time.Time{}
 }

@@ -1,10 +1,12 @@
 package uploader
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
@@ -12,13 +14,16 @@ import (
 )
 
 const (
-	// permitMargin is how long before the lease a permit expires. The store reports the lease's age only in whole seconds.
+	// A permit expires permitMargin earlier than the lease. The store reports the lease's age only in whole seconds.
 	permitMargin = 3 * time.Second
 	// standInAfter is how long the leader of a data group goes without a poll before it runs rounds itself. Data groups keep serving clients
 	// while group 0 has no leader, so the lease must not expire then.
 	standInAfter = renewInterval + pollTimeout + tick
 	// leaseTimeout limits each request for the lease.
 	leaseTimeout = 10 * time.Second
+	// copyInterval is how often a sharded cluster with new entries copies the lease into its branch. If the lease were lost, nothing else
+	// would say which time all groups have reached.
+	copyInterval = time.Minute
 )
 
 // A coordinator runs the rounds that the package comment describes. One goroutine owns it.
@@ -30,13 +35,16 @@ type coordinator struct {
 	retries backoff
 	// restoring is set while the cluster is being restored. It only keeps the lease then, because its first base backups will have the keys.
 	restoring bool
-	// nonce is the nonce of the next lease. It changes only when a lease with it has been seen, because a request that has failed may still
-	// reach the store.
-	nonce string
+	// nonce is the nonce for the lease that follows the lease with the nonce nonceAfter. It stays the same until the lease changes, because a
+	// request that has failed may still reach the store.
+	nonce, nonceAfter string
 
 	described  string // the acquisition for which the branch is known to have its description
 	expiry     expiryWatch
-	departure  time.Time // when a group of the checkpoint was first missing from the cluster map; zero if none is
+	waiting    bool         // the last lease that was seen is that of another cluster; it may have been deleted since
+	disowned   bool         // the last lease of this cluster's branch was written by a copy of the cluster
+	copied     bucket.Lease // the lease that was last copied into the branch
+	departure  time.Time    // when a group of the checkpoint was first missing from the cluster map; zero if none is
 	uploaded   map[int]uint64
 	retention  retention
 	lastLogged string // the last problem that was logged
@@ -127,8 +135,9 @@ func (c *coordinator) readLease(ctx context.Context) (*held, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the lease: %w", err)
 	}
-	if c.nonce == "" || c.nonce == lease.Nonce {
+	if c.nonce == "" || c.nonceAfter != lease.Nonce {
 		c.nonce = rand.Text()
+		c.nonceAfter = lease.Nonce
 	}
 	h := &held{Lease: lease, until: asked.Add(lease.Remaining())}
 	h.asOf = asked.Add(-lease.Stored.Age - time.Duration(lease.Lag)*time.Millisecond)
@@ -138,18 +147,33 @@ func (c *coordinator) readLease(ctx context.Context) (*held, error) {
 	return h, nil
 }
 
-// writeLease replaces the lease old with next, whose nonce all nodes have been told.
+// writeLease replaces the lease old with next, and completes the fields of next that describe the writer.
 func (c *coordinator) writeLease(ctx context.Context, old *bucket.Lease, next *held) error {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
-	l := next.Lease
-	l.Cluster = c.Cluster.ClusterID()
-	l.Holder = c.Addr
-	l.Nonce = c.nonce
-	l.Lag = time.Since(next.asOf).Milliseconds()
-	if err := old.Replace(ctx, c.Store, l); err != nil {
+	next.Cluster = c.Cluster.ClusterID()
+	next.Holder = c.Addr
+	next.Lag = time.Since(next.asOf).Milliseconds()
+	if err := old.Replace(ctx, c.Store, next.Lease); err != nil {
 		return fmt.Errorf("writing the lease: %w", err)
 	}
+	return nil
+}
+
+// copyLeaseIfDue copies a lease into its branch; see copyInterval.
+func (c *coordinator) copyLeaseIfDue(ctx context.Context, l *bucket.Lease) error {
+	old := &c.copied.Checkpoint
+	sameEntries := func(a, b bucket.GroupRecord) bool { return a.Index == b.Index && a.Left == b.Left }
+	isCurrent := maps.EqualFunc(l.Checkpoint.Groups, old.Groups, sameEntries) || l.Checkpoint.Time-old.Time < copyInterval.Milliseconds()
+	if len(l.Checkpoint.Groups) < 2 || (isCurrent && l.Acquired == c.copied.Acquired) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	if err := l.SaveInBranch(ctx, c.Store); err != nil {
+		return fmt.Errorf("copying the lease: %w", err)
+	}
+	c.copied = *l
 	return nil
 }
 
@@ -162,7 +186,9 @@ func (c *coordinator) advance(ctx context.Context, h *held, drain bool) (complet
 		p.Drain = drain
 	}
 	needed := neededGroups(c.Map())
-	answers := c.pollAll(ctx, p, func(answers []answer) bool { return !p.Drain || reportsIn(answers).areDrained(needed) })
+	answers := c.pollAll(ctx, p, func(answers []answer) bool {
+		return c.isSavedByMajority(answers) && (!p.Drain || reportsIn(answers).areDrained(needed))
+	})
 	reports := reportsIn(answers)
 	if reports.anyDiverged() {
 		return false, c.fork(ctx, h)
@@ -170,6 +196,9 @@ func (c *coordinator) advance(ctx context.Context, h *held, drain bool) (complet
 	c.uploaded = reports.uploaded()
 
 	next := *h
+	if c.isSavedByMajority(answers) { // otherwise the next leader might not recognize the lease
+		next.Nonce = c.nonce
+	}
 	needed = append(needed, neededGroups(c.Map())...) // the map may have changed meanwhile
 	if p.Drain {
 		c.advanceCheckpoint(&next, reports, needed)
@@ -181,8 +210,9 @@ func (c *coordinator) advance(ctx context.Context, h *held, drain bool) (complet
 	complete = !drain || (reports.areDrained(needed) && next.Checkpoint.Time > h.Checkpoint.Time)
 	*h = next
 	c.pruneIfDue(h)
+	copyErr := c.copyLeaseIfDue(ctx, &h.Lease)
 	isLate := p.Drain && time.Since(h.asOf) > c.Interval()+lateAfter
-	return complete, errors.Join(reports.problem(needed, isLate), c.retention.err())
+	return complete, cmp.Or(reports.problem(needed, isLate), copyErr, c.retention.err())
 }
 
 // publish performs step 4 of a round, and logs changes. h is nil if the cluster does not hold the lease.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/seeded"
 )
 
 const (
@@ -19,8 +20,8 @@ const (
 	confirmTimeout = 2 * time.Second
 	// relistInterval is how often a leader lists its group's newest objects again, in case somebody has deleted some.
 	relistInterval = time.Hour
-	// youngLog is the length up to which a new group's log is uploaded from its first entry. Such a group can then be restored to a time
-	// before its first base backup, when it may already have had slots.
+	// A group that is newer than the branch's first checkpoint is uploaded from its first entry, so that the time before its first base
+	// backup is no gap. Any other log is uploaded whole only if it has fewer than youngLog entries.
 	youngLog = 100
 )
 
@@ -214,7 +215,6 @@ func (g *Group) work(ctx context.Context, drain bool) error {
 	isOvertaken := g.tail != nil && g.Archived() >= g.tail.First // another node has led the group in between
 	if g.tail == nil || isOvertaken || (time.Since(g.listed) > relistInterval && g.tail.isEmpty()) {
 		if err := g.resume(ctx); err != nil {
-			g.tail = nil
 			return err
 		}
 	}
@@ -255,6 +255,7 @@ func (g *Group) dir() string { return bucket.GroupDir(g.permit.branch, g.number)
 
 // resume lists the bucket, and decides where to continue.
 func (g *Group) resume(ctx context.Context) error {
+	g.tail = nil
 	listing, err := bucket.ListRecent(ctx, g.uploader.Store, g.permit.branch, g.number)
 	if err != nil {
 		return fmt.Errorf("listing its objects: %w", err)
@@ -271,8 +272,10 @@ func (g *Group) resume(ctx context.Context) error {
 	g.listed = time.Now()
 	g.bases.resume(listing)
 	first, last := g.applied.Range()
-	isYoung := first == 1 && last < youngLog
+	isYoung := first == 1 && (last < youngLog || g.uploader.progress().time != 0)
 	switch {
+	case seeded.Bug == seeded.SkipAtTakeover && head.Last != 0:
+		g.tail = newChain(last + 1)
 	case head.Last != 0 && head.Last+1 >= first:
 		g.tail = tailAfter(head)
 	case head.Last == 0 && isYoung:

@@ -2,6 +2,8 @@ package uploader
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,6 +64,14 @@ func NoteRestore(disk fileutil.Disk, dir, url string, replaces bucket.Replaced) 
 	return writeMemo(disk, filepath.Join(dir, memoFile), memoContent{URL: url, Replaces: replaces})
 }
 
+// Forget deletes what a data directory records about any bucket.
+func Forget(disk fileutil.Disk, dir string) error {
+	if err := disk.Remove(filepath.Join(dir, memoFile)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 func writeMemo(disk fileutil.Disk, path string, content memoContent) error {
 	raw, _ := json.Marshal(content) // cannot fail: it has only strings
 	return disk.WriteFile(path, append(raw, '\n'))
@@ -96,18 +106,20 @@ func (m *memo) learn(branch string, nonces []string, replaces bucket.Replaced) {
 	}
 }
 
-// save writes the file if the content has changed. After an error the content stays in memory, and the next call tries again. A disk that
+// save writes the file if the content has changed, and reports whether it is on disk. After an error the next call tries again. A disk that
 // fails is reported by the node's log, which is on the same disk.
-func (m *memo) save() {
+func (m *memo) save() (ok bool) {
 	m.saving.Lock()
 	defer m.saving.Unlock()
 	m.mu.Lock()
 	content, unsaved := m.content, m.unsaved
 	m.unsaved = false
 	m.mu.Unlock()
-	if unsaved && writeMemo(m.disk, m.path, content) != nil {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.unsaved = true
+	if !unsaved || writeMemo(m.disk, m.path, content) == nil {
+		return true
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unsaved = true
+	return false
 }

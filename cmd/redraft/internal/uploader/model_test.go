@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,10 @@ type model struct {
 	id    string
 	dirs  []string
 	keep  time.Duration
+	// isolated is 1 plus the number of a node that reaches only the store, or 0.
+	isolated atomic.Int64
+	// abandoned is the number of a data group that was lost and has left the map, or 0.
+	abandoned atomic.Int64
 
 	mu    sync.Mutex
 	nodes []*Uploader // nil for a node that is down
@@ -167,6 +172,10 @@ func (m *model) work(d, step time.Duration) {
 func (m *model) clusterMap() *clustermap.Map {
 	cm := &clustermap.Map{LastGroup: len(m.logs) - 1}
 	for number := range m.logs {
+		if int64(number) == m.abandoned.Load() && number != 0 {
+			cm.Abandoned = append(cm.Abandoned, number)
+			continue
+		}
 		cm.Groups = append(cm.Groups, clustermap.Group{Number: number, Slots: slots.Range(number, number), Members: []string{"any"}})
 	}
 	return cm
@@ -219,13 +228,17 @@ func (n modelNode) Leads(group int) (leads bool) {
 	return leads
 }
 
-func (n modelNode) Others() []string {
-	return slices.Delete([]string{"0", "1", "2"}, n.number, n.number+1)
+func (n modelNode) ID() string { return fmt.Sprint(n.number) }
+
+func (n modelNode) Members() (all, voters []string) {
+	return []string{"0", "1", "2"}, []string{"0", "1", "2"}
 }
 
 // Ask waits for its timeout if the other node is down, as it does when a whole host is gone.
 func (n modelNode) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
-	if u := n.node(int(id[0] - '0')); u != nil {
+	to := int(id[0] - '0')
+	isCut := n.isolated.Load() != 0 && slices.Contains([]int{n.number, to}, int(n.isolated.Load())-1)
+	if u := n.node(to); u != nil && !isCut {
 		return u.Answer(ctx, request)
 	}
 	<-ctx.Done()
@@ -262,7 +275,7 @@ func (m *model) expectRestorable(name string) (age time.Duration, spans []bucket
 		m.t.Fatalf("the periods %v lack the checkpoint %v", spans, checkpoint)
 	}
 	for _, number := range slices.Sorted(maps.Keys(groups)) {
-		source := &bucket.Source{Group: groups[number], Store: m.store, Confirmed: checkpoint.Groups[number]}
+		source := &bucket.Source{Group: groups[number], Store: m.store, Confirmed: checkpoint.Groups[number].Reach}
 		for _, s := range spans {
 			m.expectHistory(source, number, s.From)
 			m.expectHistory(source, number, s.To)

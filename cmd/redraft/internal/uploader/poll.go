@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,7 +50,9 @@ type result struct {
 
 // An answer is a node's answer to a poll.
 type answer struct {
+	Node    string      `json:"node"`
 	Memo    memoContent `json:"memo"`
+	Saved   bool        `json:"saved,omitempty"`   // the nonces of the poll are on the node's disk
 	Reports []report    `json:"reports,omitempty"` // one for each group that the node leads
 }
 
@@ -90,7 +93,7 @@ func (u *Uploader) answer(ctx context.Context, p *poll) answer {
 	arrived := time.Now()
 	u.notePoll(p, arrived)
 	u.memo.learn(p.Branch, p.Nonces, p.Replaces)
-	u.memo.save()
+	saved := u.memo.save()
 	led := u.ledGroups()
 	if p.Drain {
 		ctx, cancel := context.WithTimeout(ctx, drainWait)
@@ -101,7 +104,7 @@ func (u *Uploader) answer(ctx context.Context, p *poll) answer {
 		}
 		draining.Wait()
 	}
-	a := answer{Memo: u.memo.get()}
+	a := answer{Node: u.Cluster.ID(), Memo: u.memo.get(), Saved: saved}
 	for _, g := range led {
 		a.Reports = append(a.Reports, g.report(p.Acquired, arrived))
 	}
@@ -141,7 +144,8 @@ func (u *Uploader) notePoll(p *poll, now time.Time) {
 func (u *Uploader) pollAll(ctx context.Context, p poll, enough func([]answer) bool) (answers []answer) {
 	p.URL = u.Store.URL("")
 	request, _ := json.Marshal(&p) // cannot fail
-	others := u.Cluster.Others()
+	members, _ := u.Cluster.Members()
+	others := slices.DeleteFunc(members, func(id string) bool { return id == u.Cluster.ID() })
 	arrivals := make(chan *answer, len(others))
 	for _, id := range others {
 		u.spawn(func() { arrivals <- u.ask(id, request) })
@@ -164,6 +168,18 @@ func (u *Uploader) pollAll(ctx context.Context, p poll, enough func([]answer) bo
 		}
 	}
 	return answers
+}
+
+// isSavedByMajority reports whether a majority of the voters has saved the nonces of a poll. Any later leader then reaches one of them.
+func (u *Uploader) isSavedByMajority(answers []answer) bool {
+	_, voters := u.Cluster.Members()
+	saved := 0
+	for _, a := range answers {
+		if a.Saved && slices.Contains(voters, a.Node) {
+			saved++
+		}
+	}
+	return saved > len(voters)/2
 }
 
 // always is the argument of pollAll for a poll whose answers are not needed.

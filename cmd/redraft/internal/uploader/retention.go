@@ -3,6 +3,8 @@ package uploader
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +28,12 @@ type retention struct {
 
 	running atomic.Bool
 	failure atomic.Pointer[error] // the outcome of the last run; nil before the first has ended
+	deleted atomic.Pointer[[]int] // the former groups of which the last run has left no object
+}
+
+func (r *retention) hasDeleted(group int) bool {
+	deleted := r.deleted.Load()
+	return deleted != nil && slices.Contains(*deleted, group)
 }
 
 func (r *retention) err() error {
@@ -66,31 +74,40 @@ func (c *coordinator) pruneIfDue(h *held) {
 	})
 }
 
-func (u *Uploader) prune(ctx context.Context, l *bucket.Lease) error {
+// prune runs on a goroutine of its own.
+func (c *coordinator) prune(ctx context.Context, l *bucket.Lease) error {
 	storeTime := l.Stored.Modified
-	if keep := u.Keep(); keep > 0 {
+	if keep := c.Keep(); keep > 0 {
 		cutoff := min(l.Checkpoint.Time, storeTime.UnixMilli()) - keep.Milliseconds()
-		if err := u.deleteBefore(ctx, l.Branch, cutoff); err != nil {
+		if err := c.deleteBefore(ctx, l, cutoff); err != nil {
 			return err
 		}
+		var deleted []int
+		for number, g := range l.Checkpoint.Groups {
+			if g.Left != 0 && g.Left <= cutoff {
+				deleted = append(deleted, number)
+			}
+		}
+		c.retention.deleted.Store(&deleted)
 	}
-	return u.Store.AbortUploads(ctx, l.Branch+"/", storeTime.Add(-unfinishedAge))
+	return c.Store.AbortUploads(ctx, l.Branch+"/", storeTime.Add(-unfinishedAge))
 }
 
-// deleteBefore deletes the objects of a branch that no restore to cutoff or a later time needs.
-func (u *Uploader) deleteBefore(ctx context.Context, branch string, cutoff int64) error {
-	numbers, err := bucket.GroupNumbers(ctx, u.Store, branch)
+// deleteBefore deletes the objects of a lease's branch that no restore to cutoff or a later time needs.
+func (u *Uploader) deleteBefore(ctx context.Context, l *bucket.Lease, cutoff int64) error {
+	numbers, err := bucket.GroupNumbers(ctx, u.Store, l.Branch)
 	if err != nil {
 		return err
 	}
 	m := u.Map()
 	for _, number := range numbers {
-		g, err := bucket.ListGroup(ctx, u.Store, branch, number)
+		g, err := bucket.ListGroup(ctx, u.Store, l.Branch, number)
 		if err != nil {
 			return err
 		}
 		names := g.Expired(cutoff)
-		if wasDropped := number <= m.LastGroup && m.Group(number) == nil; wasDropped && !mayHaveSlotsAt(g, cutoff) {
+		wasDropped := number <= m.LastGroup && m.Group(number) == nil
+		if wasDropped && endOf(g, number, &l.Checkpoint) <= cutoff {
 			names = g.Names()
 		}
 		if len(names) == 0 {
@@ -104,9 +121,15 @@ func (u *Uploader) deleteBefore(ctx context.Context, branch string, cutoff int64
 	return nil
 }
 
-// mayHaveSlotsAt reports whether a restore to a time may need a group that has left the cluster. The margin allows for the clocks of the
-// groups that took its slots.
-func mayHaveSlotsAt(g *bucket.Group, timestamp int64) bool {
-	const margin = time.Hour
-	return max(g.NewestBase().Time, g.Head().Time)+margin.Milliseconds() > timestamp
+// endOf returns a time from which no restore needs a group that has left the cluster map.
+func endOf(g *bucket.Group, number int, c *bucket.Checkpoint) int64 {
+	const margin = time.Hour // for the clocks of the groups that took its slots
+	record, isRecorded := c.Groups[number]
+	switch {
+	case !isRecorded: // it had no slots at any checkpoint
+		return max(g.NewestBase().Time, g.Head().Time) + margin.Milliseconds()
+	case record.Left == 0: // no checkpoint has been written since it left
+		return math.MaxInt64
+	}
+	return record.Left
 }

@@ -4,8 +4,8 @@
 // work in rounds:
 //
 //  1. It reads the lease. If another cluster holds it, nothing is uploaded. If it has expired, the cluster acquires it.
-//  2. It polls all nodes. The poll permits them to write to the branch while the lease lasts, and tells them the next nonce. The leader of
-//     each group uploads the entries that are waiting, and answers with its reach.
+//  2. It polls all nodes. The poll permits them to write to the branch while the lease lasts, and has them save the next nonce. The leader
+//     of each group uploads the entries that are waiting, and answers with its reach.
 //  3. It renews the lease, with a checkpoint at the earliest reach.
 //  4. It tells all nodes the result, so that each of them can report on the whole cluster.
 //
@@ -45,17 +45,18 @@ const (
 	renewInterval = 10 * time.Second
 	// lateAfter is how much older than Options.Interval the checkpoint may get before Status reports an error.
 	lateAfter = 50 * time.Second
-	// finalTimeout limits the last round of a node that shuts down, and the last upload of each group.
+	// finalTimeout limits the last uploads of a node that shuts down, or of a group that it leaves.
 	finalTimeout = 2 * time.Second
 )
 
 // Cluster is what an Uploader needs from its node.
 type Cluster interface {
+	ID() string
 	ClusterID() string
 	// Leads reports whether this node leads a group, as far as it knows.
 	Leads(group int) bool
-	// Others returns the IDs of the other nodes.
-	Others() []string
+	// Members returns the IDs of all nodes, and of those that vote in group 0.
+	Members() (all, voters []string)
 	// Ask passes a request to Uploader.Answer on another node.
 	Ask(ctx context.Context, id string, request []byte) ([]byte, error)
 }
@@ -127,7 +128,9 @@ type Uploader struct {
 	permit permit
 	known  progress
 	polled time.Time // when a coordinator on another node last polled this one, or when the Uploader started
-	heard  time.Time // like polled, but for any coordinator
+	heard  time.Time // when any coordinator last polled this node, including its own
+	// closeBy is when the last uploads have to end. It is zero until Close.
+	closeBy time.Time
 }
 
 // A permit allows a node to write to a branch.
@@ -174,6 +177,9 @@ func (u *Uploader) Abort() { u.cancel(errAborted) }
 
 // Close tries briefly to upload the entries that are waiting, and returns when all work has stopped. The node must stay open until then.
 func (u *Uploader) Close() {
+	u.mu.Lock()
+	u.closeBy = time.Now().Add(finalTimeout)
+	u.mu.Unlock()
 	u.stopRounds()
 	<-u.roundsEnded
 	u.mu.Lock()
@@ -188,7 +194,12 @@ func (u *Uploader) finalContext() (context.Context, context.CancelFunc) {
 	if errors.Is(context.Cause(u.ctx), errAborted) {
 		return context.WithCancel(u.ctx)
 	}
-	return context.WithTimeout(context.Background(), finalTimeout)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.closeBy.IsZero() {
+		return context.WithTimeout(context.Background(), finalTimeout)
+	}
+	return context.WithDeadline(context.Background(), u.closeBy)
 }
 
 // ledGroups returns the open groups that this node leads, ordered by number.

@@ -48,7 +48,7 @@ func TestRequests(t *testing.T) {
 		m.work(time.Minute, time.Second)
 		counts = countRequests(store)
 		m.work(10*time.Minute, time.Second)
-		if got, want := counts(), "map[Create:180 Open:60 Replace:60]"; got != want {
+		if got, want := counts(), "map[Create:180 Open:60 Replace:70]"; got != want {
 			t.Errorf("under load: %s, want %s", got, want)
 		}
 		m.expectCurrent("")
@@ -69,6 +69,98 @@ func TestTakeoverLeavesNoGap(t *testing.T) {
 				t.Fatalf("periods %v", spans)
 			}
 			m.start(dead)
+		}
+	})
+}
+
+// A leader that is cut off from the other nodes must not write a lease that they cannot recognize.
+func TestPartitionBeginsNoBranch(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 1).startAll()
+		m.work(25*time.Second, time.Second)
+		m.isolated.Store(1)
+		m.work(20*time.Second, time.Second)
+		m.elect(0, 1)
+		m.work(5*time.Second, time.Second)
+		if age, _ := m.expectRestorable(""); age > 10*time.Second || len(m.branches()) != 1 {
+			t.Errorf("the checkpoint is %v old, in one of %d branches", age, len(m.branches()))
+		}
+	})
+}
+
+func TestFullStoreBeginsNoBranch(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 1).startAll()
+		m.work(25*time.Second, time.Second)
+		store.SetFault(func(op, name string) error {
+			if op == "Replace" {
+				return errOutage
+			}
+			return nil
+		})
+		for range 2 * keptNonces {
+			m.work(10*time.Second, time.Second)
+			m.killAll()
+			m.startAll()
+		}
+		store.SetFault(nil)
+		m.work(15*time.Second, time.Second)
+		m.expectCurrent("")
+	})
+}
+
+// A nonce that a former leader has used must not come back when that node leads again, because a copy may know it.
+func TestNoncesAreNotReused(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 1).startAll()
+		time.Sleep(15 * time.Second)
+		seen := map[string]bool{}
+		for _, leader := range []int{1, 0, 1, 0} {
+			m.elect(0, leader)
+			time.Sleep(3 * time.Second)
+			nonce := m.branches()[0].Lease.Nonce
+			if seen[nonce] {
+				t.Fatal("the lease has an earlier nonce")
+			}
+			seen[nonce] = true
+		}
+	})
+}
+
+func TestIdleGroupKeepsItsBase(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 1)
+		m.work(2*youngLog*time.Second, time.Second)
+		m.startAll()
+		time.Sleep(time.Minute)
+		counts := countRequests(store)
+		time.Sleep(relistInterval + time.Minute)
+		if strings.Contains(counts(), "Upload") {
+			t.Errorf("requests: %s", counts())
+		}
+		m.expectCurrent("")
+	})
+}
+
+// An idle group that is lost has had its slots until then, however old its last entry is.
+func TestRetentionOfAbandonedGroup(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 2)
+		m.keep = time.Hour
+		m.startAll()
+		time.Sleep(pruneInterval - 10*time.Minute)
+		m.elect(1, -1)
+		time.Sleep(time.Minute)
+		m.abandoned.Store(1)
+		time.Sleep(20 * time.Minute)
+		b, groups := m.listings("")
+		if spans := b.Spans(groups); len(groups[1].Names()) == 0 || len(spans) != 2 {
+			t.Errorf("within the window: objects %v, periods %v", groups[1].Names(), spans)
+		}
+		time.Sleep(pruneInterval)
+		b, groups = m.listings("")
+		if len(groups[1].Names()) != 0 || len(b.Lease.Checkpoint.Groups) != 1 {
+			t.Errorf("after the window: objects %v, checkpoint %v", groups[1].Names(), b.Lease.Checkpoint)
 		}
 	})
 }
@@ -227,6 +319,8 @@ func TestSecondClusterWritesNothing(t *testing.T) {
 				work(123 * time.Second)
 				store.SetFault(nil)
 				work(time.Minute)
+				check(t, store.Delete(t.Context(), "lease.json"))
+				work(time.Minute)
 				second.expectProblem("cluster a (node node-0")
 				m.expectCurrent("")
 				if n := len(m.branches()); n != 1 {
@@ -285,7 +379,7 @@ func TestRestoredClusterReplacesItsSource(t *testing.T) {
 		m.killAll()
 		time.Sleep(bucket.LeaseDuration)
 		restored := newModel(t, store, "b", 1)
-		check(t, NoteRestore(fileutil.Disk{}, restored.dirs[2], store.URL(""), m.branches().Stopped())) // not on the leader
+		check(t, NoteRestore(fileutil.Disk{}, restored.dirs[2], store.URL(""), m.branches().AsReplaced())) // not on the leader
 		restored.startAll().work(8*time.Second, time.Second)
 		restored.expectCurrent("")
 		if b, err := m.branches().Choose("", before); err != nil || b.Cluster != "a" {
@@ -345,7 +439,10 @@ func TestRandomFaults(t *testing.T) {
 					return nil
 				}
 				for range 25 {
-					switch r.IntN(7) {
+					m.isolated.Store(0)
+					switch r.IntN(8) {
+					case 5:
+						m.isolated.Store(1 + r.Int64N(3))
 					case 0:
 						store.SetFault(outage)
 					case 1:
@@ -370,6 +467,7 @@ func TestRandomFaults(t *testing.T) {
 				}
 				store.SetFault(nil)
 				store.SetFaultAfter(nil)
+				m.isolated.Store(0)
 				m.work(maxBasePause+time.Minute, 5*time.Second)
 				m.expectCurrent("")
 			})

@@ -17,6 +17,21 @@ import (
 // restoresFromBucket reports whether empty nodes should restore their cluster from backup-url.
 func restoresFromBucket(c *config.Config) bool { return c.Get("backup-restore") != "no" }
 
+// BucketSettings describes the settings that decide what a new cluster starts with, for cluster.Discovery.FirstData. It is empty if the
+// cluster starts empty.
+func BucketSettings(c *config.Config) string {
+	if !restoresFromBucket(c) {
+		return ""
+	}
+	text := "backup-restore " + c.Get("backup-restore")
+	for _, name := range []string{"backup-url", "backup-restore-time", "backup-restore-branch"} {
+		if value := c.Get(name); value != "" {
+			text += ", " + name + " " + value
+		}
+	}
+	return text
+}
+
 // ChooseWithBucket is like Choose, but also follows backup-restore if this node creates a cluster on its own.
 func (f *Loader) ChooseWithBucket(ctx context.Context, s cluster.Start) (*cluster.FirstData, error) {
 	c := f.options.Config
@@ -25,7 +40,7 @@ func (f *Loader) ChooseWithBucket(ctx context.Context, s cluster.Start) (*cluste
 			"Otherwise the next restore would go back to the same point")
 	}
 	if !s.Member {
-		if err := backup.DiscardParts(c.Get("dir")); err != nil {
+		if err := backup.DiscardRestore(f.options.Disk, c.Get("dir")); err != nil {
 			return nil, err
 		}
 	}

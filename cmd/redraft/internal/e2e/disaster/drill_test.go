@@ -214,7 +214,14 @@ func (d drill) run(t *harness.T) {
 
 	// The new cluster takes the old one's place in the bucket.
 	s.awaitUploaded()
-	t.ExpectRun(0, "restore --list --from "+s.url, "replaced by", "running")
+	listed := t.ExpectRun(0, "restore --list --from "+s.url, "replaced by", "running")
+	for line := range strings.Lines(listed) { // both ends of each period of the old cluster
+		if columns := strings.Fields(line); strings.Contains(line, "replaced by") {
+			for _, at := range columns[1:3] {
+				t.ExpectRun(0, "check "+s.url+s.keyFlag()+" --branch "+columns[0]+" --to-time "+at, "OK")
+			}
+		}
+	}
 	t.ExpectRun(0, "check "+s.url+s.keyFlag(), fmt.Sprintf("Restored %d keys", p.Must("DBSIZE").(int64)+1), "OK")
 	for _, name := range s.objects("/group-") {
 		if !strings.HasSuffix(name, ".age") {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/objects/objectstest"
 )
@@ -48,6 +49,9 @@ func TestSubcommandsReadTheArchive(t *testing.T) {
 			t.Errorf("branches: %v", branches)
 		}
 
+		end := s.bucket.Inject(objectstest.WrongCredentials())
+		t.ExpectRun(1, "check "+s.url+s.keyFlag()+before, "wrong credentials")
+		end()
 		_, otherKey := t.NewKey()
 		for args, want := range map[string]string{
 			"check " + s.url: "it is encrypted",
@@ -148,9 +152,13 @@ func TestStartFromBucket(t *testing.T) {
 		time.Sleep(time.Minute)
 		refused("it is encrypted", "--backup-restore", "yes")
 
+		// A restore that is interrupted leaves nothing by which an empty cluster in that directory would replace the old one.
+		empty := s.newNodes(1, everySecond...)[0]
+		empty.PutFile("bucket.json", fmt.Sprintf(`{"url":%q,"replaces":{%q:%q}}`, s.url, s.lease().Branch, s.lease().Nonce))
+
 		// An empty cluster that is started by mistake harms nothing, but a restore no longer knows which history is meant.
-		branch, _, _ := strings.Cut(s.objects("branch.json")[0], "/")
-		s.start(s.newNodes(1, everySecond...)...)
+		branch := s.lease().Branch
+		s.start(empty)
 		s.awaitUploaded()
 		s.destroy()
 		refused("the history has forked", ifPresent...)
@@ -161,6 +169,34 @@ func TestStartFromBucket(t *testing.T) {
 		// That choice settles the fork.
 		s.awaitUploaded()
 		t.ExpectRun(0, "check "+s.url+s.keyFlag(), "Restored 1 keys")
+	})
+}
+
+// After an outage of the store, the lease of a running cluster has expired. That must not let new nodes restore it.
+func TestStartFromBucketAfterOutage(t *testing.T) {
+	harness.AlwaysSimulated(t, func(t *harness.T) {
+		s := newSite(t)
+		s.start(s.newNodes(1)...)
+		s.awaitUploaded()
+		end := s.bucket.Inject(objectstest.Outage())
+		time.Sleep(time.Minute)
+		end()
+		second := s.newNodes(1, s.restoreFlags()...)[0].Start()
+		if status := second.Wait(); status != 1 || !strings.Contains(second.LogText(), "is still running") {
+			t.Errorf("status %d:\n%s", status, second.LogText())
+		}
+	})
+}
+
+// Any node may be the one that creates the cluster, so all must agree on its data.
+func TestNodesMustAgreeToRestore(t *testing.T) {
+	harness.AlwaysSimulated(t, func(t *harness.T) {
+		s := newSite(t)
+		nodes := s.newNodes(2)
+		nodes[0].Args = append(nodes[0].Args, s.restoreFlags()...)
+		nodes[1].Start()
+		nodes[0].Start().AwaitOutput("give all nodes the same settings", 1)
+		nodes[1].AwaitOutput("would start the cluster with backup-restore yes", 1)
 	})
 }
 
@@ -175,6 +211,17 @@ func TestRestoreShardedByCommand(t *testing.T) {
 		s.awaitUploaded()
 		s.destroy()
 		from := []string{"--from", s.url, "--backup-identity", s.identity, "--to-latest"}
+
+		// Without the lease, the copy in the branch says up to which time all groups can be restored.
+		store := s.bucket.Store("prod")
+		lease := s.lease()
+		if err := store.Delete(t.Context(), "lease.json"); err != nil {
+			t.Fatal(err)
+		}
+		t.ExpectRun(1, "check "+s.url+s.keyFlag(), "lease.json is missing", "Restored ")
+		if err := new(bucket.Lease).Replace(t.Context(), store, lease); err != nil {
+			t.Fatal(err)
+		}
 
 		single := t.NewNode("single")
 		t.MustRun(single.RestoreArgs(append(from, "--nodes", "1")...)...)
@@ -196,8 +243,14 @@ func TestRestoreShardedByCommand(t *testing.T) {
 		join("second")
 		join("third")
 		first.AwaitOutput("3 of 4 nodes are ready for their keys", 1)
-		for _, command := range []string{"GET a", "SET a 1", "DBSIZE", "FLUSHALL", "RAFT GATHER", "EVAL return 0"} {
+		for _, command := range []string{"GET a", "SET a 1", "DBSIZE", "FLUSHALL", "RAFT GATHER", "EVAL return 0",
+			"RAFT SALVAGE 1 EMPTY 0-16383"} {
 			nodes[1].ExpectError("LOADING", strings.Fields(command)...)
+		}
+		for _, command := range []string{"RAFT DIGEST", "RAFT GROUPS", "RAFT MOVES", "RAFT SNAPSHOT", "RAFT BACKUP BEGIN", "INFO everything",
+			"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES", "CLUSTER INFO", "CLUSTER COUNTKEYSINSLOT 1", "MEMORY STATS", "SCRIPT FLUSH"} {
+			_, _ = nodes[1].Ask(strings.Fields(command)...) // any reply will do
+			nodes[1].ExpectRunning()
 		}
 		t.ExpectRun(1, "ping --ready -p "+nodes[1].Port(), "being restored")
 		t.ExpectRun(3, "status -p "+nodes[1].Port(), "being restored")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/bucket"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -137,6 +138,15 @@ func (s *site) objects(text string) (names []string) {
 		}
 	}
 	return names
+}
+
+func (s *site) lease() bucket.Lease {
+	s.t.Helper()
+	lease, err := bucket.ReadLease(s.t.Context(), s.bucket.Store("prod"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return lease
 }
 
 // now returns a time that is after all writes so far, and before all later ones.
