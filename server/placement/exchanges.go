@@ -66,7 +66,7 @@ func (p *planner) nextExchange() (best *clustermap.Group, newcomer string) {
 		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && !p.keepsLeader(g, id) })
 		before := p.crowding(g.Members)
 		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
-			mayEvenOut := p.options.AutoBalance || g.Slots.IsEmpty() || !p.exposesZone(g.Members, joining)
+			mayEvenOut := p.options.AutoBalance || g.Slots.IsEmpty() || !p.weakens(g.Members, with(g.Members, joining))
 			for _, leaving := range movable {
 				after := p.crowding(with(without(g.Members, leaving), joining))
 				loadCost := loads[joining] - loads[leaving]

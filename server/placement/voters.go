@@ -49,12 +49,17 @@ func (p *planner) planVoters() (promote, demote []string) {
 	if p.located && len(voters) == limit && count(voters, p.up) == limit {
 		return p.betterLocated(voters, demotable, others), nil
 	}
-	worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(voters, id)) })
+	// A voter that is down keeps its vote if group 0 would otherwise depend on a zone. The node may be back in a moment.
+	worst := cheapest(demotable, func(id string) []int {
+		rest := without(voters, id)
+		dependsOnZone := len(rest) >= limit && len(p.criticalZones(rest)) > 0
+		return append([]int{prefer(!dependsOnZone)}, p.votersCost(rest)...)
+	})
 	if worst == "" {
 		return nil, nil
 	}
 	next := withBestCandidate(without(voters, worst))
-	nextIsBetter := next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0
+	nextIsBetter := next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0 && !p.weakens(voters, next)
 	if len(voters) > limit || nextIsBetter {
 		demote = []string{worst}
 	}
@@ -76,7 +81,7 @@ func (p *planner) betterLocated(voters, demotable, candidates []string) []string
 	present := p.votersCost(voters)
 	helps := func(id string) bool {
 		compared := len(present)
-		if p.exposesZone(voters, id) {
+		if p.weakens(voters, with(voters, id)) {
 			compared-- // a preferred leader, the last element of the cost, is not worth that risk
 		}
 		return slices.Compare(costWith(id)[:compared], present[:compared]) < 0

@@ -52,11 +52,21 @@ func (p *planner) hasMajority(zone string, nodes []string) bool {
 	return 2*p.inZone(nodes, zone) > len(nodes)
 }
 
-// exposesZone reports whether voters survive the loss of a node's zone, but would not with that node as an additional voter.
-func (p *planner) exposesZone(voters []string, joining string) bool {
-	zone := p.byID[joining].Zone
-	survives := func(voters []string) bool { return 2*p.inZone(voters, zone) < len(voters) }
-	return zone != "" && survives(voters) && !survives(with(voters, joining))
+// criticalZones returns the zones that have at least half of the voters, so that the others are not a majority.
+func (p *planner) criticalZones(voters []string) (zones []string) {
+	for _, id := range voters {
+		zone := p.byID[id].Zone
+		if zone != "" && 2*p.inZone(voters, zone) >= len(voters) && !slices.Contains(zones, zone) {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
+}
+
+// weakens reports whether a change of a group's voters makes the group depend on a zone that it could lose before.
+func (p *planner) weakens(before, after []string) bool {
+	critical := p.criticalZones(before)
+	return slices.ContainsFunc(p.criticalZones(after), func(zone string) bool { return !slices.Contains(critical, zone) })
 }
 
 // zoneSizes returns how many nodes that can vote are in each zone. It counts the nodes without a zone under the empty name.

@@ -221,6 +221,30 @@ func TestMemberFailsDuringExchange(t *testing.T) {
 	}
 }
 
+// TestDownVoterKeepsItsZone: a node may be down only for a moment, and group 0 must not come to depend on another zone because of that.
+func TestDownVoterKeepsItsZone(t *testing.T) {
+	t.Parallel()
+	for _, layout := range []string{"aaabc", "aaabbbc"} {
+		w := zonedWorld(t, layout)
+		w.node(fmt.Sprintf("n%02d", len(layout))).Up = false
+		w.settle()
+		w.checkSurvivesAnyZone()
+		w.node(w.add("")).Zone = "a"
+		w.settle()
+		if w.survivable(0) != "abcd" { // the new node's group has to do without zone c for now
+			w.fail("after a join, the voters of group 0 are in the zones %s", w.layoutOf(w.rootVoters()))
+		}
+	}
+	w := zonedWorld(t, "aabbcc")
+	down := filter(w.nodes, func(n Node) bool { return n.Voter && !n.Leader })[0].ID
+	w.node(down).Up = false
+	w.settle()
+	if w.node(down).Voter {
+		w.fail("%s has kept its vote, although another node can take it safely", down)
+	}
+	w.checkSurvivesAnyZone()
+}
+
 func TestReplacementAdoptsInItsZone(t *testing.T) {
 	t.Parallel()
 	w := zonedWorld(t, "aabbcc")

@@ -130,9 +130,10 @@ func (w *world) loseZone(i *inject.Injector, harm func(victims []*testbed.Node) 
 	}
 	began := time.Now()
 	description := fmt.Sprintf("without zone %s, %s does not serve all slots", zone, witnesses[0].ID)
-	err := testbed.AwaitFor(limit, 200*time.Millisecond, description, func() error {
-		return checkSlots(witnesses[0], limit-time.Since(began))
-	})
+	err := testbed.AwaitFor(limit, 200*time.Millisecond, description, func() error { return checkSlots(witnesses[0], limit) })
+	if took := time.Since(began); err == nil && took > limit {
+		err = fmt.Errorf("%s for %v", description, took)
+	}
 	i.RecordViolation(err)
 	if err == nil {
 		i.Note("all slots are available after %v", time.Since(began))
