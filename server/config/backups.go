@@ -13,13 +13,13 @@ func backupParameters() []*parameter.Spec {
 	local := []*parameter.Spec{
 		{Name: "dbfilename", Default: "dump.rdb", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
 			Help: "RDB file in dir that holds the newest snapshot; a node loads it when it creates a cluster; empty to disable"},
-		{Name: "backup-dir", Flags: parameter.Immutable, Usage: "path",
+		{Name: "backup-dir", Flags: parameter.Immutable, Check: refuseBucket, Usage: "path",
 			Help: "directory to which this node writes scheduled backups; empty to disable"},
 		{Name: "backup-schedule", Default: "24h", Flags: parameter.MultiArg, Check: checkSchedule, Usage: "interval or times",
 			Help: "when to write backups: an interval such as 30m or 6h, or times of day in UTC such as 03:00 15:00; empty to disable"},
 		{Name: "backup-keep", Kind: parameter.Int, Default: "7", Max: max32, Usage: "number",
 			Help: "number of this node's backups to keep in backup-dir; 0 keeps all of them"},
-		{Name: "archive-dir", Flags: parameter.Immutable, Usage: "path",
+		{Name: "archive-dir", Flags: parameter.Immutable, Check: refuseBucket, Usage: "path",
 			Help: "directory in which this node archives the log entries it has applied, for point-in-time recovery; empty to disable"},
 		{Name: "archive-keep", Kind: parameter.Int, Default: "7", Max: 36500, Usage: "days",
 			Help: "minimum retention period of the archive in archive-dir and at backup-url; older files are deleted; 0 never deletes anything"},
@@ -30,6 +30,14 @@ func backupParameters() []*parameter.Spec {
 				"low on space"},
 	}
 	return slices.Concat(local, objectStoreParameters(), bucketParameters())
+}
+
+// refuseBucket checks a directory for backups. The URL of a bucket would be taken for a local path.
+func refuseBucket(value string) (string, error) {
+	if strings.HasPrefix(value, "s3://") {
+		return "", errors.New("argument must be a directory: for a bucket, set backup-url")
+	}
+	return value, nil
 }
 
 // checkFileName checks dbfilename. It rejects paths, and names that could clash with the node's own files in the data directory.

@@ -22,7 +22,7 @@ func objectStoreParameters() []*parameter.Spec {
 		{Name: "backup-instance-metadata", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "get the credentials for the bucket from the instance metadata service or the container platform, if there are no others"},
 		{Name: "backup-recipients", Flags: flags | parameter.MultiArg, Check: checkRecipients, Usage: "keys",
-			Help: "age public keys for which backups and everything in the bucket are encrypted; empty to disable encryption"},
+			Help: "age public keys for which the node encrypts what it writes to backup-dir and backup-url; empty to disable encryption"},
 		{Name: "backup-identity", Flags: flags, Check: refusePrivateKey, Usage: "path",
 			Help: "file with the age private keys that decrypt backups; only a restore reads it"},
 	}

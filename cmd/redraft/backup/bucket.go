@@ -181,14 +181,30 @@ func (a *Access) IsBucketArchive(ctx context.Context, name string) (bool, error)
 	if err := a.Check(""); err != nil {
 		return false, err
 	}
+	// The branches are looked for first, because a key that is limited to the prefix may not read an object with the prefix's name.
+	hasBranches := a.hasBranches(ctx, name)
 	r, _, err := a.openObject(ctx, name)
 	if err == nil {
 		_ = r.Close() // it was only read
 	}
-	if errors.Is(err, errNotObject) {
+	switch {
+	case hasBranches && err == nil:
+		return false, naming(name, errors.New("it is both an object and the archive of a cluster: for the archive, add a slash to the URL"))
+	case hasBranches, errors.Is(err, errNotObject):
 		return true, nil
 	}
 	return false, err
+}
+
+// hasBranches reports whether there is a branch at url. It returns false if that cannot be found out.
+func (a *Access) hasBranches(ctx context.Context, url string) bool {
+	store, err := a.connect(url)
+	if err != nil {
+		return false
+	}
+	defer store.Close()
+	dirs, _ := store.Dirs(ctx, "") // a key for a single object may not list; reading the object reports any other error
+	return slices.ContainsFunc(dirs, bucket.IsBranchName)
 }
 
 // A BranchSummary says what can be restored from a branch.

@@ -135,7 +135,7 @@ func (f *finder) find(paths []string, id string) (*Catalog, error) {
 	switch {
 	case c != nil:
 		c.damaged = f.damaged
-		if err := c.leaveOut(f.locked); err != nil {
+		if err := c.checkLocked(f.locked); err != nil {
 			return nil, err
 		}
 		return c, nil

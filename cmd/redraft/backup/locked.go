@@ -28,9 +28,9 @@ func (f *finder) addLocked(path string, err error) {
 	f.locked = append(f.locked, file)
 }
 
-// leaveOut reports the locked files of the cluster like damaged ones. It returns an error if such a file may be newer than everything
+// checkLocked reports the locked files of the cluster like damaged ones. It returns an error if such a file may be newer than everything
 // else, because a restore would then lose writes only for want of a key.
-func (c *Catalog) leaveOut(locked []lockedFile) error {
+func (c *Catalog) checkLocked(locked []lockedFile) error {
 	root := c.groups[0]
 	for _, file := range locked {
 		if file.cluster != "" && file.cluster != c.Cluster {
@@ -41,7 +41,9 @@ func (c *Catalog) leaveOut(locked []lockedFile) error {
 			other, _ := parseSeriesName(filepath.Base(base.Path)) // its time is zero if the backup was not scheduled
 			return base.Time.After(name.began) || other.began.After(name.began)
 		}
-		superseded := len(root.histories) > 0 || (inSeries && slices.ContainsFunc(root.bases, isNewer))
+		isDecryptedCopy := func(base Info) bool { return filepath.Base(base.Path)+encryption.Suffix == filepath.Base(file.path) }
+		hasSubstitute := slices.ContainsFunc(root.bases, isDecryptedCopy) || (inSeries && slices.ContainsFunc(root.bases, isNewer))
+		superseded := len(root.histories) > 0 || hasSubstitute
 		if !superseded {
 			return file.err
 		}

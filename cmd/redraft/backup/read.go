@@ -172,7 +172,7 @@ func naming(name string, err error) error {
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// readInfo is like ReadInfo, but also reads objects and encrypted files.
+// readInfo is like ReadInfo, but uses the settings and the keys of a.
 func (a *Access) readInfo(ctx context.Context, name string) (Info, error) {
 	r, size, err := a.Open(ctx, name)
 	if err != nil {

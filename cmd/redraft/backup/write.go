@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
@@ -90,11 +91,27 @@ func (a *Access) Write(ctx context.Context, target string, src io.Reader, sizeHi
 	}
 	defer store.Close()
 	info, err := deliver(src, recipients, func(content io.Reader) error {
-		lastCheck := atEnd{content, func() error { return a.CheckTarget(ctx, target) }}
+		lastCheck := atEnd{content, func() error { return a.recheckTarget(ctx, target) }}
 		return store.Upload(ctx, name, lastCheck, sizeHint)
 	})
 	info.Path = target
 	return info, err
+}
+
+// recheckTarget is CheckTarget for the end of an upload. It retries for a while, because a failure wastes the whole upload.
+func (a *Access) recheckTarget(ctx context.Context, target string) error {
+	const attempts, pause = 4, 2 * time.Second
+	for attempt := 1; ; attempt++ {
+		err := a.CheckTarget(ctx, target)
+		if err == nil || errors.Is(err, errNoBackup) || attempt == attempts {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 // Stream copies a backup to w, and encrypts it if there are Recipients. Damage is detected only at the end, so the caller has to discard
@@ -175,9 +192,9 @@ func deliverTo(w io.Writer, src io.Reader, recipients encryption.Recipients) (In
 	})
 }
 
-// deliver lets store read a backup in the form in which it is stored. It verifies the backup on the way: if that is damaged, the reader
+// deliver passes a backup to consume, encrypted if there are recipients. It verifies the backup on the way: if that is damaged, the reader
 // returns an error instead of io.EOF. The result has no Path.
-func deliver(src io.Reader, recipients encryption.Recipients, store func(content io.Reader) error) (Info, error) {
+func deliver(src io.Reader, recipients encryption.Recipients, consume func(content io.Reader) error) (Info, error) {
 	head, src, err := peek(src)
 	if err != nil {
 		return Info{}, err
@@ -193,7 +210,7 @@ func deliver(src io.Reader, recipients encryption.Recipients, store func(content
 		return Info{}, err
 	}
 	var size byteCounter
-	if err := store(io.TeeReader(content, &size)); err != nil {
+	if err := consume(io.TeeReader(content, &size)); err != nil {
 		return Info{}, err
 	}
 	info.Size = int64(size)

@@ -49,7 +49,8 @@ func branchCreation(name string) (created time.Time, ok bool) {
 	return created, err == nil && len(suffix) == branchSuffixLength && !strings.Contains(suffix, "/")
 }
 
-func isBranchName(name string) bool {
+// IsBranchName reports whether a directory below a prefix is named like a branch.
+func IsBranchName(name string) bool {
 	_, ok := branchCreation(name)
 	return ok
 }
@@ -86,7 +87,7 @@ func ReadBranches(ctx context.Context, store objects.Store, warn func(error)) (a
 		return nil, err
 	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		if !isBranchName(name) {
+		if !IsBranchName(name) {
 			continue
 		}
 		b := &Branch{Name: name}

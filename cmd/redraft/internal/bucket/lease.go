@@ -90,7 +90,7 @@ func ReadSavedLease(ctx context.Context, store objects.Store, branch string) (Le
 
 func readLease(ctx context.Context, store objects.Store, name string) (l Lease, err error) {
 	l.Stored, err = readRecord(ctx, store, name, &l)
-	isComplete := isBranchName(l.Branch) && l.Nonce != ""
+	isComplete := IsBranchName(l.Branch) && l.Nonce != ""
 	switch {
 	case errors.Is(err, objects.ErrNotFound):
 		return Lease{}, nil

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -50,7 +51,8 @@ type s3 struct {
 	keys      *keyCache
 
 	// What the store has shown about its conditional writes.
-	rejectsCreate, rejectsReplace, wantsBareETag atomic.Bool
+	rejectedCreate, rejectedReplace atomic.Pointer[time.Time]
+	wantsBareETag                   atomic.Bool
 }
 
 // Connect returns the store at url. It validates the settings, but sends no request. It reads only the certificates of CAs.

@@ -152,6 +152,46 @@ func TestStoresWithOtherConditions(t *testing.T) {
 	}
 }
 
+// Callers take ErrConflict from Create as proof that the object exists.
+func TestConflictWithoutObject(t *testing.T) {
+	simulate(t, func(w *world) {
+		for _, code := range []string{"ConditionalRequestConflict", "Other"} {
+			end := w.Inject(objectstest.Only("PUT", objectstest.Reply(409, code)))
+			if err := w.store().Create(w.Context(), "a", nil); err == nil || errors.Is(err, objects.ErrConflict) {
+				w.Errorf("%s: %v", code, err)
+			}
+			end()
+		}
+	})
+}
+
+func TestOneRejectionKeepsConditions(t *testing.T) {
+	simulate(t, func(w *world) {
+		s := w.store()
+		w.Inject(objectstest.First(1, objectstest.Reply(400, "BadRequest")))
+		must(w.T, s.Create(w.Context(), "a", nil))
+		must(w.T, s.Create(w.Context(), "b", nil))
+		if gets := w.Requests()["GET"]; gets != 0 {
+			w.Errorf("%d GET requests: the client emulates the condition", gets)
+		}
+	})
+}
+
+func TestLongListingContinues(t *testing.T) {
+	simulate(t, func(w *world) {
+		const count = 1001 // more than a page
+		s := w.store()
+		for i := range count {
+			must(w.T, s.Create(w.Context(), fmt.Sprint(i), nil))
+		}
+		w.Inject(objectstest.Slow(4 * time.Second))
+		w.Inject(objectstest.Every(2, objectstest.InternalErrors()))
+		if all, err := s.List(w.Context(), "", ""); err != nil || len(all) != count {
+			w.Errorf("%d objects, %v", len(all), err)
+		}
+	})
+}
+
 func TestDownloadResumes(t *testing.T) {
 	simulate(t, func(w *world) {
 		s := w.store()

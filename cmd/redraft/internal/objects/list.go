@@ -41,8 +41,10 @@ func (s *s3) list(ctx context.Context, prefix string, options minio.ListObjectsO
 	options.Prefix = s.prefix + prefix
 	options.FetchOwner = new(false)
 	var all []Object
-	err := s.retry(ctx, briefly(), func() error {
-		all = all[:0]
+	attempt := func() error {
+		if !options.Recursive { // a listing of directories is short, and cannot continue after one of them
+			all = all[:0]
+		}
 		for info := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 			if info.Err != nil {
 				return info.Err
@@ -50,14 +52,24 @@ func (s *s3) list(ctx context.Context, prefix string, options minio.ListObjectsO
 			if strings.HasPrefix(info.Key, options.Prefix) {
 				all = append(all, Object{Name: info.Key[len(s.prefix):], Size: info.Size, Modified: info.LastModified, Version: info.ETag})
 			}
+			if options.Recursive {
+				options.StartAfter = max(options.StartAfter, info.Key)
+			}
 		}
 		return ctx.Err() // the client silently ends a listing that is canceled
-	})
+	}
+	// A long listing continues after a failure, and gets new attempts as long as it makes progress.
+	var err error
+	for hasProgressed := true; hasProgressed; {
+		before := options.StartAfter
+		err = s.retry(ctx, briefly(), attempt)
+		hasProgressed = err != nil && ctx.Err() == nil && options.StartAfter != before
+	}
 	if err != nil {
 		return nil, s.explain(ctx, prefix, err)
 	}
 	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
-	return all, nil
+	return slices.CompactFunc(all, func(a, b Object) bool { return a.Name == b.Name }), nil
 }
 
 // Delete sends a request for each object. That keeps the order, and works with stores that cannot delete in batches.

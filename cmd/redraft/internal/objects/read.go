@@ -13,7 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// A download fails after maxResumes interruptions. Each resumeProgress bytes without an interruption reset that count.
+// A download resumes up to maxResumes times. Each resumeProgress bytes without an interruption reset that count.
 const (
 	maxResumes     = 3
 	resumeProgress = 1 << 20

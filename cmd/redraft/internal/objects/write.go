@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -54,25 +55,31 @@ type conditionalWrite struct {
 	retried bool // an attempt has failed, but may have taken effect
 }
 
+// rejectionLife is how long conditions are emulated after the store has rejected one. Then the store gets another chance.
+const rejectionLife = 10 * time.Minute
+
 func (w *conditionalWrite) run(ctx context.Context) error {
-	rejects := &w.rejectsReplace
+	rejected := &w.rejectedReplace
 	if w.version == "" {
-		rejects = &w.rejectsCreate
+		rejected = &w.rejectedCreate
 	}
-	if rejects.Load() {
+	if at := rejected.Load(); at != nil && time.Since(*at) < rejectionLife {
 		return w.checkThenWrite(ctx)
 	}
 	err := w.send(ctx, w.wantsBareETag.Load())
+	if rejectsCondition(err) { // a single rejection may be a hiccup of the store or of a proxy
+		err = w.send(ctx, w.wantsBareETag.Load())
+	}
 	if isConflict(err) {
-		return w.examineConflict(ctx, minio.ToErrorResponse(err).StatusCode)
+		return w.examineConflict(ctx, err)
 	}
 	if !rejectsCondition(err) {
 		return err
 	}
-	// The store may have rejected something else. That is ruled out only if it accepts the request without the condition.
+	// The store may have rejected something else, so the rejection counts only if it accepts the request without the condition.
 	err = w.checkThenWrite(ctx)
 	if err == nil {
-		rejects.Store(true)
+		rejected.Store(new(time.Now()))
 	}
 	return err
 }
@@ -96,13 +103,15 @@ func (w *conditionalWrite) send(ctx context.Context, bareETag bool) error {
 	})
 }
 
-// examineConflict finds out why the store says that the condition does not hold. There are two harmless reasons:
+// examineConflict finds out why the store says that the condition does not hold. There are three reasons that are no conflict:
 //
 //   - An earlier attempt took effect, and only its reply was lost. The object then has the content of this write.
 //   - The store compares If-Match with the ETag without removing the quotes, as Ceph 16 does. The object then still has the version.
-func (w *conditionalWrite) examineConflict(ctx context.Context, status int) error {
-	mayWantBareETag := w.version != "" && status == http.StatusPreconditionFailed && !w.wantsBareETag.Load()
-	if !w.retried && !mayWantBareETag {
+//   - A concurrent write was in the way, and has not taken effect either. The result is then refusal, the error of the store.
+func (w *conditionalWrite) examineConflict(ctx context.Context, refusal error) error {
+	isDefinite := minio.ToErrorResponse(refusal).StatusCode == http.StatusPreconditionFailed
+	mayWantBareETag := w.version != "" && isDefinite && !w.wantsBareETag.Load()
+	if isDefinite && !w.retried && !mayWantBareETag {
 		return ErrConflict
 	}
 	version, written, err := w.inspect(ctx)
@@ -111,8 +120,10 @@ func (w *conditionalWrite) examineConflict(ctx context.Context, status int) erro
 		return err
 	case written && w.retried:
 		return nil
-	case version != w.version || !mayWantBareETag:
+	case version != w.version:
 		return ErrConflict
+	case !mayWantBareETag:
+		return refusal
 	}
 	err = w.send(ctx, true)
 	if err == nil {

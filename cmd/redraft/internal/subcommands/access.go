@@ -22,7 +22,7 @@ func addAccessFlags(env *cli.Env, flags *pflag.FlagSet) *backup.Access {
 		"get the credentials for the bucket from the instance metadata service or the container platform, if there are no others")
 	flags.Func("backup-recipients", "encrypt what is written for these age public `keys`; may be repeated", func(keys string) error {
 		a.Recipients = strings.TrimSpace(a.Recipients + " " + keys)
-		if keys == "" {
+		if strings.TrimSpace(keys) == "" {
 			return errors.New("the key is empty; to write without encryption, leave out the flag")
 		}
 		return nil

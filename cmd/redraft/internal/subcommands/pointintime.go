@@ -87,7 +87,10 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if p.list {
 		return printBranches(ctx, p.program.Env, s.access, s.paths[0])
 	}
-	isArchive, err := namesArchive(ctx, s.access, s.paths)
+	isArchive := slices.Equal(s.paths, []string{o.Config.Get("backup-url")}) && objects.IsURL(s.paths[0])
+	if !isArchive {
+		isArchive, err = namesArchive(ctx, s.access, s.paths)
+	}
 	switch {
 	case err != nil:
 		return err

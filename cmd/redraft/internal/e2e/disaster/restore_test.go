@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,9 +53,22 @@ func TestSubcommandsReadTheArchive(t *testing.T) {
 		end := s.bucket.Inject(objectstest.WrongCredentials())
 		t.ExpectRun(1, "check "+s.url+s.keyFlag()+before, "wrong credentials")
 		end()
+		// A key that is limited to the prefix is enough. An object with the name of the prefix does not hide the archive.
+		isOutside := func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/prod") }
+		end = s.bucket.Inject(objectstest.When(isOutside, objectstest.Reply(http.StatusForbidden, "AccessDenied")))
+		t.ExpectRun(0, "check "+s.url+s.keyFlag(), "Restored 3 keys")
+		end()
+		if err := s.bucket.Store("").Create(t.Context(), "prod", []byte("other")); err != nil {
+			t.Fatal(err)
+		}
+		t.ExpectRun(1, "check "+s.url+s.keyFlag(), "both an object and the archive")
+		s.url += "/"
+		t.MustRefuse("the key is empty", "backup", "--backup-recipients", " ", "-p", p.Port(), file)
+
 		_, otherKey := t.NewKey()
 		for args, want := range map[string]string{
-			"check " + s.url: "it is encrypted",
+			"--backup-dir " + s.url: "set backup-url",
+			"check " + s.url:        "it is encrypted",
 			"check " + s.url + " --backup-identity " + otherKey:                 "wrong key",
 			"check " + s.url + s.keyFlag() + " --to-time 1999-01-01T00:00:00Z":  "cannot be restored to 1999-01-01T00:00:00.000Z, only from",
 			"check " + s.url + s.keyFlag() + " --to-time 2099-01-01T00:00:00Z":  "cannot be restored to 2099",
