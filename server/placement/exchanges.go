@@ -14,7 +14,7 @@ import (
 //
 // During an exchange the group has four voters for a moment, and needs three. If the new member joins another member's zone, the group
 // cannot lose that zone meanwhile. No order of single changes avoids that. So a group with slots takes this risk for the sake of even loads
-// only with cluster-auto-balance, and a rebalance makes its exchanges before it moves slots into the new groups.
+// or separate machines only with cluster-auto-balance, and a rebalance makes its exchanges before it moves slots into the new groups.
 
 // evenOutMembers starts the most helpful exchange, if nothing else is going on.
 func (p *planner) evenOutMembers() {
@@ -28,7 +28,9 @@ func (p *planner) evenOutMembers() {
 
 // exchangesAreRequested reports whether exchanges are part of a rebalance that is running. That is the case in a cluster with zones or
 // preferred leaders, where a leader may be the member that has to go.
-func (p *planner) exchangesAreRequested() bool { return p.m.Balancing && p.located }
+func (p *planner) exchangesAreRequested() bool {
+	return p.m.Balancing && (p.usesZones || p.hasPreference)
+}
 
 // exchangesRemain reports whether a rebalance has to go on because of an exchange that is running or due.
 func (p *planner) exchangesRemain() bool {
@@ -63,29 +65,45 @@ func (p *planner) nextExchange() (best *clustermap.Group, newcomer string) {
 	// To beat this cost, an exchange must lower the crowding, or move a member to a node with at least two groups fewer.
 	lowest := []int{0, 0, 0, -1}
 	for _, g := range filter(groups, p.healthy) {
-		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && !p.keepsLeader(g, id) })
 		before := p.crowding(g.Members)
 		for _, joining := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
-			mayEvenOut := p.options.AutoBalance || g.Slots.IsEmpty() || !p.weakens(g.Members, with(g.Members, joining))
-			for _, leaving := range movable {
-				after := p.crowding(with(without(g.Members, leaving), joining))
-				loadCost := loads[joining] - loads[leaving]
-				if after[0] < before[0] { // the group gains a zone
-					loadCost = lasting[joining]
-				}
-				cost := append(minus(after, before), loadCost)
-				allowed := mayEvenOut || slices.Compare(after, before) < 0
-				if allowed && slices.Compare(cost, lowest) < 0 {
-					best, newcomer, lowest = g, joining, cost
-				}
+			extended := with(g.Members, joining)
+			leaving := p.leastSuitable(g, extended, loads) // as withoutSurplus will choose it
+			if !p.mayExchange(g, joining, leaving) {
+				continue
+			}
+			after := p.crowding(without(extended, leaving))
+			loadCost := loads[joining] - loads[leaving]
+			if after[0] < before[0] { // the group gains a zone
+				loadCost = lasting[joining]
+			}
+			cost := append(minus(after, before), loadCost)
+			if slices.Compare(cost, lowest) < 0 {
+				best, newcomer, lowest = g, joining, cost
 			}
 		}
 	}
 	return best, newcomer
 }
 
-// lastingLoads is like loads, but leaves out the members that will probably be exchanged because they share a zone. A repair that fills up
-// these loads usually ends with even loads, which matters because they may not be evened out afterwards.
+// mayExchange reports whether one node may join a group in place of another. It does not consider whether that is an improvement.
+func (p *planner) mayExchange(g *clustermap.Group, joining, leaving string) bool {
+	during := with(g.Members, joining)
+	after := without(during, leaving)
+	switch {
+	case p.pinned(g, leaving), p.keepsLeader(g, leaving):
+		return false
+	case p.improvesZones(g.Members, after):
+		return true
+	case !p.usesZones && p.weakens(g.Members, after): // the crowding does not show this
+		return false
+	}
+	return p.options.AutoBalance || g.Slots.IsEmpty() || !p.weakens(g.Members, during)
+}
+
+// lastingLoads predicts how many groups each node will keep once the zones are repaired. Wherever members of a group share a zone, it
+// assumes that the busiest of them leaves. A repair gives each new copy to the node with the lowest prediction, and so usually ends with
+// even loads. That matters because, without cluster-auto-balance, no later exchange within a zone evens them out.
 func (p *planner) lastingLoads() map[string]int {
 	loads := p.loads()
 	for _, g := range p.groups() {

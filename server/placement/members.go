@@ -105,18 +105,22 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 // withoutSurplus returns the members of a group without the least suitable one. It returns nil unless a majority of the remaining voters is
 // up.
 func (p *planner) withoutSurplus(g *clustermap.Group) []string {
-	loads := p.loads()
-	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
-		rest := without(g.Members, id)
-		// Zones come before availability: if a member goes down during an exchange, the group must not lose that member's zone.
-		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), p.sharedZones(rest), prefer(!p.up(id)), prefer(!p.keepsLeader(g, id)),
-			p.sharedHosts(rest), p.outsideMainZone(rest), -loads[id]}
-	})
+	surplus := p.leastSuitable(g, g.Members, p.loads())
 	members := without(g.Members, surplus)
 	if surplus == "" || !p.majorityUp(filter(members, func(id string) bool { return isVoter(g, id) })) {
 		return nil
 	}
 	return members
+}
+
+// leastSuitable returns the node that should leave a group with the given members. It never returns the home node.
+func (p *planner) leastSuitable(g *clustermap.Group, members []string, loads map[string]int) string {
+	return cheapest(without(members, g.Home), func(id string) []int {
+		rest := without(members, id)
+		// Zones come before availability: if a member goes down during an exchange, the group must not lose that member's zone.
+		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), p.sharedZones(rest), prefer(!p.up(id)), prefer(!p.keepsLeader(g, id)),
+			p.sharedHosts(rest), p.outsideMainZone(rest), -loads[id]}
+	})
 }
 
 // healthy reports whether a group has a home, and the right number of members, which are all up, usable and voters.

@@ -31,7 +31,7 @@ const (
 type Node struct {
 	ID   string
 	Host string // the node's machine; nodes with the same Host are likely to fail together
-	Zone string // the node's availability zone; a node without a zone shares none with any other node
+	Zone string // the node's availability zone, or empty; see zones.go
 	Up   bool
 	// Preferred is set if the operator wants this node to lead its groups.
 	Preferred bool
@@ -163,8 +163,8 @@ type planner struct {
 	nodes []Node          // ordered by ID
 	byID  map[string]Node // a node that is gone has the zero value, so it is not up
 	size  int             // the number of members that a data group should have
-	// located is set if any node has a zone or is preferred.
-	located bool
+	// usesZones is set if every usable node has a zone, and hasPreference if any node is preferred.
+	usesZones, hasPreference bool
 	// mainZone is the zone that should have the majority of each group, if there are only two zones. Otherwise it is empty.
 	mainZone string
 
@@ -177,9 +177,11 @@ func newPlanner(m *clustermap.Map, nodes []Node) *planner {
 	for _, n := range nodes {
 		p.byID[n.ID] = n
 	}
-	p.size = min(GroupSize, count(nodes, func(n Node) bool { return p.usable(n.ID) }))
-	p.located = slices.ContainsFunc(nodes, func(n Node) bool { return n.Zone != "" || n.Preferred })
-	p.mainZone = p.chooseMainZone()
+	usable := filter(nodes, func(n Node) bool { return p.usable(n.ID) })
+	p.size = min(GroupSize, len(usable))
+	p.usesZones = len(usable) > 0 && !slices.ContainsFunc(usable, func(n Node) bool { return n.Zone == "" })
+	p.hasPreference = slices.ContainsFunc(nodes, func(n Node) bool { return n.Preferred })
+	p.mainZone = p.chooseMainZone(usable)
 	return p
 }
 

@@ -9,26 +9,27 @@ func (p *planner) possibleVoters() []Node {
 
 // VoterLimit returns the largest number of voters that group 0 keeps in a sharded cluster with the given nodes. That is MaxVoters, unless
 // there are three zones of which only one has several nodes. Four or five voters would not survive the loss of that zone, but three do.
-// VoterLimit uses only the fields Zone and ReadOnlyReplica.
+// The lower limit applies only if every node that can vote has a zone. VoterLimit uses only the fields Zone and ReadOnlyReplica.
 func VoterLimit(nodes []Node) int {
+	const zones = 3
 	sizes := zoneSizes(nodes)
-	zones := sizes[""] // each node without a zone counts as a zone of its own
-	delete(sizes, "")
+	if len(sizes) != zones || sizes[""] > 0 {
+		return MaxVoters
+	}
 	large := 0
 	for _, size := range sizes {
-		zones++
 		if size > 1 {
 			large++
 		}
 	}
-	if zones == GroupSize && large == 1 {
-		return GroupSize
+	if large == 1 {
+		return zones // one voter in each
 	}
 	return MaxVoters
 }
 
 // planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls. Usually the first demotes it,
-// and the second promotes its replacement. For the other order, see betterLocated.
+// and the second promotes its replacement. For the other order, see betterVoter.
 func (p *planner) planVoters() (promote, demote []string) {
 	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
 	others := ids(p.possibleVoters())
@@ -46,8 +47,8 @@ func (p *planner) planVoters() (promote, demote []string) {
 		return promote, nil
 	}
 	demotable := filter(voters, func(id string) bool { return !p.byID[id].Leader && p.majorityUp(without(voters, id)) })
-	if p.located && len(voters) == limit && count(voters, p.up) == limit {
-		return p.betterLocated(voters, demotable, others), nil
+	if (p.usesZones || p.hasPreference) && len(voters) == limit && count(voters, p.up) == limit {
+		return p.betterVoter(voters, demotable, others), nil
 	}
 	// A voter that is down keeps its vote if group 0 would otherwise depend on a zone. The node may be back in a moment.
 	worst := cheapest(demotable, func(id string) []int {
@@ -66,27 +67,28 @@ func (p *planner) planVoters() (promote, demote []string) {
 	return nil, demote
 }
 
-// betterLocated returns the candidate that would best replace a demotable voter, or nil if the voters cannot be improved. The
+// betterVoter returns the candidate that would best replace a demotable voter, or nil if the voters cannot be improved. The
 // candidate is promoted first, because the remaining voters might not survive the loss of a zone that the present voters survive: 3-2-0
 // reaches 2-2-1 through 3-2-1, and not through 2-2-0.
-func (p *planner) betterLocated(voters, demotable, candidates []string) []string {
+func (p *planner) betterVoter(voters, demotable, candidates []string) []string {
 	if len(demotable) == 0 {
 		return nil
 	}
-	costWith := func(candidate string) []int {
+	votersWith := func(candidate string) []string {
 		extended := with(voters, candidate)
 		worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(extended, id)) })
-		return p.votersCost(without(extended, worst))
+		return without(extended, worst)
 	}
 	present := p.votersCost(voters)
 	helps := func(id string) bool {
-		compared := len(present)
-		if p.weakens(voters, with(voters, id)) {
-			compared-- // a preferred leader, the last element of the cost, is not worth that risk
-		}
-		return slices.Compare(costWith(id)[:compared], present[:compared]) < 0
+		next := votersWith(id)
+		// Neither separate machines nor a preferred leader are worth depending on another zone, even for a moment.
+		worthRisk := count(next, p.usable) > count(voters, p.usable) || p.improvesZones(voters, next)
+		return slices.Compare(p.votersCost(next), present) < 0 && (worthRisk || !p.weakens(voters, with(voters, id)))
 	}
-	best := cheapest(filter(candidates, helps), func(id string) []int { return append(costWith(id), p.sharedZones(with(voters, id))) })
+	best := cheapest(filter(candidates, helps), func(id string) []int {
+		return append(p.votersCost(votersWith(id)), p.sharedZones(with(voters, id)))
+	})
 	if best == "" {
 		return nil
 	}

@@ -15,14 +15,20 @@ import (
 //  2. Fewer pairs on the same machine.
 //  3. With only two zones, a majority in the main zone. No group can survive the loss of both, but if all majorities are in one zone,
 //     the cluster survives the loss of the other.
+//
+// Criteria 1 and 3 apply only if every usable node has a zone. Otherwise, while an operator sets the zones node by node, the nodes that
+// have no zone yet would seem to suit every group best. The zones that are known still keep an exchange from weakening a group.
 
 // crowding returns the cost of a set of nodes by these criteria.
 func (p *planner) crowding(nodes []string) []int {
 	return []int{p.sharedZones(nodes), p.sharedHosts(nodes), p.outsideMainZone(nodes)}
 }
 
-// sharedZones returns the number of pairs of nodes that are in the same zone.
+// sharedZones returns the number of pairs of nodes that are in the same zone. It returns 0 while a usable node has no zone.
 func (p *planner) sharedZones(nodes []string) (pairs int) {
+	if !p.usesZones {
+		return 0
+	}
 	for i, id := range nodes {
 		if zone := p.byID[id].Zone; zone != "" {
 			pairs += p.inZone(nodes[:i], zone)
@@ -52,7 +58,7 @@ func (p *planner) hasMajority(zone string, nodes []string) bool {
 	return 2*p.inZone(nodes, zone) > len(nodes)
 }
 
-// criticalZones returns the zones that have at least half of the voters, so that the others are not a majority.
+// criticalZones returns the zones without which the voters have no majority.
 func (p *planner) criticalZones(voters []string) (zones []string) {
 	for _, id := range voters {
 		zone := p.byID[id].Zone
@@ -69,6 +75,11 @@ func (p *planner) weakens(before, after []string) bool {
 	return slices.ContainsFunc(p.criticalZones(after), func(zone string) bool { return !slices.Contains(critical, zone) })
 }
 
+// improvesZones reports whether a change of a group's members lowers its crowding by one of the criteria that concern zones.
+func (p *planner) improvesZones(before, after []string) bool {
+	return p.sharedZones(after) < p.sharedZones(before) || p.outsideMainZone(after) < p.outsideMainZone(before)
+}
+
 // zoneSizes returns how many nodes that can vote are in each zone. It counts the nodes without a zone under the empty name.
 func zoneSizes(nodes []Node) map[string]int {
 	sizes := map[string]int{}
@@ -82,9 +93,9 @@ func zoneSizes(nodes []Node) map[string]int {
 
 // chooseMainZone returns the value for planner.mainZone. If both zones are large enough for a majority of group 0, it chooses the zone that
 // has the majority of more data groups already, so that adding a node does not make all groups change their members.
-func (p *planner) chooseMainZone() string {
-	sizes := zoneSizes(p.nodes)
-	if len(sizes) != 2 || sizes[""] > 0 {
+func (p *planner) chooseMainZone(usable []Node) string {
+	sizes := zoneSizes(usable)
+	if !p.usesZones || len(sizes) != 2 {
 		return ""
 	}
 	return cheapest(slices.Sorted(maps.Keys(sizes)), func(zone string) []int {

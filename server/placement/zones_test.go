@@ -91,7 +91,6 @@ func TestZoneLayouts(t *testing.T) {
 		w.checkEven(len(layout))
 		w.checkSurvivesAnyZone()
 	}
-	zonedWorld(t, "aaa---").checkSurvivesAnyZone()
 }
 
 func TestMachinesWithinZone(t *testing.T) {
@@ -339,5 +338,110 @@ func TestRandomEventsInZones(t *testing.T) {
 				w.checkSurvivesAnyZone()
 			}
 		})
+	}
+}
+
+// TestZonesAreSetNodeByNode: the nodes that have no zone yet must not attract the groups, and group 0 must keep its voters.
+func TestZonesAreSetNodeByNode(t *testing.T) {
+	t.Parallel()
+	for _, layout := range []string{"aaabbc", "aabbcc", "abcabc"} {
+		w := spreadWorld(t, 6)
+		for known := 1; known < len(layout); known++ {
+			partial := layout[:known] + strings.Repeat("-", len(layout)-known)
+			w.setZones(partial)
+			if w.round() {
+				w.fail("%s: the planner changes the cluster", partial)
+			}
+		}
+		w.setZones(layout)
+		w.settle()
+		w.checkSurvivesAnyZone()
+	}
+}
+
+func TestSpreadWithSomeZones(t *testing.T) {
+	t.Parallel()
+	for _, layout := range []string{"aaa---", "aaa--", "aab-"} {
+		w := zonedWorld(t, layout)
+		w.checkEven(len(layout))
+		if got := len(w.rootVoters()); got != min(len(layout), MaxVoters) {
+			w.fail("%s: group 0 has %d voters", layout, got)
+		}
+	}
+}
+
+// TestNodeWithoutZoneUndoesNoRepair: the exchanges that even out the loads must not put two members into one zone.
+func TestNodeWithoutZoneUndoesNoRepair(t *testing.T) {
+	t.Parallel()
+	w := zonedWorld(t, "aaaabc")
+	placed := len(w.m.Groups)
+	w.auto = true
+	w.add("")
+	w.settle()
+	for _, g := range w.m.Groups[1:placed] {
+		if w.survivable(g.Number) != "abcd" {
+			w.fail("the members of group %d are in %s", g.Number, w.layoutOf(g.Members))
+		}
+	}
+}
+
+func TestDrainingNodeNeedsNoZone(t *testing.T) {
+	t.Parallel()
+	w := spreadWorld(t, 7)
+	w.setZones("aabbcc-")
+	w.setRole(clustermap.Role{Node: "n07", Draining: true})
+	w.settle()
+	w.checkSurvivesAnyZone()
+}
+
+// TestExchangeForLoadKeepsLeader: once a member from a third zone has joined, the surplus member is the leader, which shares the home node's
+// zone, and not the busy member that the exchange was meant to relieve.
+func TestExchangeForLoadKeepsLeader(t *testing.T) {
+	t.Parallel()
+	for seed := range zoneSeeds() {
+		w := newWorld(t, seed, 6)
+		w.balance()
+		for _, g := range w.m.Groups[1:] {
+			w.leaders[g.Number] = without(g.Members, g.Home)[0]
+		}
+		w.settle()
+		w.setZones(w.randomLayout("abc"))
+		w.settle()
+		for _, g := range w.m.Groups[1:] {
+			if !slices.Contains(g.Members, w.leaders[g.Number]) {
+				w.fail("seed %d: the leader of group %d was exchanged without a request", seed, g.Number)
+			}
+		}
+	}
+}
+
+// TestMachinesDoNotExposeZone: separating two members that share a machine is not worth depending on a zone, even for a moment.
+func TestMachinesDoNotExposeZone(t *testing.T) {
+	t.Parallel()
+	w := zonedWorld(t, "aaabbbc")
+	voters := filter(w.rootVoters(), func(id string) bool { return w.node(id).Zone == "a" })
+	w.node(voters[0]).Host = w.node(voters[1]).Host
+	if w.round() {
+		w.fail("group 0 gets a third voter in zone a")
+	}
+
+	w = zonedWorld(t, "aabbcc")
+	members := w.m.Groups[1].Members
+	w.node(members[0]).Host = w.node(members[1]).Host
+	for busy := true; busy; busy = w.round() {
+		w.checkSurvivesAnyZone()
+	}
+}
+
+func TestMainZoneWhileThirdZoneDrains(t *testing.T) {
+	t.Parallel()
+	w := zonedWorld(t, "aabbc")
+	w.setRole(clustermap.Role{Node: "n05", Draining: true})
+	w.settle()
+	want := w.layoutOf(w.m.Groups[1].Members)
+	for _, g := range w.m.Groups[1:] {
+		if got := w.layoutOf(g.Members); got != want {
+			w.fail("the members of group %d are in %s, and those of the first group in %s", g.Number, got, want)
+		}
 	}
 }
