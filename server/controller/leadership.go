@@ -46,7 +46,7 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 // only this node knows whether it is ready for clients.
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
-	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader) && !hc.yieldsTo(m, g, v.Leader)
+	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader) && !hc.yieldsTo(m, g, v)
 	asked := hc.asked(m, g)
 	interim := Interim(m, g, v.Leader, v.Term)
 	hc.claims.hurry(asked || interim)
@@ -116,8 +116,8 @@ func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
 // such a leader. This state ends when the leader reports to the map, which it does after successorTime at the latest.
 func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
 	inherited := m.Role(g.Status.Leader).Draining && g.Home != "" && !m.Role(g.Home).Draining
-	hasPreferredLeader := hasReplicas(m, g) || inherited
-	return term > g.Status.Term && hasPreferredLeader && rank(m, g, leader) == otherRank
+	hasSuccessor := hasReplicas(m, g) || inherited
+	return term > g.Status.Term && hasSuccessor && rank(m, g, leader) == otherRank
 }
 
 // An election describes the last election that this node won in a group, and what the node has done about the leadership since.
@@ -162,8 +162,8 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	e.pass = false
 	e.declined = false
 	claimed := e.claimedIn != 0 && term == e.claimedIn+1
-	preferred := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
-	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || preferred
+	isSuccessor := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
+	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || isSuccessor
 	p := hc.promotion.Load()
 	lastLeader := g.Status.Leader
 	switch {

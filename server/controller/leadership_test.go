@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
@@ -121,4 +122,31 @@ func TestHeirOfForgottenMaster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestReplicaReplacesPreferredInterimLeader: in cluster mode, a preference must not make another member the successor of a master.
+func TestReplicaReplacesPreferredInterimLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := spreadWorld(t, 1, 3)
+		w.clusterMode.Store(true)
+		master, replica := w.nodes[0], w.join()
+		number := w.root.ClusterMap().HomeGroup(master.id).Number
+		w.request("CLUSTER REPLICATE", clustermap.Step{SetRole: &clustermap.Role{Node: replica.id, ReplicaOf: number}})
+		w.awaitRest()
+		members := w.root.ClusterMap().Group(number).Members
+		other := members[slices.IndexFunc(members, func(id string) bool { return id != master.id && id != replica.id })]
+		w.mu.Lock()
+		w.groups[0].apply(fsm.SetNode(other, "host:1"), fsm.SetParameters(fsm.Setting{Name: "preferred-leaders", Value: other}))
+		w.mu.Unlock()
+
+		w.kill(master)
+		w.mu.Lock()
+		w.groups[number].setLeader(other)
+		w.mu.Unlock()
+		w.masters()
+		if leader := w.root.ClusterMap().Group(number).Status.Leader; leader != replica.id {
+			w.fail("the leader is %s, want %s", leader, replica.id)
+		}
+	})
 }

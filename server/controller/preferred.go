@@ -15,7 +15,8 @@ import (
 //     preferred too, or was sent CLUSTER FAILOVER.
 //  2. A node first has to pass a probation, which gets longer if it keeps losing the leadership.
 //
-// The rules for cluster mode in leadership.go apply here too: a node asks for a group with slots only during RAFT SPREAD.
+// The rules for cluster mode in leadership.go apply here too. In cluster mode, a preferred node therefore waits for RAFT SPREAD before it
+// asks to lead a group with slots, and a preferred node that wins an election may still be only an interim leader.
 
 // isPreferred reports whether the operator prefers a node as a leader, and the node is meant to stay in the group.
 func (c *Controller) isPreferred(m *clustermap.Map, g *clustermap.Group, id string) bool {
@@ -23,10 +24,14 @@ func (c *Controller) isPreferred(m *clustermap.Map, g *clustermap.Group, id stri
 	return stays && !m.Role(id).Draining && c.Root.IsPreferredLeader(id)
 }
 
-// yieldsTo reports whether this node leaves a group to a preferred leader, whatever their ranks are.
-func (hc *hostedCopy) yieldsTo(m *clustermap.Map, g *clustermap.Group, leader string) bool {
+// yieldsTo reports whether this node leaves a group to a preferred leader, whatever their ranks are. It yields to an interim leader only
+// during RAFT SPREAD, when the preferred node would take the group back at once.
+func (hc *hostedCopy) yieldsTo(m *clustermap.Map, g *clustermap.Group, v View) bool {
+	if Interim(m, g, v.Leader, v.Term) && !m.Balancing {
+		return false
+	}
 	failsOver := g.Home == hc.NodeID && within(hc.homeClaimed.Load(), homeClaimTime)
-	return hc.isPreferred(m, g, leader) && !hc.isPreferred(m, g, hc.NodeID) && !failsOver
+	return hc.isPreferred(m, g, v.Leader) && !hc.isPreferred(m, g, hc.NodeID) && !failsOver
 }
 
 // mayReplaceLeader reports whether this node is preferred and able to lead a group, and the present leader is not preferred.
