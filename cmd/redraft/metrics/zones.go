@@ -12,7 +12,8 @@ func zoneMetrics() []metric {
 		perZone("zone_nodes", "Members of the cluster that are in an availability zone.",
 			func(l *layout, zone string) float64 { return float64(l.sizes[zone]) }),
 		perZone("zone_loss_survivable",
-			"1 if group 0 and every group with slots would keep a majority of voters that are up, if the zone failed now.",
+			"1 if group 0 and every group with slots would keep a majority of voters that are up, if the zone failed now. "+
+				"Voters without a zone don't count, but voters that lag do.",
 			func(l *layout, zone string) float64 { return oneIf(l.survives(zone)) }),
 	}
 }
@@ -62,12 +63,13 @@ func (s *sample) layout() *layout {
 	return l
 }
 
-// survives reports whether each group has a majority of voters that are up and outside a zone.
+// survives reports whether each group has a majority of voters that are up and in other zones. A voter without a zone does not count,
+// because it may fail with any zone. A voter that lags does count, because this node does not know the lags in the data groups.
 func (l *layout) survives(zone string) bool {
 	return !slices.ContainsFunc(l.voters, func(voters []string) bool {
 		remaining := 0
 		for _, id := range voters {
-			if l.up[id] && l.zones[id] != zone {
+			if l.up[id] && l.zones[id] != "" && l.zones[id] != zone {
 				remaining++
 			}
 		}

@@ -139,7 +139,7 @@ type Zone struct {
 	NodesUp int    `json:"nodes_up"`
 	// Survivable is set if the cluster would keep serving all slots if the zone failed now.
 	Survivable bool `json:"survivable"`
-	// Stops has the numbers of the groups that would then lack a majority of voters that are up and have caught up.
+	// Stops has the numbers of the groups that would then lack a majority of voters that are up, have caught up and have a zone.
 	Stops []int `json:"stops"`
 }
 

@@ -119,7 +119,7 @@ func testChangesKeepZones(t *harness.T) {
 	onlyNightly(t)
 	c := start(t, "aab")
 	port := " -p " + c.Nodes[0].Port()
-	t.ExpectRun(0, "spread"+port, "would not survive the loss of zone a", "it can use only 2")
+	t.ExpectRun(0, "spread"+port, "would not survive the loss of zone a", "the cluster has only 2")
 
 	old := c.Add("--availability-zone", "c")
 	awaitStatus(t, c.Nodes[0], "Healthy", "a 2 of 2 yes b 1 of 1 yes c 1 of 1 yes")
