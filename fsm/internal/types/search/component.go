@@ -98,9 +98,14 @@ func loadContent(st *state.State, piece []byte) error {
 	return nil
 }
 
-// fillIndexes loads the contents of the indexes, once the snapshot's keys have been loaded.
+// fillIndexes loads the contents of the indexes, once the snapshot's keys have been loaded. The backup of a sharded cluster has only the
+// definitions, so its indexes are built anew.
 func fillIndexes(st *state.State) error {
 	s := state.Of[store](st)
+	if len(s.contents) == 0 && HasIndexes(st) {
+		Rebuild(st)
+		return nil
+	}
 	contents := s.contents
 	s.contents = nil
 	return s.indexes.LoadContents(st.Databases[0], contents)
