@@ -33,7 +33,16 @@ type BranchChoice struct {
 }
 
 // errEmptyPrefix is wrapped by the error for a prefix to which no cluster has ever uploaded.
-var errEmptyPrefix = errors.New("there is no backup and no archive")
+var errEmptyPrefix = errors.New("there is no archive")
+
+// emptyPrefixError is the error for a subcommand that finds no branch in a store.
+func emptyPrefixError(store objects.Store) error {
+	url := store.URL("")
+	if parent, name := objects.SplitURL(url); bucket.IsBranchName(name) {
+		return fmt.Errorf("%s is a branch: name %s, and add --branch %s", url, parent, name)
+	}
+	return fmt.Errorf("%w at %s: name the backup-url of a cluster, or the URL of a single backup", errEmptyPrefix, url)
+}
 
 // FindInBucket returns the catalog of a branch in the archive at url, the backup-url of a cluster. The caller must close the catalog.
 func (a *Access) FindInBucket(ctx context.Context, url string, choice BranchChoice) (*Catalog, error) {
@@ -68,7 +77,7 @@ func (c *Catalog) chooseBranch(ctx context.Context, choice BranchChoice) error {
 		return err
 	}
 	if len(all) == 0 {
-		return fmt.Errorf("%w at %s", errEmptyPrefix, url)
+		return emptyPrefixError(b.store)
 	}
 	b.replaced = all.AsReplaced()
 	if choice.Cluster != "" {
@@ -229,7 +238,7 @@ func (a *Access) ListBucket(ctx context.Context, url string, warn func(error)) (
 	defer store.Close()
 	all, err := bucket.ReadBranches(ctx, store, warn)
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("%w at %s", errEmptyPrefix, store.URL(""))
+		err = emptyPrefixError(store)
 	}
 	if err != nil {
 		return nil, err
@@ -248,7 +257,7 @@ func (a *Access) ListBucket(ctx context.Context, url string, warn func(error)) (
 		}
 		for _, g := range groups {
 			s.Bytes += g.Bytes()
-			s.Encrypted = s.Encrypted || strings.HasSuffix(g.NewestBase().Name, encryption.Suffix)
+			s.Encrypted = s.Encrypted || strings.HasSuffix(cmp.Or(g.NewestBase().Name, g.Head().Name), encryption.Suffix)
 		}
 		list = append(list, s)
 	}

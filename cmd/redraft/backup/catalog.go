@@ -208,6 +208,9 @@ func (f *finder) add(path string, named bool) error {
 	switch {
 	case named || strings.HasSuffix(strings.TrimSuffix(path, encryption.Suffix), ".rdb"):
 		return f.addBackup(path, named)
+	case bucket.IsSegmentName(filepath.Base(path)): // ignoring it would restore only the base backups
+		return fmt.Errorf("%s is a copy from the archive in a bucket, which only an object store can serve: upload the copy, and name its "+
+			"s3:// URL", path)
 	case isEntries:
 		return f.addEntries(file)
 	case f.nodes && filepath.Base(path) == cluster.HistoryFile:

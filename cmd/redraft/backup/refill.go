@@ -50,6 +50,10 @@ func (r *Refill) Run(ctx context.Context) error {
 	if err != nil && r.Map().IsRestoring() {
 		return err
 	}
+	if p != nil && p.Groups < len(p.Parts) {
+		r.Log.Warn("the cluster is restored with fewer data groups than it had. If the keys exceed maxmemory, an eviction policy deletes "+
+			"some: check evicted_keys in INFO afterwards", "groups", p.Groups)
+	}
 	began := time.Now()
 	changed := began
 	noticeAt := began.Add(firstNotice)

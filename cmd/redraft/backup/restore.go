@@ -199,10 +199,10 @@ func (r *Replay) explain(reached Result, err error) error {
 	case err == nil || (ended && r.Target.isLatest()):
 		return nil
 	case ended:
-		return fmt.Errorf("the archive ends with %s, before the target: add the archives of other nodes with --from, "+
+		return fmt.Errorf("the archive ends with %s, before the target: add the archives of other nodes, "+
 			"or use --to-latest to get all that is there", at)
 	}
-	return fmt.Errorf("%w. The last state before that is %s: add the archives of other nodes with --from, or use --to-index %s",
+	return fmt.Errorf("%w. The last state before that is %s: add the archives of other nodes, or use --to-index %s",
 		err, at, EntryName(reached.Group, reached.Index))
 }
 

@@ -118,6 +118,10 @@ func (s *Startup) Load(ctx context.Context, load func(path string) error) error 
 	for _, g := range state.Groups() {
 		s.Log.Info("a group of the old cluster is rebuilt", "old_group", g.Group, "index", g.Index, "last_write", g.Time.Format(TimeLayout))
 	}
+	if !s.Choice.Time.IsZero() || s.Choice.Branch != "" {
+		s.Log.Warn("remove backup-restore-time and backup-restore-branch from the configuration of all nodes after this restore. " +
+			"Otherwise the next restore would go back to the same point")
+	}
 	path, err := state.Prepare(s.Disk, s.DataDir, s.Nodes)
 	if err == nil {
 		err = load(path)
@@ -142,6 +146,6 @@ func (s *Startup) newRebuild(catalog *Catalog, dir string) *Rebuild {
 				s.Log.Info("replaying the archive", "entry", EntryName(group, index), "of", bucket.FormatTime(timestamp))
 			}
 		},
-		Warn: func(err error) { s.Log.Warn("an object in the bucket is damaged or cannot be read", "error", err) },
+		Warn: func(err error) { s.Log.Warn("an object in the bucket cannot be used", "error", err) },
 	}
 }

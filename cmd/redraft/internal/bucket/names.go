@@ -49,6 +49,12 @@ func (s Segment) NameIn(groupDir string, encrypted bool) string {
 	return withSuffix(groupDir+segmentDir+name, encrypted)
 }
 
+// IsSegmentName reports whether name, without its directories, is that of a segment.
+func IsSegmentName(name string) bool {
+	_, ok := parseSegment("", objects.Object{Name: segmentDir + name})
+	return ok
+}
+
 // parseSegment describes an object in a group's directory. ok is false if it is not a segment.
 func parseSegment(groupDir string, o objects.Object) (s Segment, ok bool) {
 	s.Object = o

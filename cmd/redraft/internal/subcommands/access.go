@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -27,7 +28,13 @@ func addAccessFlags(env *cli.Env, flags *pflag.FlagSet) *backup.Access {
 		}
 		return nil
 	})
-	flags.StringVar(&a.IdentityFile, "backup-identity", "", "`path` of a file with the age private keys that decrypt what is read")
+	flags.Func("backup-identity", "`path` of a file with the age private keys that decrypt what is read", func(path string) error {
+		if a.IdentityFile != "" && encryption.CheckIdentityPath(path) == nil { // the error would quote a private key
+			return errors.New("give it only once, and put all private keys into that file")
+		}
+		a.IdentityFile = path
+		return nil
+	})
 	return a
 }
 

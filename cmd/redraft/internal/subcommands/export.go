@@ -95,6 +95,11 @@ func (e *export) run(args []string) error {
 		return err
 	}
 	defer catalog.Close()
+	if e.list || e.flush != "" {
+		if isArchive, _ := namesArchive(e.program.Context, e.access, e.dirs); isArchive { // find has reported any error
+			return errors.New("--list and --before-flush need the directory of a node. With the archive in a bucket, use --to-time")
+		}
+	}
 	if e.list {
 		warnOfDamage(e.program.Env, catalog.Damaged()...)
 		return printFlushes(e.program.Env, catalog.Flushes())

@@ -62,6 +62,19 @@ func (c *coordinator) isOurs(ctx context.Context, l *bucket.Lease) bool {
 	return slices.ContainsFunc(answers, knows)
 }
 
+// inheritMemo gives a new node what the other nodes remember. Otherwise the cluster would forget its lease if all its nodes were replaced
+// while the store is unreachable.
+func (c *coordinator) inheritMemo(ctx context.Context) {
+	if len(c.memo.get().Nonces) > 0 {
+		return
+	}
+	for _, a := range c.pollAll(ctx, poll{}, func(answers []answer) bool { return len(answers) > 1 }) {
+		nonces := a.Memo.Nonces
+		c.memo.learn(max(a.Memo.Branch, c.memo.get().Branch), nonces[max(0, len(nonces)-noncesPerCoordinator):], a.Memo.Replaces)
+	}
+	c.memo.save()
+}
+
 // An expiryWatch remembers since when a coordinator has seen that a lease has expired.
 type expiryWatch struct {
 	nonce string

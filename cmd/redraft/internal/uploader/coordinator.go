@@ -50,13 +50,16 @@ type coordinator struct {
 	lastLogged string // the last problem that was logged
 }
 
-// run runs rounds while it is this node's turn, until ctx ends. Then it runs a last round.
+// run runs rounds while it is this node's turn, until ctx ends.
 func (c *coordinator) run(ctx context.Context) {
+	c.inheritMemo(ctx)
 	for {
+		isUrgent := false
 		select {
 		case <-nextTick():
+		case <-c.urgent:
+			isUrgent = true
 		case <-ctx.Done():
-			c.finalRound()
 			return
 		}
 		wasRestoring := c.restoring
@@ -66,8 +69,8 @@ func (c *coordinator) run(ctx context.Context) {
 			c.due = time.Time{}
 			c.retries = backoff{}
 		}
-		if hasTurn && isDue(c.due) {
-			c.round(ctx)
+		if hasTurn && (isUrgent || isDue(c.due)) {
+			c.round(ctx, isUrgent)
 		}
 	}
 }
@@ -80,26 +83,14 @@ func (c *coordinator) hasTurn() bool {
 	return c.Cluster.Leads(0) || (unpolled > standInAfter && len(c.ledGroups()) > 0)
 }
 
-// finalRound brings the checkpoint up to date before this node stops, in case the whole cluster is stopping.
-func (c *coordinator) finalRound() {
-	ctx, cancel := c.finalContext()
-	defer cancel()
-	if _, ok := c.currentPermit(); !ok || ctx.Err() != nil || !c.Cluster.Leads(0) {
-		return
-	}
-	if h, err := c.hold(ctx); err == nil {
-		_, _ = c.advance(ctx, h, true) // the next coordinator reports any lasting problem
-	}
-}
-
-// round runs one round, and schedules the next.
-func (c *coordinator) round(ctx context.Context) {
+// round runs one round, and schedules the next. An urgent round advances the checkpoint even if that is not due yet.
+func (c *coordinator) round(ctx context.Context, isUrgent bool) {
 	began := time.Now()
 	c.uploaded = nil
 	complete := false
 	h, err := c.hold(ctx)
 	if err == nil {
-		drainDue := h.Checkpoint.Time == 0 || isDue(h.asOf.Add(c.Interval()))
+		drainDue := isUrgent || h.Checkpoint.Time == 0 || isDue(h.asOf.Add(c.Interval()))
 		complete, err = c.advance(ctx, h, drainDue)
 	}
 	if ctx.Err() != nil {

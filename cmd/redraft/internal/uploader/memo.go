@@ -16,8 +16,9 @@ import (
 
 const (
 	memoFile = "bucket.json"
-	// keptNonces is how many nonces a node remembers. It needs two for each coordinator whose request may still reach the store.
-	keptNonces = 8
+	// A node needs the current and the next nonce of each coordinator whose request may still reach the store.
+	noncesPerCoordinator = 2
+	keptNonces           = 4 * noncesPerCoordinator
 )
 
 // memoContent is the content of the file memoFile in the data directory.

@@ -35,6 +35,9 @@ type poll struct {
 	// Drain asks the node to upload the waiting entries of the groups that it leads.
 	Drain bool `json:"drain,omitempty"`
 
+	// Urgent asks the coordinator for a round at once. A node sends it before it stops.
+	Urgent bool `json:"urgent,omitempty"`
+
 	// Result is set in the last poll of a round.
 	Result *result `json:"result,omitempty"`
 }
@@ -118,6 +121,12 @@ func (u *Uploader) notePoll(p *poll, now time.Time) {
 	u.heard = now
 	if until := now.Add(time.Duration(p.PermitMS) * time.Millisecond); p.PermitMS > 0 && until.After(u.permit.until) {
 		u.permit = permit{branch: p.Branch, acquired: p.Acquired, until: until}
+	}
+	if p.Urgent {
+		select {
+		case u.urgent <- struct{}{}:
+		default:
+		}
 	}
 	r := p.Result
 	if r == nil {

@@ -45,8 +45,10 @@ const (
 	renewInterval = 10 * time.Second
 	// lateAfter is how much older than Options.Interval the checkpoint may get before Status reports an error.
 	lateAfter = 50 * time.Second
-	// finalTimeout limits the last uploads of a node that shuts down, or of a group that it leaves.
+	// finalTimeout limits the last uploads of a node that shuts down, or of a group that it leaves. Before those, the node waits just as long
+	// for a last checkpoint, and asks for it every urgeInterval.
 	finalTimeout = 2 * time.Second
+	urgeInterval = 50 * time.Millisecond
 )
 
 // Cluster is what an Uploader needs from its node.
@@ -116,12 +118,11 @@ type Uploader struct {
 	Options
 	memo      *memo
 	baseTurns chan struct{} // holds a value during a base backup, so that a node buffers only one of them at a time
+	urgent    chan struct{} // holds a value if some node has asked for a round; see poll.Urgent
 
-	ctx         context.Context // ends after the last round
-	cancel      context.CancelCauseFunc
-	stopRounds  context.CancelFunc
-	roundsEnded chan struct{}
-	running     sync.WaitGroup
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	running sync.WaitGroup
 
 	mu     sync.Mutex // guards the fields below, and orders OpenGroup and Close
 	groups map[int]*Group
@@ -151,16 +152,11 @@ type progress struct {
 // Start starts the uploads of a node, which must be a member of its cluster. The caller must call Close or Abort.
 func Start(o Options) *Uploader {
 	now := time.Now()
-	u := &Uploader{Options: o, groups: map[int]*Group{}, baseTurns: make(chan struct{}, 1), roundsEnded: make(chan struct{}),
+	u := &Uploader{Options: o, groups: map[int]*Group{}, baseTurns: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
 		known: progress{asOf: now}, polled: now, heard: now}
 	u.memo = loadMemo(o.Disk, o.Dir, o.Store.URL(""), o.Cluster.ClusterID())
 	u.ctx, u.cancel = context.WithCancelCause(context.Background())
-	var rounds context.Context
-	rounds, u.stopRounds = context.WithCancel(u.ctx)
-	u.spawn(func() {
-		defer close(u.roundsEnded)
-		(&coordinator{Uploader: u}).run(rounds)
-	})
+	u.spawn(func() { (&coordinator{Uploader: u}).run(u.ctx) })
 	return u
 }
 
@@ -177,16 +173,28 @@ func (u *Uploader) Abort() { u.cancel(errAborted) }
 
 // Close tries briefly to upload the entries that are waiting, and returns when all work has stopped. The node must stay open until then.
 func (u *Uploader) Close() {
+	u.awaitCheckpoint()
 	u.mu.Lock()
 	u.closeBy = time.Now().Add(finalTimeout)
-	u.mu.Unlock()
-	u.stopRounds()
-	<-u.roundsEnded
-	u.mu.Lock()
 	u.cancel(nil)
 	u.mu.Unlock()
 	u.running.Wait()
 	u.Store.Close()
+}
+
+// awaitCheckpoint waits briefly for a checkpoint that covers the present, unless the uploads are failing. The whole cluster may be stopping,
+// and a checkpoint needs a majority of every group, so followers wait too.
+func (u *Uploader) awaitCheckpoint() {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(u.ctx, finalTimeout)
+	defer cancel()
+	for known := u.progress(); ctx.Err() == nil && known.problem == "" && known.asOf.Before(began); known = u.progress() {
+		u.pollAll(ctx, poll{Urgent: true}, always)
+		select {
+		case <-time.After(urgeInterval):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // finalContext returns the context for the last steps before a stop. It has ended already if the Uploader was aborted.

@@ -193,6 +193,27 @@ func TestCloseUploadsTheRest(t *testing.T) {
 	})
 }
 
+// All nodes may be replaced while no round can tell them about the lease.
+func TestReplacementDuringOutage(t *testing.T) {
+	simulate(t, func(t *testing.T, store *objectstest.Memory) {
+		m := newModel(t, store, "a", 1).startAll()
+		m.work(25*time.Second, time.Second)
+		store.SetFault(outage)
+		for i := range m.nodes {
+			m.kill(i)
+			m.dirs[i] = t.TempDir()
+			m.start(i)
+			time.Sleep(100 * time.Millisecond)
+		}
+		store.SetFault(nil)
+		m.work(time.Minute, time.Second)
+		if n := len(m.branches()); n != 1 {
+			t.Fatalf("%d branches", n)
+		}
+		m.expectCurrent("")
+	})
+}
+
 func TestOutage(t *testing.T) {
 	for _, compacts := range []bool{false, true} {
 		t.Run(fmt.Sprint("compacts=", compacts), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -65,6 +66,10 @@ func TestSubcommandsReadTheArchive(t *testing.T) {
 		s.url += "/"
 		t.MustRefuse("the key is empty", "backup", "--backup-recipients", " ", "-p", p.Port(), file)
 
+		downloaded := t.TempDir()
+		if err := os.WriteFile(filepath.Join(downloaded, filepath.Base(s.objects("/log/")[0])), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 		_, otherKey := t.NewKey()
 		for args, want := range map[string]string{
 			"--backup-dir " + s.url: "set backup-url",
@@ -74,7 +79,11 @@ func TestSubcommandsReadTheArchive(t *testing.T) {
 			"check " + s.url + s.keyFlag() + " --to-time 2099-01-01T00:00:00Z":  "cannot be restored to 2099",
 			"check " + s.url + s.keyFlag() + " --branch main":                   `there is no branch "main"`,
 			"check " + file + before:                                            "need the archive in a bucket",
-			"restore --list --from " + s.bucket.URL("other"):                    "there is no backup and no archive",
+			"restore --list --from " + s.bucket.URL("other"):                    "there is no archive",
+			"restore --list --from " + s.url + s.lease().Branch:                 "add --branch",
+			"export --list --dir " + s.url + s.keyFlag():                        "need the directory of a node",
+			"check " + s.url + s.keyFlag() + s.keyFlag():                        "give it only once",
+			"export --to-latest --dir " + downloaded + " " + file:               "upload the copy",
 			"restore --list --from " + t.TempDir():                              "--list needs the archive in a bucket",
 			"restore --from " + s.url:                                           "give one of --to-time",
 			"restore --to-latest --nodes -1 --from " + s.url:                    "--nodes must be",
@@ -286,6 +295,51 @@ func TestRestoreShardedByCommand(t *testing.T) {
 		// The restored cluster is an ordinary one.
 		s.Gather()
 		s.Verify(first, keys)
+	})
+}
+
+// A sharded cluster that shuts down has its last writes in the bucket, whether its nodes stop together or one after the other.
+func TestShutdownOfShardedCluster(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		s := newSite(t)
+		s.start(s.newNodes(3, "--backup-interval", "600")...)
+		s.Spread()
+		s.Fill(100)
+		for _, p := range s.Nodes {
+			p.Signal(syscall.SIGTERM)
+		}
+		for _, p := range s.Nodes {
+			p.Wait()
+		}
+		t.ExpectRun(0, "check "+s.url+s.keyFlag(), "Restored 100 keys")
+
+		s.start(s.Nodes...)
+		s.Fill(200)
+		for _, p := range slices.Backward(s.Nodes) {
+			p.Stop()
+		}
+		t.ExpectRun(0, "check "+s.url+s.keyFlag(), "Restored 200 keys")
+	})
+}
+
+// The backup of a sharded cluster has only the definitions of its search indexes.
+func TestRestoreShardedBackupWithIndex(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		s := newSite(t)
+		s.start(s.newNodes(3)...)
+		s.Spread()
+		s.Nodes[0].MustAll("HSET h a 1", "FT.CREATE idx ON HASH PREFIX 1 h SCHEMA a NUMERIC")
+		file := filepath.Join(t.TempDir(), "backup.rdb")
+		t.MustRun("backup", "-p", s.Nodes[0].Port(), file)
+		restored := t.NewNode("restored")
+		t.MustRun(restored.RestoreArgs("--from", file)...)
+		s.start(restored)
+		s.await("the index to be built", func() error {
+			if found, err := restored.Ask("FT.SEARCH", "idx", "@a:[1 1]", "NOCONTENT"); fmt.Sprint(found) != "[1 h]" {
+				return fmt.Errorf("FT.SEARCH returns %v, %v", found, err)
+			}
+			return nil
+		})
 	})
 }
 
