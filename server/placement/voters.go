@@ -28,8 +28,8 @@ func VoterLimit(nodes []Node) int {
 	return MaxVoters
 }
 
-// planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls. Usually the first demotes it,
-// and the second promotes its replacement. For the other order, see betterVoter.
+// planVoters promotes or demotes one node of group 0. Replacing a voter with a better one takes two calls. The first demotes it, and the
+// second promotes its replacement. With zones or preferred leaders the order is reversed; see betterVoter.
 func (p *planner) planVoters() (promote, demote []string) {
 	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
 	others := ids(p.possibleVoters())
@@ -47,7 +47,7 @@ func (p *planner) planVoters() (promote, demote []string) {
 		return promote, nil
 	}
 	demotable := filter(voters, func(id string) bool { return !p.byID[id].Leader && p.majorityUp(without(voters, id)) })
-	if (p.usesZones || p.hasPreference) && len(voters) == limit && count(voters, p.up) == limit {
+	if (p.usesZones || p.hasPreference) && len(voters) == limit {
 		return p.betterVoter(voters, demotable, others), nil
 	}
 	// A voter that is down keeps its vote if group 0 would otherwise depend on a zone. The node may be back in a moment.
@@ -82,8 +82,10 @@ func (p *planner) betterVoter(voters, demotable, candidates []string) []string {
 	present := p.votersCost(voters)
 	helps := func(id string) bool {
 		next := votersWith(id)
-		// Neither separate machines nor a preferred leader are worth depending on another zone, even for a moment.
-		worthRisk := count(next, p.usable) > count(voters, p.usable) || p.improvesZones(voters, next)
+		// Neither separate machines nor a preferred leader are worth depending on another zone, even for a moment. Nor is a voter that is
+		// down: a node that stalls briefly must not change what the cluster survives.
+		isBetterPlaced := count(next, p.usable) > count(voters, p.usable) || p.improvesZones(voters, next)
+		worthRisk := isBetterPlaced && count(voters, p.up) == len(voters)
 		return slices.Compare(p.votersCost(next), present) < 0 && (worthRisk || !p.weakens(voters, with(voters, id)))
 	}
 	best := cheapest(filter(candidates, helps), func(id string) []int {

@@ -244,6 +244,22 @@ func TestDownVoterKeepsItsZone(t *testing.T) {
 	w.checkSurvivesAnyZone()
 }
 
+// TestDownVoterIsReplacedSafely: the voter may be back, and another zone may fail, between any two steps.
+func TestDownVoterIsReplacedSafely(t *testing.T) {
+	t.Parallel()
+	for _, layout := range []string{"aabc", "aabbcc", "aaabbbc", "aaabbcc"} {
+		w := zonedWorld(t, layout)
+		for _, id := range ids(filter(w.nodes, func(n Node) bool { return !n.Leader })) {
+			for _, up := range []bool{false, true} {
+				w.node(id).Up = up
+				for w.round() {
+					w.checkSurvivesAnyZone()
+				}
+			}
+		}
+	}
+}
+
 func TestReplacementAdoptsInItsZone(t *testing.T) {
 	t.Parallel()
 	w := zonedWorld(t, "aabbcc")
