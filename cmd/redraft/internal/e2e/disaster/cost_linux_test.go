@@ -1,11 +1,13 @@
 package disaster
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +35,7 @@ func runLoad(t *harness.T, p *harness.Node, o load.Options) float64 {
 func TestCostOfUploads(t *testing.T) {
 	redistest.SkipUnlessTimed(t)
 	harness.Alone(t, func(t *harness.T) {
+		t.NeedsRealTime("a measurement of throughput")
 		s := newSite(t)
 		s.start(s.newNodes(3)...)
 		plain := t.StartCluster(3, harness.AvoidElections()...)
@@ -88,8 +91,14 @@ func measureBaseBackup(t *harness.T, megabytes int) (took time.Duration, grown i
 	}
 	before := peak()
 	end()
-	s.awaitUploaded()
+	s.await("the base backup", func() error { // polling INFO would fill the node's heap with garbage
+		if !strings.Contains(p.LogText(), "a base backup was uploaded") {
+			return errors.New("the log does not mention it")
+		}
+		return nil
+	})
 	grown = peak() - before
+	s.awaitUploaded()
 	line := regexp.MustCompile(`a base backup was uploaded.* bytes=(\d+) took=(\S+)`).FindStringSubmatch(p.LogText())
 	took, _ = time.ParseDuration(line[2])
 	s.destroy()

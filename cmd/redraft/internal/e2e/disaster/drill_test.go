@@ -137,7 +137,8 @@ type drill struct {
 	toTime, faults bool
 }
 
-// TestDrill runs the drill of docs/disaster-recovery.md. In its long form, with processes, it prints the figures in that page.
+// TestDrill runs the drill of docs/disaster-recovery.md. In its long form, with processes, it prints the figures in
+// docs/reference/bucket.md.
 func TestDrill(t *testing.T) {
 	for name, d := range map[string]drill{
 		"one-group":         {nodes: 3},
