@@ -63,16 +63,19 @@ func (c *coordinator) isOurs(ctx context.Context, l *bucket.Lease) bool {
 }
 
 // inheritMemo gives a new node what the other nodes remember. Otherwise the cluster would forget its lease if all its nodes were replaced
-// while the store is unreachable.
-func (c *coordinator) inheritMemo(ctx context.Context) {
+// while the store is unreachable. It returns false if no other node has answered: a node that has just joined does not know them yet.
+func (c *coordinator) inheritMemo(ctx context.Context) (done bool) {
 	if len(c.memo.get().Nonces) > 0 {
-		return
+		return true
 	}
-	for _, a := range c.pollAll(ctx, poll{}, func(answers []answer) bool { return len(answers) > 1 }) {
+	hasOther := func(answers []answer) bool { return len(answers) > 1 }
+	answers := c.pollAll(ctx, poll{}, hasOther)
+	for _, a := range answers {
 		nonces := a.Memo.Nonces
 		c.memo.learn(max(a.Memo.Branch, c.memo.get().Branch), nonces[max(0, len(nonces)-noncesPerCoordinator):], a.Memo.Replaces)
 	}
 	c.memo.save()
+	return hasOther(answers)
 }
 
 // An expiryWatch remembers since when a coordinator has seen that a lease has expired.

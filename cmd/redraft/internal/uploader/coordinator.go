@@ -52,8 +52,9 @@ type coordinator struct {
 
 // run runs rounds while it is this node's turn, until ctx ends.
 func (c *coordinator) run(ctx context.Context) {
-	c.inheritMemo(ctx)
+	hasInherited := false
 	for {
+		hasInherited = hasInherited || c.inheritMemo(ctx)
 		isUrgent := false
 		select {
 		case <-nextTick():
