@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/encryption"
 )
 
-// A lockedFile is an encrypted backup for which there is no key.
+// A lockedFile is an encrypted backup that none of the given keys can decrypt.
 type lockedFile struct {
 	path    string
 	cluster string // from the file's label; empty if it has none
