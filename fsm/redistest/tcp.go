@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"io"
 	"net"
 	"os/exec"
 	"testing"
@@ -48,8 +49,8 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	return "", ""
 }
 
-// tryTCP starts a redis-server on a free port and returns its address once that address and otherAddrs accept connections. It returns "" if
-// the server exits instead.
+// tryTCP starts a redis-server on a free port and returns its address once it serves that address and otherAddrs. It returns "" if the
+// server exits instead.
 func tryTCP(t testing.TB, path string, args []string, otherAddrs ...string) string {
 	t.Helper()
 	addr := FreeAddr(t)
@@ -72,14 +73,11 @@ func tryTCP(t testing.TB, path string, args []string, otherAddrs ...string) stri
 	return addr
 }
 
-// waitFor waits until addr accepts connections. It reports false if the server has exited, in which case a connection may have reached
+// waitFor waits until a server serves addr. It reports false if the server has exited, in which case a connection may have reached
 // another process.
 func waitFor(addr string, exited <-chan struct{}) bool {
 	for {
-		c, err := net.Dial("tcp", addr)
-		if err == nil {
-			_ = c.Close()
-		}
+		err := hangUp(addr)
 		select {
 		case <-exited:
 			return false
@@ -90,4 +88,19 @@ func waitFor(addr string, exited <-chan struct{}) bool {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+// hangUp connects to addr, and waits until the server has noticed that nothing follows. A connection alone proves too little, because
+// redis-server listens before it has read its files. A command would show in the server's statistics.
+func hangUp(addr string) error {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, conn)
+	return err
 }
