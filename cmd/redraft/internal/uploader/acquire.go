@@ -55,27 +55,38 @@ func (c *coordinator) isOurs(ctx context.Context, l *bucket.Lease) bool {
 	if knows(answer{Memo: c.memo.get()}) {
 		return true
 	}
-	answers := c.pollAll(ctx, poll{}, func(answers []answer) bool { return slices.ContainsFunc(answers, knows) })
-	for _, a := range answers {
-		c.memo.learn(max(a.Memo.Branch, c.memo.get().Branch), nil, a.Memo.Replaces) // names of branches begin with their creation time
-	}
-	return slices.ContainsFunc(answers, knows)
+	anyKnows := func(answers []answer) bool { return slices.ContainsFunc(answers, knows) }
+	return anyKnows(c.askForMemos(ctx, anyKnows))
 }
 
 // inheritMemo gives a new node what the other nodes remember. Otherwise the cluster would forget its lease if all its nodes were replaced
-// while the store is unreachable. It returns false if no other node has answered: a node that has just joined does not know them yet.
+// while the store is unreachable. It returns false if the node has to ask again: a node that has just joined does not know the others yet,
+// and those that answer may be new too.
 func (c *coordinator) inheritMemo(ctx context.Context) (done bool) {
-	if len(c.memo.get().Nonces) > 0 {
+	hasNonces := func() bool { return len(c.memo.get().Nonces) > 0 }
+	if hasNonces() {
 		return true
 	}
 	hasOther := func(answers []answer) bool { return len(answers) > 1 }
-	answers := c.pollAll(ctx, poll{}, hasOther)
+	members, _ := c.Cluster.Members()
+	answers := c.askForMemos(ctx, hasOther)
 	for _, a := range answers {
 		nonces := a.Memo.Nonces
-		c.memo.learn(max(a.Memo.Branch, c.memo.get().Branch), nonces[max(0, len(nonces)-noncesPerCoordinator):], a.Memo.Replaces)
+		c.memo.learn("", nonces[max(0, len(nonces)-noncesPerCoordinator):], nil)
 	}
 	c.memo.save()
-	return hasOther(answers)
+	allHaveAnswered := len(members) > 1 && len(answers) == len(members)
+	return hasNonces() || allHaveAnswered
+}
+
+// askForMemos asks all nodes what they remember, as pollAll does. It takes over the newest branch, and what that branch replaces.
+func (c *coordinator) askForMemos(ctx context.Context, enough func([]answer) bool) []answer {
+	answers := c.pollAll(ctx, poll{}, enough)
+	for _, a := range answers {
+		newest := max(a.Memo.Branch, c.memo.get().Branch) // names of branches begin with their creation time
+		c.memo.learn(newest, nil, a.Memo.Replaces)
+	}
+	return answers
 }
 
 // An expiryWatch remembers since when a coordinator has seen that a lease has expired.

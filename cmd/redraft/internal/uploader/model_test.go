@@ -38,6 +38,8 @@ type model struct {
 	isolated atomic.Int64
 	// abandoned is the number of a data group that was lost and has left the map, or 0.
 	abandoned atomic.Int64
+	// joining is 1 plus the number of a node that does not know the other nodes yet, or 0.
+	joining atomic.Int64
 
 	mu    sync.Mutex
 	nodes []*Uploader // nil for a node that is down
@@ -130,6 +132,13 @@ func (m *model) kill(i int) {
 		u.Abort()
 		u.Close()
 	}
+}
+
+// replace starts a node with an empty directory in place of node i.
+func (m *model) replace(i int) {
+	m.kill(i)
+	m.dirs[i] = storagetest.MemoryDir(m.t)
+	m.start(i)
 }
 
 func (m *model) killAll() {
@@ -231,6 +240,9 @@ func (n modelNode) Leads(group int) (leads bool) {
 func (n modelNode) ID() string { return fmt.Sprint(n.number) }
 
 func (n modelNode) Members() (all, voters []string) {
+	if int(n.joining.Load())-1 == n.number {
+		return nil, nil
+	}
 	return []string{"0", "1", "2"}, []string{"0", "1", "2"}
 }
 

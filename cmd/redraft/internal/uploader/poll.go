@@ -42,6 +42,9 @@ type poll struct {
 	Result *result `json:"result,omitempty"`
 }
 
+// isOfRound reports whether a poll shows that its sender runs rounds. Any node may send the other polls.
+func (p *poll) isOfRound() bool { return len(p.Nonces) > 0 || p.Result != nil }
+
 // A result is the outcome of a round.
 type result struct {
 	Branch   string         `json:"branch,omitempty"`
@@ -85,9 +88,11 @@ func (u *Uploader) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	if p.URL != u.Store.URL("") {
 		return nil, errOtherURL
 	}
-	u.mu.Lock()
-	u.polled = time.Now()
-	u.mu.Unlock()
+	if p.isOfRound() {
+		u.mu.Lock()
+		u.polled = time.Now()
+		u.mu.Unlock()
+	}
 	return json.Marshal(u.answer(ctx, &p))
 }
 
@@ -118,7 +123,9 @@ func (u *Uploader) answer(ctx context.Context, p *poll) answer {
 func (u *Uploader) notePoll(p *poll, now time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.heard = now
+	if p.isOfRound() {
+		u.heard = now
+	}
 	if until := now.Add(time.Duration(p.PermitMS) * time.Millisecond); p.PermitMS > 0 && until.After(u.permit.until) {
 		u.permit = permit{branch: p.Branch, acquired: p.Acquired, until: until}
 	}

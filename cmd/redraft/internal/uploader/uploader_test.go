@@ -195,23 +195,64 @@ func TestCloseUploadsTheRest(t *testing.T) {
 
 // All nodes may be replaced while no round can tell them about the lease.
 func TestReplacementDuringOutage(t *testing.T) {
-	simulate(t, func(t *testing.T, store *objectstest.Memory) {
-		m := newModel(t, store, "a", 1).startAll()
-		m.work(25*time.Second, time.Second)
-		store.SetFault(outage)
-		for i := range m.nodes {
-			m.kill(i)
-			m.dirs[i] = t.TempDir()
-			m.start(i)
-			time.Sleep(100 * time.Millisecond)
-		}
-		store.SetFault(nil)
-		m.work(time.Minute, time.Second)
-		if n := len(m.branches()); n != 1 {
-			t.Fatalf("%d branches", n)
-		}
-		m.expectCurrent("")
-	})
+	replacements := map[string]func(m *model){
+		"in quick succession": func(m *model) {
+			for i := range m.nodes {
+				m.replace(i)
+				time.Sleep(100 * time.Millisecond)
+			}
+		},
+		"by nodes that learn the membership late": func(m *model) {
+			for i := range m.nodes {
+				m.joining.Store(int64(1 + i))
+				m.replace(i)
+				time.Sleep(3 * tick)
+				m.joining.Store(0)
+				time.Sleep(2 * tick)
+			}
+		},
+		"by nodes that first reach only each other": func(m *model) {
+			m.isolated.Store(1)
+			m.replace(1)
+			m.replace(2)
+			time.Sleep(2 * pollTimeout)
+			m.isolated.Store(0)
+			time.Sleep(2 * pollTimeout)
+			m.replace(0)
+		},
+	}
+	for name, replaceAll := range replacements {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, store *objectstest.Memory) {
+				m := newModel(t, store, "a", 1).startAll()
+				m.work(25*time.Second, time.Second)
+				store.SetFault(outage)
+				replaceAll(m)
+				store.SetFault(nil)
+				m.work(time.Minute, time.Second)
+				if n := len(m.branches()); n != 1 {
+					t.Fatalf("%d branches", n)
+				}
+				m.expectCurrent("")
+			})
+		})
+	}
+}
+
+// The questions that new nodes ask each other must not hide that the leader runs no rounds.
+func TestLeaderWithoutUploader(t *testing.T) {
+	for _, followers := range [][]int{{1}, {1, 2}} {
+		t.Run(fmt.Sprint(followers), func(t *testing.T) {
+			simulate(t, func(t *testing.T, store *objectstest.Memory) {
+				m := newModel(t, store, "a", 1)
+				for _, i := range followers {
+					m.start(i)
+				}
+				time.Sleep(2 * time.Minute)
+				m.expectProblem(errNoRounds.Error())
+			})
+		})
+	}
 }
 
 func TestOutage(t *testing.T) {
