@@ -39,14 +39,20 @@ func (l mirror) follow(changes []changefeed.Record) {
 	l.T.Helper()
 	for _, r := range changes {
 		for _, words := range machinetest.CommandsOf(&r) {
-			key, spec, ok := call.KeyOfEffect(l.Commands(), words)
-			if r.Kind.HasKey() && (!ok || !bytes.Equal(key, r.Key) || spec.Spread.NamesDatabases) {
-				l.T.Fatalf("a change of %q has the command %.300q", r.Key, words)
-			}
-			if err := l.M.RunForeign(&fsm.ForeignStream{DB: r.DB}, r.Time+12345, words); err != nil {
-				l.T.Fatal(err)
-			}
+			l.run(&r, words)
 		}
+	}
+}
+
+// run applies one command of a change.
+func (l mirror) run(r *changefeed.Record, words [][]byte) {
+	l.T.Helper()
+	key, spec, ok := call.KeyOfEffect(l.Commands(), words)
+	if r.Kind.HasKey() && (!ok || !bytes.Equal(key, r.Key) || spec.Spread.NamesDatabases) {
+		l.T.Fatalf("a change of %q has the command %.300q", r.Key, words)
+	}
+	if err := l.M.RunForeign(&fsm.ForeignStream{DB: r.DB}, r.Time+12345, words); err != nil {
+		l.T.Fatal(err)
 	}
 }
 
@@ -139,10 +145,7 @@ func TestFeedForRedis86(t *testing.T) {
 		for _, r := range l.Take() {
 			redis.Ask("SELECT", strconv.Itoa(r.DB))
 			for _, args := range machinetest.CommandsOf(&r) {
-				expires := command.IsWord(args[0], "PEXPIREAT") || command.IsWord(args[0], "HPEXPIREAT")
-				if expires && len(args[2]) == len("1700000000000") {
-					args[2][0] = '9' // in the record
-				}
+				postponeDeadline(args)
 				var words []string
 				for _, a := range args {
 					words = append(words, string(a))
@@ -150,8 +153,8 @@ func TestFeedForRedis86(t *testing.T) {
 				if answer := redis.Ask(words...); strings.HasPrefix(answer, "-") {
 					t.Fatalf("%.300q: %s", words, answer)
 				}
+				follower.run(&r, args)
 			}
-			follower.follow([]changefeed.Record{r})
 		}
 		redis.Ask("SAVE")
 		theirs := fsm.New()
@@ -165,6 +168,18 @@ func TestFeedForRedis86(t *testing.T) {
 		forgetEntriesRead(follower.M, theirs)
 		compareMirror(t, follower.M, theirs)
 	})
+}
+
+// postponeDeadline moves the deadline in a command, if there is one, to a time that the real clock has not reached.
+func postponeDeadline(args [][]byte) {
+	const future = 8_000_000_000_000 // in ms since the epoch
+	if !command.IsWord(args[0], "PEXPIREAT") && !command.IsWord(args[0], "HPEXPIREAT") {
+		return
+	}
+	at, err := strconv.ParseInt(string(args[2]), 10, 64)
+	if err == nil && at < future {
+		args[2] = strconv.AppendInt(nil, at+future, 10)
+	}
 }
 
 // forgetEntriesRead clears a counter of consumer groups. Random commands can set it above the number of entries, and Redis 8.6 lowers it then.
