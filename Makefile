@@ -331,6 +331,7 @@ test-timed: references ## the tests with limits on wall time, one at a time; nee
 
 .PHONY: test-long
 test-long: references ## all tests in their long forms, with nodes as processes, without limits on wall time
+	$(GO) mod download
 	$(ALL_TESTS) REDRAFT_TIMED=0 $(GO_SHARED) $(GOTEST) -count 1 -p 2 -parallel 2 -timeout 120m $(SLOW_FIRST)
 
 .PHONY: test-compose

@@ -50,9 +50,8 @@ func (t *T) OldProgram(release Release) string {
 			return nil
 		}
 		source := t.TempDir()
-		unpack := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, Repository, commit, source)
-		if out, err := unpack.CombinedOutput(); err != nil {
-			return fmt.Errorf("unpacking %s: %w\n%s", commit, err, out)
+		if err := release.unpack(source); err != nil {
+			return err
 		}
 		if err := goBuild(source, path+".new", "old", noInlining); err != nil {
 			return err
@@ -63,6 +62,16 @@ func (t *T) OldProgram(release Release) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// unpack writes the release's source files to dir: those with the given names, or else all.
+func (r Release) unpack(dir string, names ...string) error {
+	const script = `repository=$1 dir=$2; shift 2; git -C "$repository" archive "$@" | tar -x -C "$dir"`
+	cmd := exec.Command("sh", append([]string{"-c", script, "sh", Repository, dir, r.Commit}, names...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("unpacking %s: %w\n%s", r.Commit, err, out)
+	}
+	return nil
 }
 
 // noInlining is a build flag that saves a quarter of the time that a release takes to compile. It does not apply to the dependencies,

@@ -9,4 +9,4 @@ import (
 )
 
 // TestMain isolates the tests, because they run commands from the manual.
-func TestMain(m *testing.M) { harness.RunIsolated(m) }
+func TestMain(m *testing.M) { harness.RunIsolated(m, harness.Version01()) }
