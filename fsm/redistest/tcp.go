@@ -97,7 +97,7 @@ func hangUp(addr string) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // nothing was written
 	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
 		return err
 	}
