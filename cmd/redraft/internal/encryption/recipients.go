@@ -64,7 +64,7 @@ func HasPrivateKey(text string) bool {
 // IsEmpty reports whether there are no recipients, so that Encrypt does not encrypt.
 func (r Recipients) IsEmpty() bool { return len(r.keys) == 0 }
 
-// Encrypt returns a reader of the encrypted form of plain, or plain itself if there are no recipients. An error from plain is returned
+// Encrypt returns a reader that encrypts the data from plain. If there are no recipients, it returns plain. A read error is passed on
 // unchanged, and leaves the output incomplete in a way that Decrypt detects.
 func (r Recipients) Encrypt(plain io.Reader) (io.Reader, error) {
 	if r.IsEmpty() {
