@@ -26,9 +26,10 @@ const (
 	refillPoll = 100 * time.Millisecond
 	// settleTime is how long the cluster map must stay unchanged before keys are sent, so that the groups have their final members.
 	settleTime = time.Second
-	// If the restore does not proceed, a node logs why after firstNotice, and then once per refillNotice.
-	firstNotice  = 5 * time.Second
-	refillNotice = 30 * time.Second
+	// If the restore does not proceed, a node logs why. It waits newReasonPause before a new reason, and sameReasonPause before it
+	// repeats one.
+	newReasonPause  = 5 * time.Second
+	sameReasonPause = 30 * time.Second
 )
 
 // Refill finishes the restore of a sharded cluster that State.Prepare has begun.
@@ -56,7 +57,7 @@ func (r *Refill) Run(ctx context.Context) error {
 	}
 	began := time.Now()
 	changed := began
-	noticeAt := began.Add(firstNotice)
+	logged := notice{at: began}
 	var epoch uint64
 	for m := r.Map(); m.IsRestoring(); m = r.Map() {
 		if m.Epoch != epoch {
@@ -73,8 +74,8 @@ func (r *Refill) Run(ctx context.Context) error {
 			why = r.sendAll(ctx, p, targets[:p.Groups])
 			changed = time.Now()
 		}
-		if why != nil && ctx.Err() == nil && !time.Now().Before(noticeAt) {
-			noticeAt = time.Now().Add(refillNotice)
+		if why != nil && ctx.Err() == nil && logged.isOutdated(why) {
+			logged = notice{reason: why.Error(), at: time.Now()}
 			r.Log.Warn("the cluster serves no clients until its keys are restored", "reason", why)
 		}
 		select {
@@ -90,6 +91,20 @@ func (r *Refill) Run(ctx context.Context) error {
 		r.Log.Warn("the files of the restore are no longer needed, but cannot be deleted", "error", err)
 	}
 	return nil
+}
+
+// A notice is the last reason for waiting that a node has logged.
+type notice struct {
+	reason string
+	at     time.Time
+}
+
+// isOutdated reports whether it is time to log the current reason.
+func (n notice) isOutdated(current error) bool {
+	if current.Error() == n.reason {
+		return time.Since(n.at) >= sameReasonPause
+	}
+	return time.Since(n.at) >= newReasonPause
 }
 
 // readPlan returns the node's plan, or nil if it has none.
