@@ -45,6 +45,8 @@ func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
 		case <-opened:
 		case <-r.done:
 		}
+	} else if s := p.T.simulation; s != nil {
+		s.ranSubcommand.Store(true)
 	}
 	return r
 }

@@ -42,8 +42,17 @@ type T struct {
 
 // simulation is what the nodes and clients of one synctest bubble share.
 type simulation struct {
-	network  *memnet.Network
-	nextPort int
+	network       *memnet.Network
+	nextPort      int
+	ranSubcommand atomic.Bool
+}
+
+// awaitLeftovers waits for goroutines that would have ended with the process of a subcommand. After many failures to connect, a pool of
+// go-redis probes the server once a second, and notices only then that it is closed.
+func (s *simulation) awaitLeftovers() {
+	if s.ranSubcommand.Load() {
+		time.Sleep(time.Second)
+	}
 }
 
 // subtest emulates testing.T.Run, which synctest does not allow.
@@ -89,7 +98,9 @@ func SimulatedAlone(t *testing.T, test func(*T)) {
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // a bubble starts in the year 2000, long before the timestamps of files
-		test(&T{T: t, embedded: true, simulation: &simulation{memnet.New(), firstSimulatedPort}, env: defaultEnv()})
+		s := &simulation{network: memnet.New(), nextPort: firstSimulatedPort}
+		t.Cleanup(s.awaitLeftovers)
+		test(&T{T: t, embedded: true, simulation: s, env: defaultEnv()})
 	})
 }
 
