@@ -9,7 +9,7 @@
 // name has the checksum of its predecessor, so the segments form a chain. A gap in the log starts a new chain, which needs a new base
 // backup.
 //
-//	names.go    the names of segments and base backups, which say everything that is needed to plan a restore
+//	names.go    the names of the objects of a group, which say everything that is needed to plan a restore
 //	lease.go    the lease
 //	branch.go   branches, and which of them a restore takes
 //	group.go    the objects of one group: its chains, and what has expired

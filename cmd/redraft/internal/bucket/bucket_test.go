@@ -96,9 +96,12 @@ func TestGoldenFormat(t *testing.T) {
 	s := h.upload(3, 5, 6)
 	lease := Lease{Cluster: "c", Branch: testBranch, Holder: "192.0.2.1:6379", Nonce: "N", Acquired: "A", Lag: 5,
 		Checkpoint: Checkpoint{Time: 7000, Groups: map[int]GroupRecord{0: {Reach: Reach{Index: s.Last, Sum: s.Sum, Time: 7000}},
-			1: {Since: 1000, Left: 3000, Abandoned: true}}}}
+			1: {Since: 1000, Left: 3000}}, LastGroup: 2, Unused: []int{2}, Earliest: 500}}
 	branch := Branch{Name: testBranch, Cluster: "c", Replaces: Replaced{"20261216T100000Z-aaaaaa": "M"}}
 	if err := errors.Join(new(Lease).Replace(t.Context(), h.store, lease), branch.Create(t.Context(), h.store)); err != nil {
+		t.Fatal(err)
+	}
+	if err := h.store.Create(t.Context(), End{Index: 9}.NameIn(GroupDir(testBranch, 1), true), []byte("end\n")); err != nil {
 		t.Fatal(err)
 	}
 	all, _ := h.store.List(t.Context(), "", "")
@@ -201,12 +204,15 @@ func TestSpansOfGroupsThatComeAndGo(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		record GroupRecord
+		ends   []End
 		want   string
 	}{
-		{"added during an outage", GroupRecord{Reach: Reach{Index: 9, Time: 100}, Since: 30}, "[{10 30} {40 100}]"},
-		{"dropped", GroupRecord{Reach: reach, Left: 80}, "[{40 100}]"},
-		{"abandoned", GroupRecord{Reach: reach, Left: 80, Abandoned: true}, "[{40 60} {80 100}]"},
+		{"added during an outage", GroupRecord{Reach: Reach{Index: 9, Time: 100}, Since: 30}, nil, "[{10 30} {40 100}]"},
+		{"dropped", GroupRecord{Reach: reach, Left: 80}, []End{{Index: 9}}, "[{40 100}]"},
+		{"dropped, and its last segment is lost", GroupRecord{Reach: reach, Left: 80}, []End{{Index: 9}, {Index: 12}}, "[{40 60} {80 100}]"},
+		{"abandoned, or dropped during an outage", GroupRecord{Reach: reach, Left: 80}, nil, "[{40 60} {80 100}]"},
 	} {
+		data.Ends = c.ends
 		checkpoint := Checkpoint{Time: 100, Groups: map[int]GroupRecord{0: {Reach: Reach{Index: 1, Time: 100}}, 1: c.record}}
 		b := &Branch{Lease: Lease{Checkpoint: checkpoint}}
 		if got := fmt.Sprint(b.Spans(map[int]*Group{0: root, 1: data, 2: {}})); got != c.want {

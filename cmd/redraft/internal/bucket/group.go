@@ -15,6 +15,7 @@ type Group struct {
 	Dir      string    // see GroupDir
 	Bases    []Base    // ordered by Index
 	Segments []Segment // ordered by Last
+	Ends     []End     // ordered by Index; there may be several after an election
 }
 
 func (g *Group) add(list []objects.Object) {
@@ -23,6 +24,8 @@ func (g *Group) add(list []objects.Object) {
 			g.Segments = append(g.Segments, s)
 		} else if b, ok := parseBase(g.Dir, o); ok {
 			g.Bases = append(g.Bases, b)
+		} else if e, ok := parseEnd(g.Dir, o); ok {
+			g.Ends = append(g.Ends, e)
 		}
 	}
 }
@@ -96,7 +99,12 @@ func (g *Group) Head() (s Segment) {
 	return s
 }
 
-// Bytes returns the size of all objects.
+// endsBy reports whether the group is known to have no entry after index, because it was dropped.
+func (g *Group) endsBy(index uint64) bool {
+	return len(g.Ends) > 0 && g.Ends[len(g.Ends)-1].Index <= index
+}
+
+// Bytes returns the size of all base backups and segments.
 func (g *Group) Bytes() (size int64) {
 	for _, b := range g.Bases {
 		size += b.Size
@@ -134,6 +142,9 @@ func (g *Group) Names() (names []string) {
 	}
 	for _, s := range g.Segments {
 		names = append(names, s.Name)
+	}
+	for _, e := range g.Ends {
+		names = append(names, e.Name)
 	}
 	return names
 }

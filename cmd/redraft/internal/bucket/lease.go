@@ -44,8 +44,16 @@ type Lease struct {
 // A Checkpoint is the latest time to which all groups of a branch can be restored. The zero value means that there is no such time yet.
 type Checkpoint struct {
 	Time int64 `json:"time"` // in ms since the epoch, by the log's clock
-	// Groups has group 0, and the groups that have had slots. A group that has left the cluster stays until its objects have expired.
+	// Groups has group 0, and the groups that may have had slots. A group that has left the cluster stays until its objects have expired.
 	Groups map[int]GroupRecord `json:"groups"`
+
+	// LastGroup is the highest number that a group has had, and Unused has the numbers of the groups that have had no slots yet. With them,
+	// the next checkpoint notices a group that has got slots and has left in between.
+	LastGroup int   `json:"last_group,omitempty"`
+	Unused    []int `json:"unused,omitempty"`
+	// Earliest is the time of the branch's first checkpoint if groups had left before it, and otherwise 0. Nothing is known about those
+	// groups, so no earlier time can be promised.
+	Earliest int64 `json:"earliest,omitempty"`
 }
 
 // A GroupRecord is what a checkpoint says about a group. The times are in ms since the epoch, by the log's clock.
@@ -55,8 +63,6 @@ type GroupRecord struct {
 	Since int64 `json:"since,omitempty"`
 	// Left is the time of the first checkpoint after the group had left the cluster; 0 if it has not.
 	Left int64 `json:"left,omitempty"`
-	// Abandoned is set if the group was lost while it may have had slots. Its log then ends before other groups took them.
-	Abandoned bool `json:"abandoned,omitempty"`
 }
 
 // DataGroups returns how many data groups the cluster had at the checkpoint. It is 0 unless the cluster was sharded.

@@ -17,9 +17,11 @@ const (
 	groupDirPrefix = "group-"
 	segmentDir     = "log/"
 	baseDir        = "base/"
+	endDir         = "end/"
 
 	segmentLayout = "%020d-%d-%d-%d-%016x-%016x.entries"
 	baseLayout    = "%020d-%d.rdb"
+	endLayout     = "%020d"
 )
 
 // GroupDir returns the prefix of a group's objects. It ends with a slash.
@@ -82,6 +84,25 @@ func parseBase(groupDir string, o objects.Object) (b Base, ok bool) {
 	name, encrypted := strings.CutSuffix(strings.TrimPrefix(o.Name, groupDir+baseDir), encryption.Suffix)
 	_, err := fmt.Sscanf(name, baseLayout, &b.Index, &b.Time)
 	return b, err == nil && b.NameIn(groupDir, encrypted) == o.Name
+}
+
+// An End is an object that marks where the log of a dropped group ends. The group had given away all its slots by then.
+type End struct {
+	objects.Object
+	Index uint64 // the last entry
+}
+
+// NameIn returns the name that the end mark gets in a group's directory.
+func (e End) NameIn(groupDir string, encrypted bool) string {
+	return withSuffix(groupDir+endDir+fmt.Sprintf(endLayout, e.Index), encrypted)
+}
+
+// parseEnd describes an object in a group's directory. ok is false if it is not an end mark.
+func parseEnd(groupDir string, o objects.Object) (e End, ok bool) {
+	e.Object = o
+	name, encrypted := strings.CutSuffix(strings.TrimPrefix(o.Name, groupDir+endDir), encryption.Suffix)
+	_, err := fmt.Sscanf(name, endLayout, &e.Index)
+	return e, err == nil && e.NameIn(groupDir, encrypted) == o.Name
 }
 
 func withSuffix(name string, encrypted bool) string {

@@ -22,7 +22,7 @@ func (b *Branch) Spans(groups map[int]*Group) []Span {
 	if checkpoint.DataGroups() == 0 { // a single group can also be restored to entries that came after the checkpoint
 		latest = max(latest, root.Head().Time, root.NewestBase().Time)
 	}
-	spans := intersect([]Span{{From: root.firstTime(), To: latest}}, root.periods(checkpoint.Groups[0]))
+	spans := intersect([]Span{{From: max(root.firstTime(), checkpoint.Earliest), To: latest}}, root.periods(checkpoint.Groups[0]))
 	for number, record := range checkpoint.Groups {
 		if number != 0 {
 			spans = intersect(spans, cmp.Or(groups[number], new(Group)).periods(record))
@@ -48,12 +48,11 @@ func (g *Group) periods(record GroupRecord) (all []Span) {
 	if record.Since != 0 {
 		all = append(all, Span{From: 0, To: record.Since})
 	}
-	own := g.spans()
-	for i, s := range own {
+	for _, s := range g.spans() {
 		if s.last >= record.Index && s.From <= record.Time {
 			s.To = max(s.To, record.Time)
 		}
-		if i == len(own)-1 && record.Left != 0 && !record.Abandoned { // its log ends after it has given away its slots
+		if g.endsBy(s.last) {
 			s.To = math.MaxInt64
 		}
 		all = append(all, s.Span)

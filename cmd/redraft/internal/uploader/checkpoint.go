@@ -88,40 +88,77 @@ func (all reports) commonTime(groups []int) (timestamp int64, age time.Duration)
 	return timestamp, age
 }
 
-// advanceCheckpoint gives h the checkpoint that follows from the reports, if that is later than the one it has.
+// advanceCheckpoint gives h the checkpoint that follows from the reports, if that is later than the one it has. m is the cluster map from
+// before the reports.
 //
 // A group that has left the cluster map gives no report, and its last entries may be missing. So the checkpoint moves only to a time after
 // the group had left, when other groups had all its slots.
-func (c *coordinator) advanceCheckpoint(h *held, all reports, needed []int) {
+func (c *coordinator) advanceCheckpoint(h *held, m *clustermap.Map, all reports, needed []int) {
 	old := h.Checkpoint
-	for number, g := range old.Groups {
-		if g.Left == 0 && !slices.Contains(needed, number) && c.departure.IsZero() {
-			c.departure = time.Now()
-		}
+	departed := departedSince(&old, m, needed)
+	if len(departed) > 0 && c.departure.IsZero() {
+		c.departure = time.Now()
 	}
 	timestamp, age := all.commonTime(needed)
 	asOf := time.Now().Add(-age)
 	if timestamp <= old.Time || asOf.Before(c.departure) {
 		return
 	}
-	groups := map[int]bucket.GroupRecord{}
+	next := bucket.Checkpoint{Time: timestamp, Groups: map[int]bucket.GroupRecord{}, LastGroup: m.LastGroup, Earliest: old.Earliest}
 	for number, g := range old.Groups {
-		if g.Left == 0 {
-			g.Left = timestamp
-			g.Abandoned = c.Map().IsAbandoned(number)
-		}
 		if !c.retention.hasDeleted(number) {
-			groups[number] = g
+			next.Groups[number] = g
 		}
 	}
 	for _, number := range needed {
-		g, isKnown := old.Groups[number]
-		if !isKnown && number != 0 {
-			g.Since = old.Time
-		}
-		groups[number] = bucket.GroupRecord{Reach: all[number].Reach, Since: g.Since}
+		next.Groups[number] = bucket.GroupRecord{Reach: all[number].Reach, Since: recordOf(&old, number).Since}
 	}
-	h.Checkpoint = bucket.Checkpoint{Time: timestamp, Groups: groups}
+	for _, number := range departed {
+		if old.Time == 0 { // a cluster may have dropped too many groups in its life to list them
+			next.Earliest = timestamp
+			break
+		}
+		g := recordOf(&old, number)
+		g.Left = timestamp
+		next.Groups[number] = g
+	}
+	for i := range m.Groups {
+		if number := m.Groups[i].Number; !slices.Contains(needed, number) {
+			next.Unused = append(next.Unused, number)
+		}
+	}
+	h.Checkpoint = next
 	h.asOf = asOf
 	c.departure = time.Time{}
+}
+
+// recordOf returns a group's record in a checkpoint. A data group without a record has had no slots until then.
+func recordOf(c *bucket.Checkpoint, number int) bucket.GroupRecord {
+	g, isRecorded := c.Groups[number]
+	if !isRecorded && number != 0 {
+		g.Since = c.Time
+	}
+	return g
+}
+
+// departedSince returns the groups that have left the cluster since a checkpoint, including those that it has no record of.
+func departedSince(c *bucket.Checkpoint, m *clustermap.Map, needed []int) (numbers []int) {
+	for number, g := range c.Groups {
+		if g.Left == 0 && !slices.Contains(needed, number) {
+			numbers = append(numbers, number)
+		}
+	}
+	for number := 1; number <= m.LastGroup; number++ {
+		_, isRecorded := c.Groups[number]
+		isNewOrUnused := number > c.LastGroup || slices.Contains(c.Unused, number)
+		if !isRecorded && isNewOrUnused && hasLeft(m, number) {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// hasLeft reports whether a group was in the cluster map once, and is no longer.
+func hasLeft(m *clustermap.Map, number int) bool {
+	return number <= m.LastGroup && m.Group(number) == nil
 }

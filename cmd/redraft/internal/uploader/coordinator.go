@@ -44,7 +44,7 @@ type coordinator struct {
 	waiting    bool         // the last lease that was seen is that of another cluster; it may have been deleted since
 	disowned   bool         // the last lease of this cluster's branch was written by a copy of the cluster
 	copied     bucket.Lease // the lease that was last copied into the branch
-	departure  time.Time    // when a group of the checkpoint was first missing from the cluster map; zero if none is
+	departure  time.Time    // when a group was first seen to have left since the checkpoint; zero if none has
 	uploaded   map[int]uint64
 	retention  retention
 	lastLogged string // the last problem that was logged
@@ -177,7 +177,8 @@ func (c *coordinator) advance(ctx context.Context, h *held, drain bool) (complet
 		p.PermitMS = (time.Until(h.until) - permitMargin).Milliseconds()
 		p.Drain = drain
 	}
-	needed := neededGroups(c.Map())
+	m := c.Map()
+	needed := neededGroups(m)
 	answers := c.pollAll(ctx, p, func(answers []answer) bool {
 		return c.isSavedByMajority(answers) && (!p.Drain || reportsIn(answers).areDrained(needed))
 	})
@@ -193,7 +194,7 @@ func (c *coordinator) advance(ctx context.Context, h *held, drain bool) (complet
 	}
 	needed = append(needed, neededGroups(c.Map())...) // the map may have changed meanwhile
 	if p.Drain {
-		c.advanceCheckpoint(&next, reports, needed)
+		c.advanceCheckpoint(&next, m, reports, needed)
 	}
 	err = c.writeLease(ctx, &h.Lease, &next)
 	if err != nil {

@@ -169,10 +169,26 @@ func (g *Group) finish() {
 	g.bases.abandon()
 	ctx, cancel := g.uploader.finalContext()
 	defer cancel()
-	if g.tail != nil && ctx.Err() == nil {
-		_, last := g.applied.Range()
-		_ = g.copyUpTo(ctx, last, true) // if this fails, the next leader uploads the entries
+	if g.tail == nil || ctx.Err() != nil {
+		return
 	}
+	_, last := g.applied.Range()
+	err := g.copyUpTo(ctx, last, true)
+	if m := g.uploader.Map(); !hasLeft(m, g.number) || m.IsAbandoned(g.number) {
+		return // after an error, the next leader uploads the entries
+	}
+	if err == nil && g.hasPermit() {
+		err = g.tail.markEnd(ctx, g.uploader.Store, g.uploader.Recipients, g.dir())
+	}
+	if err != nil {
+		g.log.Warn("a group is dropped before its log has reached the bucket, so the time since its last upload cannot be restored", "error", err)
+	}
+}
+
+// hasPermit reports whether the permit under which the bucket was listed is still valid.
+func (g *Group) hasPermit() bool {
+	p, ok := g.uploader.currentPermit()
+	return ok && p.acquired == g.permit.acquired
 }
 
 // step does what is due, and records the outcome. With drain, it uploads all acknowledged entries, and measures the group's reach.
@@ -347,7 +363,7 @@ func (g *Group) uploadTail(ctx context.Context) error {
 	if g.tail.isEmpty() {
 		return nil
 	}
-	if p, ok := u.currentPermit(); !ok || p.acquired != g.permit.acquired {
+	if !g.hasPermit() {
 		return errNoPermit
 	}
 	header := archive.Header{Cluster: u.Cluster.ClusterID(), Skipped: g.applied.Skipped()}

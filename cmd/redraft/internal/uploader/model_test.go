@@ -38,6 +38,8 @@ type model struct {
 	isolated atomic.Int64
 	// abandoned is the number of a data group that was lost and has left the map, or 0.
 	abandoned atomic.Int64
+	// dropped is the number of a data group that has given away its slots and has left the map, or 0.
+	dropped atomic.Int64
 	// joining is 1 plus the number of a node that does not know the other nodes yet, or 0.
 	joining atomic.Int64
 
@@ -179,8 +181,12 @@ func (m *model) work(d, step time.Duration) {
 }
 
 func (m *model) clusterMap() *clustermap.Map {
-	cm := &clustermap.Map{LastGroup: len(m.logs) - 1}
-	for number := range m.logs {
+	cm := new(clustermap.Map)
+	m.change(func() { cm.LastGroup = len(m.logs) - 1 })
+	for number := range cm.LastGroup + 1 {
+		if int64(number) == m.dropped.Load() && number != 0 {
+			continue
+		}
 		if int64(number) == m.abandoned.Load() && number != 0 {
 			cm.Abandoned = append(cm.Abandoned, number)
 			continue

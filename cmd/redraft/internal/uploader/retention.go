@@ -106,8 +106,7 @@ func (u *Uploader) deleteBefore(ctx context.Context, l *bucket.Lease, cutoff int
 			return err
 		}
 		names := g.Expired(cutoff)
-		wasDropped := number <= m.LastGroup && m.Group(number) == nil
-		if wasDropped && endOf(g, number, &l.Checkpoint) <= cutoff {
+		if hasLeft(m, number) && endOf(g, number, &l.Checkpoint) <= cutoff {
 			names = g.Names()
 		}
 		if len(names) == 0 {

@@ -53,18 +53,29 @@ func (t *tail) add(e archive.Entry) {
 func (t *tail) upload(ctx context.Context, store objects.Store, recipients encryption.Recipients, dir string, header archive.Header) error {
 	header.First = t.First
 	start := archive.AppendHeader(nil, header)
-	sealed, err := recipients.Encrypt(io.MultiReader(bytes.NewReader(start), bytes.NewReader(t.frames)))
+	return create(ctx, store, recipients, t.NameIn(dir, !recipients.IsEmpty()), start, t.frames)
+}
+
+// markEnd creates the object that says that no entry follows t.Last.
+func (t *tail) markEnd(ctx context.Context, store objects.Store, recipients encryption.Recipients, dir string) error {
+	name := bucket.End{Index: t.Last}.NameIn(dir, !recipients.IsEmpty())
+	return create(ctx, store, recipients, name, nil, []byte("end\n"))
+}
+
+// create encrypts and creates an object whose name identifies its content.
+func create(ctx context.Context, store objects.Store, recipients encryption.Recipients, name string, header, body []byte) error {
+	sealed, err := recipients.Encrypt(io.MultiReader(bytes.NewReader(header), bytes.NewReader(body)))
 	if err != nil {
 		return err
 	}
 	const overhead = 16 << 10 // of the encryption, for a full segment
-	content := bytes.NewBuffer(make([]byte, 0, len(start)+len(t.frames)+overhead))
+	content := bytes.NewBuffer(make([]byte, 0, len(header)+len(body)+overhead))
 	if _, err := content.ReadFrom(sealed); err != nil {
 		return err
 	}
-	err = store.Create(ctx, t.NameIn(dir, !recipients.IsEmpty()), content.Bytes())
+	err = store.Create(ctx, name, content.Bytes())
 	if errors.Is(err, objects.ErrConflict) {
-		return nil // the name has the checksum, so an earlier attempt or an earlier leader has uploaded the same entries
+		return nil // an earlier attempt or an earlier leader has uploaded the same content
 	}
 	return err
 }

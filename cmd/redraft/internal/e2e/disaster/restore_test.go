@@ -298,6 +298,29 @@ func TestRestoreShardedByCommand(t *testing.T) {
 	})
 }
 
+// While the store is reachable, the groups that a drain or a gather drops leave no gap.
+func TestDroppedGroupsLeaveNoGapInBucket(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		const keys = 100
+		s := newSite(t)
+		s.start(s.newNodes(4, everySecond...)...)
+		s.Fill(keys)
+		s.awaitUploaded()
+		s.Spread()
+		s.awaitUploaded()
+		s.Drain(s.Nodes[3])
+		s.awaitUploaded()
+		s.Gather()
+		gathered := now()
+		s.awaitUploaded()
+		listed := t.ExpectRun(0, "restore --list --from "+s.url)
+		if periods := strings.Count(listed, s.lease().Branch); periods != 1 {
+			t.Errorf("%d periods:\n%s", periods, listed)
+		}
+		t.ExpectRun(0, "check "+s.url+s.keyFlag()+" --to-time "+format(gathered), fmt.Sprintf("Restored %d keys", keys))
+	})
+}
+
 // A sharded cluster that shuts down has its last writes in the bucket, whether its nodes stop together or one after the other.
 func TestShutdownOfShardedCluster(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
