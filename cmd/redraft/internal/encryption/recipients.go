@@ -64,8 +64,8 @@ func HasPrivateKey(text string) bool {
 // IsEmpty reports whether there are no recipients, so that Encrypt does not encrypt.
 func (r Recipients) IsEmpty() bool { return len(r.keys) == 0 }
 
-// Encrypt returns a reader that encrypts the data from plain. If there are no recipients, it returns plain. A read error is passed on
-// unchanged, and leaves the output incomplete in a way that Decrypt detects.
+// Encrypt returns a reader that encrypts its input. Without recipients, the input is returned as it is. Read errors are returned
+// unchanged, and leave the output incomplete in a way that Decrypt detects.
 func (r Recipients) Encrypt(plain io.Reader) (io.Reader, error) {
 	if r.IsEmpty() {
 		return plain, nil

@@ -113,14 +113,14 @@ func (c *coordinator) advanceCheckpoint(h *held, m *clustermap.Map, all reports,
 	for _, number := range needed {
 		next.Groups[number] = bucket.GroupRecord{Reach: all[number].Reach, Since: recordOf(&old, number).Since}
 	}
-	for _, number := range departed {
-		if old.Time == 0 { // a cluster may have dropped too many groups in its life to list them
-			next.Earliest = timestamp
-			break
+	if old.Time != 0 {
+		for _, number := range departed {
+			g := recordOf(&old, number)
+			g.Left = timestamp
+			next.Groups[number] = g
 		}
-		g := recordOf(&old, number)
-		g.Left = timestamp
-		next.Groups[number] = g
+	} else if len(departed) > 0 { // these are all groups that the cluster has ever dropped, which may be too many to record
+		next.Earliest = timestamp
 	}
 	for i := range m.Groups {
 		if number := m.Groups[i].Number; !slices.Contains(needed, number) {
@@ -158,7 +158,7 @@ func departedSince(c *bucket.Checkpoint, m *clustermap.Map, needed []int) (numbe
 	return numbers
 }
 
-// hasLeft reports whether a group was in the cluster map once, and is no longer.
+// hasLeft reports whether a group has been removed from the cluster map.
 func hasLeft(m *clustermap.Map, number int) bool {
 	return number <= m.LastGroup && m.Group(number) == nil
 }

@@ -177,12 +177,22 @@ func (g *Group) finish() {
 	if m := g.uploader.Map(); !hasLeft(m, g.number) || m.IsAbandoned(g.number) {
 		return // after an error, the next leader uploads the entries
 	}
-	if err == nil && g.hasPermit() {
-		err = g.tail.markEnd(ctx, g.uploader.Store, g.uploader.Recipients, g.dir())
+	if err == nil {
+		err = g.markEnd(ctx)
 	}
 	if err != nil {
 		g.log.Warn("a group is dropped before its log has reached the bucket, so the time since its last upload cannot be restored", "error", err)
 	}
+}
+
+// markEnd records in the bucket that the group's log ends with the uploaded entries.
+func (g *Group) markEnd(ctx context.Context) error {
+	if !g.hasPermit() {
+		return errNoPermit
+	}
+	u := g.uploader
+	name := bucket.End{Index: g.tail.Last}.NameIn(g.dir(), !u.Recipients.IsEmpty())
+	return create(ctx, u.Store, u.Recipients, name, nil, []byte("end\n"))
 }
 
 // hasPermit reports whether the permit under which the bucket was listed is still valid.

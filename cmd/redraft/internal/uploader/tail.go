@@ -56,12 +56,6 @@ func (t *tail) upload(ctx context.Context, store objects.Store, recipients encry
 	return create(ctx, store, recipients, t.NameIn(dir, !recipients.IsEmpty()), start, t.frames)
 }
 
-// markEnd creates the object that says that no entry follows t.Last.
-func (t *tail) markEnd(ctx context.Context, store objects.Store, recipients encryption.Recipients, dir string) error {
-	name := bucket.End{Index: t.Last}.NameIn(dir, !recipients.IsEmpty())
-	return create(ctx, store, recipients, name, nil, []byte("end\n"))
-}
-
 // create encrypts and creates an object whose name identifies its content.
 func create(ctx context.Context, store objects.Store, recipients encryption.Recipients, name string, header, body []byte) error {
 	sealed, err := recipients.Encrypt(io.MultiReader(bytes.NewReader(header), bytes.NewReader(body)))
