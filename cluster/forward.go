@@ -14,7 +14,8 @@ import (
 //
 // Normally Forward returns the result of the leader's Options.HandleForward. If the answer is lost or late, this node may learn from its
 // own log that the items were applied (cluster/proposal/request.go). In that case answer is nil, index identifies the entry that holds the
-// last item, and the sinks have the replies.
+// last item, and the sinks have the replies. Even then Forward waits for the leader, unless the connection breaks, the leader changes, or
+// ctx ends.
 //
 // An error with NotLeader() means that the items were not applied and never will be, so they may be sent again. An error with Unknown()
 // means that they may or may not have been applied. No sink is used after Forward has returned.

@@ -118,6 +118,46 @@ func TestLostAnswer(t *testing.T) {
 	})
 }
 
+// TestLateAnswer: the sender applies a forwarded item before the leader answers. It must wait for the answer only while one can be
+// expected, and must report the item as applied in any case.
+func TestLateAnswer(t *testing.T) {
+	t.Parallel()
+	const late = 20 * time.Second
+	for _, test := range []struct {
+		name           string
+		timeout        time.Duration
+		cut            bool // the leader is cut off while the sender waits
+		least, longest time.Duration
+	}{
+		{"the leader answers", 2 * late, false, late, late + time.Second},
+		{"the time is up", 2 * time.Second, false, 2 * time.Second, 3 * time.Second},
+		{"the leader is lost", 2 * late, true, time.Second, 5 * time.Second},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			simtest.Run(t, func(t *simtest.T) {
+				c := newRequestCluster(t, 3, nil, func(propose func() error) error {
+					defer time.Sleep(late)
+					return propose()
+				})
+				defer time.Sleep(late) // lets the handler end
+				leader, follower, sink := c.leader(), c.followers()[0], &testSink{}
+				if test.cut {
+					time.AfterFunc(time.Second, func() { c.net.cut(leader.Addr()) })
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
+				defer cancel()
+				began := time.Now()
+				if _, _, err := follower.Forward(ctx, 0, []byte("a=1"), 1, []any{sink}); err != nil || len(sink.applied()) != 1 {
+					t.Errorf("Forward returned %v, and the sink got %q", err, sink.applied())
+				}
+				if took := time.Since(began); took < test.least || took > test.longest {
+					t.Errorf("Forward took %v, want %v to %v", took, test.least, test.longest)
+				}
+			})
+		})
+	}
+}
+
 // TestTimeoutDuringApply: the time of a request ends while the sender's machine applies it. The sender must return the replies.
 func TestTimeoutDuringApply(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {

@@ -63,7 +63,8 @@ func (s *Submission) begin(number int, forwards bool) (g *group) {
 
 // Wait ends the request, with the results and guarantees of Node.Propose or Node.Forward. After Propose, the answer is nil.
 //
-// If the outcome is known, Wait returns it, even if ctx has ended, and does not call ctx.Done. It always calls ctx.Done before it blocks.
+// If the outcome is known, Wait returns it, even if ctx has ended. It calls ctx.Done only if it may have to block, and always before it
+// does.
 func (s *Submission) Wait(ctx context.Context) (answer []byte, index uint64, err error) {
 	switch {
 	case s.err != nil:

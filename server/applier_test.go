@@ -18,6 +18,7 @@ type testApplier struct {
 	held      bool          // entries are stored and applied only while somebody waits for them
 	waiters   int           // the reads that wait
 	discards  bool          // entries are not applied at all
+	delay     time.Duration // before each entry is applied; the entry is committed meanwhile
 	clockJump time.Duration // is added to the timestamp of the next entry
 	entries   *[][][]byte   // gets the items of each entry that has some, unless nil
 }
@@ -51,7 +52,7 @@ func (a *testApplier) awaitRelease(time.Duration) {
 
 func (a *testApplier) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, sinks []any) (applied int) {
 	a.mu.Lock()
-	discards, jump := a.discards, a.clockJump
+	discards, delay, jump := a.discards, a.delay, a.clockJump
 	a.clockJump = 0
 	if a.entries != nil && len(items) > 0 {
 		*a.entries = append(*a.entries, cloneItems(items))
@@ -60,6 +61,7 @@ func (a *testApplier) Apply(index, term uint64, stamp int64, seed uint64, items 
 	if discards {
 		return len(items)
 	}
+	time.Sleep(delay)
 	return a.Machine.Apply(index, term, stamp+jump.Milliseconds(), seed, items, sinks)
 }
 

@@ -1,13 +1,16 @@
 package server
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // Followers repeat their writes until a leader that has just started takes them. A warning for each attempt would flood its log.
@@ -31,5 +34,47 @@ func TestForwardToLoadingNode(t *testing.T) {
 				t.Errorf("from %s: warned is %t; the log:\n%s", c.sender, warned, &log)
 			}
 		}
+	})
+}
+
+// A follower may apply an entry before the leader does. The leader must still judge each write by everything that was acknowledged.
+func TestAdmissionOnSlowLeader(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, before, change, want string }{
+		{"limit lifted", "config set maxmemory 1", "config set maxmemory 0", "+OK"},
+		{"limit set", "config set maxmemory 0", "config set maxmemory 1", "-" + errs.OOM},
+		{"replicas not required", "config set min-replicas-to-write 2", "config set min-replicas-to-write 0", "+OK"},
+		{"replicas required", "config set min-replicas-to-write 0", "config set min-replicas-to-write 2", "-" + errs.NoReplicas},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				leader := start(t)
+				follower := leader.follower()
+				operator := follower.dial()
+				operator.expect("set k v", "+OK") // an empty node may use no memory at all
+				operator.expect(c.before, "+OK")
+				leader.cluster.applier.set(func(a *testApplier) { a.delay = 100 * time.Millisecond })
+				for _, n := range []*node{follower, leader} {
+					operator.expect(c.change, "+OK")
+					n.dial().expect("set k v", c.want)
+					operator.expect(c.before, "+OK")
+				}
+			})
+		})
+	}
+}
+
+// Like TestAdmissionOnSlowLeader, but a write makes the room.
+func TestRoomOnSlowLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		c := leader.follower().dial()
+		c.expect("setrange large 20000000 x", ":20000001")
+		c.expect(fmt.Sprint("config set maxmemory ", leader.srv.groups.UsedMemory()-10_000_000), "+OK")
+		c.expect("set k v", "-"+errs.OOM)
+		leader.cluster.applier.set(func(a *testApplier) { a.delay = 100 * time.Millisecond })
+		c.expect("del large", ":1")
+		c.expect("set k v", "+OK")
 	})
 }

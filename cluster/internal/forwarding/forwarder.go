@@ -66,6 +66,7 @@ type Forwarder struct {
 	body       []byte       // the body of protocol.CallRequest
 	copies     int          // how many copies of the request the link has accepted
 	call       link.Started // the call that carries the latest copy
+	unanswered bool         // the result of that call has not been taken from results
 }
 
 // sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
@@ -92,6 +93,7 @@ func (f *Forwarder) Start(r *Route, frame []byte, items int, sinks []any) {
 	}
 	f.route = r
 	f.copies = 0
+	f.unanswered = false
 	f.identified = f.addr != "" && f.id != r.Self.ID && r.KnowsRequests()
 	if !f.identified {
 		f.frame = frame
@@ -137,6 +139,7 @@ func (f *Forwarder) send() (ok bool) {
 	if !ok {
 		f.copies--
 	}
+	f.unanswered = ok
 	return ok
 }
 
@@ -207,6 +210,7 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		outcome, index, changed := f.request.Outcome()
 		switch {
 		case outcome == proposal.Applied:
+			f.awaitLeader(ctx)
 			return nil, index, nil
 		case len(f.results) > 0:
 			r = <-f.results
@@ -236,7 +240,27 @@ func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		if r.final {
 			return r.answer, 0, r.err
 		}
+		f.unanswered = false
 		retry = time.After(resendPause)
+	}
+}
+
+// awaitLeader waits until the leader, too, has applied a request that this node has applied. The leader admits writes according to its own
+// state, so it could otherwise refuse the client's next write for a reason that this request has removed. awaitLeader gives up if the call
+// fails, the leader changes, or ctx ends.
+func (f *Forwarder) awaitLeader(ctx context.Context) {
+	if !f.unanswered || len(f.results) > 0 {
+		return
+	}
+	changed := f.route.State.LeaderChanged()
+	if _, id := f.route.State.Leader(); id != f.id {
+		return
+	}
+	select {
+	case <-f.results:
+	case <-changed:
+	case <-f.route.Tasks.Done():
+	case <-ctx.Done():
 	}
 }
 
