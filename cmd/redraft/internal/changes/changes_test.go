@@ -287,7 +287,7 @@ func TestFatalReplies(t *testing.T) {
 		expectFile(t, path, "c1")
 	}
 	expectError(t, "--pass", startNode(t, "-NOAUTH\r\n"))
-	expectError(t, "protocol", startNode(t, "HTTP/1.1 400\r\n"))
+	expectError(t, "is an HTTP port", startNode(t, "HTTP/1.1 400\r\n"))
 }
 
 // TestChangeThatIsTooLarge: the command tries the other nodes, and does not retry forever.

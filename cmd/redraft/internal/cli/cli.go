@@ -28,6 +28,8 @@ type Command struct {
 	Details string // sentences for the command's own help; may be empty
 
 	Sub []Command // the subcommands of this command
+	// Guesses says what to do instead, for words that users may expect in Sub.
+	Guesses map[string]string
 
 	MaxArgs int      // the maximum number of arguments besides flags, or AnyArgs
 	Files   bool     // shells complete the arguments as paths
@@ -157,6 +159,8 @@ func (c Command) missingSubcommand(args []string) error {
 		return pflag.ErrHelp
 	case strings.HasPrefix(args[0], "-"):
 		return errors.New("the subcommand comes before the flags; " + choices)
+	case c.Guesses[args[0]] != "":
+		return fmt.Errorf("unknown subcommand %q; %s", args[0], c.Guesses[args[0]])
 	}
 	return fmt.Errorf("unknown subcommand %q; %s", Redact(args[0]), Suggest(args[0], names, choices))
 }

@@ -21,10 +21,29 @@ func (c Command) parse(flags *pflag.FlagSet, args []string) ([]string, error) {
 	if err := flags.Parse(args); err != nil {
 		return nil, Explain(err, flags, args, c.seeHelp())
 	}
+	if c.MaxArgs == 0 && flags.NArg() == 1 && offerArgument(flags, flags.Arg(0)) {
+		return passed, nil
+	}
 	if c.MaxArgs != AnyArgs && flags.NArg() > c.MaxArgs {
 		return nil, fmt.Errorf("unexpected argument %q; %s", Redact(flags.Arg(c.MaxArgs)), c.seeHelp())
 	}
 	return append(passed, flags.Args()...), nil
+}
+
+// An ArgumentValue is the value of a flag that can also be given as the only argument of a command whose MaxArgs is 0.
+type ArgumentValue interface {
+	// SetArgument takes the argument, and reports whether it has the right form. If not, the argument is reported as unexpected.
+	SetArgument(arg string) bool
+}
+
+// offerArgument reports whether an ArgumentValue among flags has taken arg.
+func offerArgument(flags *pflag.FlagSet, arg string) (taken bool) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if value, ok := f.Value.(ArgumentValue); ok && !taken {
+			taken = value.SetArgument(arg)
+		}
+	})
+	return taken
 }
 
 func (c Command) seeHelp() string {

@@ -19,12 +19,27 @@ const (
 	aboutWaits = " The command waits until the work is done. If Ctrl-C or a timeout interrupts it, run it again."
 )
 
+// HowToAdd is the advice for a user who looks for a subcommand that adds a node.
+const HowToAdd = "a new node adds itself: start it with an empty directory and --join HOST:PORT, giving the address of any member. " +
+	"See docs/membership.md"
+
 // Command returns `redraft member`.
 func Command(env *cli.Env) cli.Command {
 	return cli.Command{Name: "member", Usage: "SUBCOMMAND [flags]",
 		Summary: "list, remove, replace, promote or demote nodes, or change the leader",
+		Guesses: map[string]string{
+			"add": HowToAdd, "join": HowToAdd, "new": HowToAdd,
+			"ls":       "did you mean list?",
+			"rm":       "did you mean remove?",
+			"delete":   "did you mean remove?",
+			"leave":    "did you mean remove?",
+			"leader":   "`redraft member list` shows the leader, and `redraft member transfer` changes it",
+			"failover": "`redraft member transfer` changes the leader",
+			"status":   "did you mean `redraft status`?",
+			"drain":    "did you mean `redraft drain`?",
+		},
 		Sub: []cli.Command{
-			{Name: "list", Usage: "[flags]", Summary: "list the nodes with their ids, roles and groups",
+			{Name: "list", Usage: "[flags] [HOST:PORT]", Summary: "list the nodes with their ids, roles and groups",
 				Define: func(flags *pflag.FlagSet) cli.Run { return defineList(env, flags) }},
 			{Name: "remove", Usage: "[flags] NODE...", Summary: "remove nodes permanently", MaxArgs: cli.AnyArgs,
 				Details: "A running node first hands over its slots, groups and leadership. Stop it afterwards." + aboutNames + aboutWaits,
@@ -48,7 +63,7 @@ func Command(env *cli.Env) cli.Command {
 
 // SpreadCommand returns `redraft spread`.
 func SpreadCommand(env *cli.Env) cli.Command {
-	return cli.Command{Name: "spread", Usage: "[flags]", Summary: "shard the cluster, or rebalance its slots",
+	return cli.Command{Name: "spread", Usage: "[flags] [HOST:PORT]", Summary: "shard the cluster, or rebalance its slots",
 		Details: "Each node gets a group with an equal share of the slots. After that, most commands require all their keys to be in the " +
 			"same slot." + aboutWaits,
 		Define: change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
@@ -63,7 +78,7 @@ func DrainCommand(env *cli.Env) cli.Command {
 
 // GatherCommand returns `redraft gather`.
 func GatherCommand(env *cli.Env) cli.Command {
-	return cli.Command{Name: "gather", Usage: "[flags]", Summary: "move all slots back into one group",
+	return cli.Command{Name: "gather", Usage: "[flags] [HOST:PORT]", Summary: "move all slots back into one group",
 		Details: "Every node needs enough memory for all the keys." + aboutWaits,
 		Define:  change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Gather(ctx) })}
 }

@@ -39,7 +39,10 @@ func matches(c *overview.Cluster, name string) []overview.Node {
 		func(n overview.Node) bool {
 			return slices.Contains(aliases(name), n.Addr) || slices.Contains(aliases(name), n.ClusterAddr)
 		},
-		func(n overview.Node) bool { host, _, _ := net.SplitHostPort(n.Name()); return host == name },
+		func(n overview.Node) bool {
+			host, _, _ := net.SplitHostPort(n.Name())
+			return host == name || "["+host+"]" == name
+		},
 		func(n overview.Node) bool { return len(name) >= minIDPrefixLen && strings.HasPrefix(n.ID, name) },
 	} {
 		if found := filter(c.Nodes, fits); len(found) > 0 {

@@ -24,6 +24,9 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	if err != nil {
 		return nil, err
 	}
+	if info["redis_mode"] == "sentinel" {
+		return nil, sentinelPortError(conn)
+	}
 	if _, ok := info["redraft_version"]; !ok {
 		return nil, ErrNotRedraft
 	}
@@ -46,6 +49,23 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	}
 	return f, readMoves(conn, f)
 }
+
+// sentinelPortError returns the error for a connection to a Sentinel port. It wraps ErrNotRedraft.
+func sentinelPortError(conn *client.Conn) error {
+	example := ""
+	info, _ := readInfo(conn, "sentinel") // after an error, the advice has no example
+	if master := parseRecord(info["master0"])["address"]; master != "" {
+		example = ", such as " + master
+	}
+	return notRedraftError("that is a Sentinel port; use the client port of a node" + example)
+}
+
+// notRedraftError is ErrNotRedraft with a text that says what the server is instead.
+type notRedraftError string
+
+func (e notRedraftError) Error() string { return string(e) }
+
+func (notRedraftError) Unwrap() error { return ErrNotRedraft }
 
 // notAsked is the not_ready reason of a node that has not answered yet. The node may well be ready, but a rolling upgrade must
 // not rely on that.

@@ -31,11 +31,12 @@ type Flags struct {
 	warned sync.Once
 }
 
-// AddFlags declares -h, -p, -s, -u, -a, --user and the flags for TLS.
+// AddFlags declares -h, -p, -s, -u, -a, --user and the flags for TLS. If the subcommand has no arguments of its own, it also accepts
+// host:port as its argument.
 func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
-	f := &Flags{env: env, set: flags, host: "127.0.0.1"}
+	f := &Flags{env: env, set: flags, host: hostValue{flag: address{host: "127.0.0.1"}}}
 	shared := pflag.NewFlagSet("Connection flags", pflag.ContinueOnError)
-	shared.VarP(&f.host, "host", "h", "`host` of a node")
+	shared.VarP(&f.host, "host", "h", "`host` of a node, or host:port")
 	shared.IntVarP(&f.port, "port", "p", 6379, "client `port` of the node")
 	shared.StringVarP(&f.socket, "socket", "s", "", "`path` of the node's Unix socket, instead of a host and port")
 	shared.StringVarP(&f.uri, "uri", "u", "",
@@ -66,6 +67,8 @@ func (f *Flags) Server() (Server, error) {
 		s.Password = password
 		s.PasswordInEnv = true
 	}
+	isNamed := f.host.hasArgument() || len(f.given(f.addrFlag, "uri", "socket", "host", "port")) > 0
+	s.first = &firstContact{addr: s.Addr, isDefault: !isNamed, secure: e.Secure || f.tls.on, hasCert: f.tls.cert != ""}
 	switch {
 	case e.Secure || f.tls.on:
 		s.tls = f.TLS
@@ -91,6 +94,8 @@ func (f *Flags) Target(source transfer.Endpoint, passwordVariable string) (trans
 		e.Secure = e.Secure || f.tls.on
 	}
 	switch {
+	case f.host.hasArgument():
+		return e, errors.New("this subcommand talks to two servers, so an address needs a flag: name the redraft node with -h")
 	case f.socket != "":
 		return e, errors.New("this subcommand cannot use a Unix socket: name the node with -h and -p")
 	case f.tls != tlsFlags{} && !e.Secure && !source.Secure:
@@ -111,17 +116,22 @@ func (f *Flags) endpoint() (e transfer.Endpoint, err error) {
 	if len(fullAddresses) > 0 && len(all) > 1 {
 		return e, fmt.Errorf("--%s and --%s both name the server: give one of them", all[0], all[1])
 	}
+	if others := append(fullAddresses, f.given("host")...); f.host.hasArgument() && len(others) > 0 {
+		return e, fmt.Errorf("the argument and --%s both name the server: give one of them", others[0])
+	}
 	switch {
 	case f.set.Changed("uri"):
 		e, err = f.parseURI()
 	case f.set.Changed(f.addrFlag):
-		e, err = f.parseAddress()
+		e, err = f.parseAddressFlag()
 	case f.set.Changed("socket") && f.socket == "":
 		err = errors.New("--socket needs a path")
 	case f.port < 1 || f.port > math.MaxUint16:
 		err = errors.New("--port must be from 1 to 65535")
 	default:
-		e = transfer.Endpoint{Host: string(f.host), Port: strconv.Itoa(f.port)}
+		var a address
+		a, err = f.host.withPort(f.port, f.set.Changed("port"))
+		e = transfer.Endpoint{Host: a.host, Port: strconv.Itoa(a.port)}
 	}
 	e.User, e.Password = cmp.Or(e.User, f.user), cmp.Or(e.Password, f.password)
 	if e.User == defaultUser {
@@ -147,8 +157,8 @@ func (f *Flags) parseURI() (transfer.Endpoint, error) {
 	return e, nil
 }
 
-// parseAddress reads the value of the flag that AddAddress declares.
-func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
+// parseAddressFlag reads the value of the flag that AddAddress declares.
+func (f *Flags) parseAddressFlag() (e transfer.Endpoint, err error) {
 	if strings.ContainsAny(f.addrText, "/@") {
 		e, err = transfer.ParseURL(f.addrText)
 		if err != nil {
@@ -161,23 +171,4 @@ func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
 		return e, fmt.Errorf("--%s has to be host:port, or a URL that begins with redis:// or rediss://", f.addrFlag)
 	}
 	return e, nil
-}
-
-// hostValue is the value of -h. It implements pflag.Value.
-type hostValue string
-
-func (h *hostValue) String() string { return string(*h) }
-
-func (h *hostValue) Type() string { return "string" }
-
-// Set rejects anything that cannot be a host. Such a value may be a URL with a password, which a network error would echo.
-func (h *hostValue) Set(text string) error {
-	switch {
-	case strings.HasPrefix(text, "-"):
-		return errors.New("want a host, not another flag; --help prints help")
-	case strings.ContainsAny(text, "/@") || strings.Count(text, ":") == 1:
-		return errors.New("want only a host; -p takes the port, and -u a URL")
-	}
-	*h = hostValue(strings.Trim(text, "[]"))
-	return nil
 }

@@ -10,11 +10,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/dial"
@@ -38,6 +35,7 @@ type Server struct {
 	socket string                                 // the path from --socket, if any; Addr is a Unix socket if it equals this path
 	tls    func(host string) (*tls.Config, error) // nil without TLS
 	dialer client.Dialer                          // nil for the operating system's network
+	first  *firstContact                          // nil unless the Server comes from a command line
 }
 
 // String returns the address, so that printing a Server does not show its password.
@@ -52,8 +50,20 @@ func (s Server) At(addr string) Server {
 	return s
 }
 
-// Dial opens a connection without logging in. ctx limits only the dialing; the connection has no deadline.
+// Dial opens a connection without logging in. ctx limits only the dialing; the connection has no deadline. Until the node on the
+// command line has answered, errors from Dial and from the connection say which port or flag may be wrong.
 func (s Server) Dial(ctx context.Context) (net.Conn, error) {
+	conn, err := s.dial(ctx)
+	switch {
+	case s.first == nil || s.first.addr != s.Addr:
+		return conn, err
+	case err != nil:
+		return nil, s.first.explainDial(err)
+	}
+	return firstConn{conn, s.first}, nil
+}
+
+func (s Server) dial(ctx context.Context) (net.Conn, error) {
 	switch {
 	case s.socket != "" && s.Addr == s.socket:
 		return dial.Conn(ctx, s.dialer, "unix", s.Addr, nil)
@@ -126,32 +136,6 @@ func (s Server) Login(c *client.Conn) error {
 		return errors.New("the server does not know AUTH")
 	}
 	return err
-}
-
-// Advise extends a NOAUTH error with a hint on how to supply a password. It returns other errors unchanged.
-func Advise(err error) error {
-	if hasPrefix(err, "NOAUTH") {
-		return fmt.Errorf("%w Give the password with --pass, or in %s", err, PasswordVariable)
-	}
-	return err
-}
-
-// Explain is like Advise, but for an error from the first request to s. If the server hangs up or does not answer, Explain also names the
-// likely mistake. That message omits the local port, so it is the same for each attempt.
-func (s Server) Explain(err error) error {
-	advice := "if that is its tls-port, add --tls"
-	if s.Secure() {
-		advice = "check that this is its tls-port, and whether it needs --cert and --key"
-	}
-	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return fmt.Errorf("%s has closed the connection; %s", s.Addr, advice)
-	case !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, context.DeadlineExceeded):
-		return Advise(err)
-	case s.Secure():
-		return fmt.Errorf("%s does not answer in time; check that this is its tls-port, or ask another node", s.Addr)
-	}
-	return fmt.Errorf("%s does not answer in time; ask another node", s.Addr)
 }
 
 // hasPrefix reports whether err is an error reply that begins with prefix.

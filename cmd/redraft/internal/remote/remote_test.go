@@ -26,7 +26,36 @@ func parse(t *testing.T, line string) *Flags {
 	if err := set.Parse(strings.Fields(line)); err != nil {
 		t.Fatal(err)
 	}
+	if set.NArg() > 0 && !f.host.SetArgument(set.Arg(0)) {
+		t.Fatalf("the argument in %q is rejected", line)
+	}
 	return f
+}
+
+func TestMalformedAddresses(t *testing.T) {
+	for text, want := range map[string]string{"h:": "from 1 to 65535", "h:0": "from 1 to 65535", "h:65536": "from 1 to 65535",
+		"user:sesame": "from 1 to 65535", ":7": "want a host", "::1:70001": "in brackets", "[::1:7]:": "from 1 to 65535",
+		"redis://:sesame@h:7": "-u takes a URL"} {
+		var h hostValue
+		err := h.Set(text)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame") || h.SetArgument(text) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+// TestAdviceEndsWithFirstReply: once the node has answered, its address is right, so callers must get the errors themselves.
+func TestAdviceEndsWithFirstReply(t *testing.T) {
+	near, far := net.Pipe()
+	go func() {
+		_, _ = io.WriteString(far, "+OK\r\n")
+		_, _ = io.WriteString(far, httpPrefix)
+		far.Close()
+	}()
+	got, err := io.ReadAll(firstConn{near, &firstContact{addr: "h:7"}})
+	if string(got) != "+OK\r\n"+httpPrefix || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
 }
 
 func TestMalformedCAWarning(t *testing.T) {
@@ -63,6 +92,13 @@ func TestServer(t *testing.T) {
 		"-u redis://p@h":                  ":p@h:6379 false",
 		"-u redis://u@h -a p":             "u:p@h:6379 false",
 		"-u redis://u:@h":                 "u:env@h:6379 false",
+		"-h h:7":                          ":env@h:7 false",
+		"-h h:7 -p 7":                     ":env@h:7 false",
+		"-h [::1]:7":                      ":env@[::1]:7 false",
+		"-h [::1] -p 7":                   ":env@[::1]:7 false",
+		"-h fe80::1%lo":                   ":env@[fe80::1%lo]:6379 false",
+		"h:7":                             ":env@h:7 false",
+		"[::1]:7":                         ":env@[::1]:7 false",
 		"--to h:7":                        ":env@h:7 false",
 		"--to redis://u:p@h -a other":     "u:p@h:6379 false",
 
@@ -72,6 +108,10 @@ func TestServer(t *testing.T) {
 		"-u redis://u:sesame@h --user v":  "--uri and --user name different users",
 		"-u redis://:sesame%@h":           "--uri: write the address",
 		"--to sesame":                     "--to has to be host:port",
+		"-h h:7 -p 8":                     "the address has port 7, but --port is 8",
+		"h:7 -p 8":                        "the address has port 7, but --port is 8",
+		"h:7 -h other":                    "the argument and --host both name the server",
+		"h:7 -s /socket":                  "the argument and --socket both name the server",
 		"-p 65536":                        "--port must be",
 		"--socket=":                       "--socket needs a path",
 		"--insecure":                      "need --tls",

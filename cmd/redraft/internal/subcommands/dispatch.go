@@ -84,6 +84,9 @@ func (p *Program) checkConfig(o node.Options) error {
 // subcommandAdvice says what the user may have meant by a word that names no file.
 func (p *Program) subcommandAdvice(word string) string {
 	const fallback = "`redraft help` lists the subcommands"
+	if advice, ok := guessAdvice(word); ok {
+		return advice
+	}
 	if strings.ContainsAny(word, "./") {
 		return fallback
 	}

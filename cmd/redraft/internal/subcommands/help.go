@@ -63,8 +63,15 @@ func (p *Program) helpAbout(topic string) (string, error) {
 	if item, ok := cmdline.Describe(name); ok {
 		return item.Term + "\n" + cli.Wrap("    ", item.Text), nil
 	}
-	return "", fmt.Errorf("%q is neither a subcommand nor a parameter; %s", cli.Redact(topic),
-		cli.Suggest(name, p.helpTopics(), "`redraft help` and `redraft help parameters` list them"))
+	advice, ok := guessAdvice(topic)
+	if parent, sub, nested := strings.Cut(topic, " "); nested {
+		c, _ := cli.Find(p.Commands(), parent)
+		advice, ok = c.Guesses[sub]
+	}
+	if !ok {
+		advice = cli.Suggest(name, p.helpTopics(), "`redraft help` and `redraft help parameters` list them")
+	}
+	return "", fmt.Errorf("%q is neither a subcommand nor a parameter; %s", cli.Redact(topic), advice)
 }
 
 // shortHelp is the output of --help. It has to fit on two screens.

@@ -15,7 +15,7 @@ import (
 
 func statusCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "status", Usage: "[-h HOST] [-p PORT] [--json] [--wait DURATION]",
+		Name: "status", Usage: "[HOST:PORT] [--json] [--wait DURATION]",
 		Summary: "show the cluster's nodes, groups, work in progress and problems",
 		Details: "You can ask any node. The exit status is 0 if nothing needs attention, 1 on error, 2 if there are warnings, and 3 if the " +
 			"cluster is rejecting commands. With --wait, it is 0 as soon as the cluster is healthy, and 4 on timeout.",

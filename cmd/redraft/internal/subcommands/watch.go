@@ -22,7 +22,7 @@ import (
 
 func topCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "top", Usage: "[-h HOST] [-p PORT]",
+		Name: "top", Usage: "[HOST:PORT]",
 		Summary: "watch a cluster in the terminal: nodes, charts, events, clients and keys",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			connFlags := remote.AddFlags(env, flags)
