@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
@@ -227,6 +228,10 @@ func (n *Node) saveToken() error {
 	})
 }
 
+// awaitsReplacement is why a new node has no vote while a voter has lost its address. Clients without a password see it, so it names no node.
+const awaitsReplacement = "the node waits to replace a voter whose address was taken over: the leader removes that voter after " +
+	"replace-timeout, and `redraft member replace` does so at once"
+
 // AwaitVoters waits until this node is a voter. A node that helped to bootstrap the cluster also waits until the cluster has
 // Discovery.Expect voters. Other nodes must not wait for that: their cluster may serve clients already, and would stop if a waiting node
 // led it. AwaitVoters returns at once without Options.Discovery, or if such a wait succeeded in an earlier run. It returns an error if ctx
@@ -243,16 +248,22 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	expect := n.options.Discovery.Expect
 	isFounder := n.dir.Identity().Founding.Promise != founding.Promise{}
 	waiting := n.newRoundWaiter("this node serves no clients yet")
+	defer n.showWait("", nil)
 	for {
 		self, _ := g.members.Find(n.id)
 		voters := g.members.Voters()
 		why := fmt.Sprintf("the cluster has %d of the %d voters that bootstrap-expect asks for", len(voters), expect)
-		if !slices.Contains(voters, self) {
+		shown := ""
+		switch isVoter := slices.Contains(voters, self); {
+		case !isVoter && slices.ContainsFunc(voters, roster.IsPlaceholder):
+			why, shown = awaitsReplacement, awaitsReplacement
+		case !isVoter:
 			why = "it gets its vote when it has caught up, and when each voter answers or has been silent for replace-timeout"
-		} else if len(voters) >= expect || !isFounder {
+		case len(voters) >= expect || !isFounder:
 			n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Founding = founding.State{} })
 			return nil
 		}
+		n.showWait(shown, nil)
 		if err := waiting.pause(ctx, why); err != nil {
 			return err
 		}

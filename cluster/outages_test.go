@@ -43,6 +43,6 @@ func TestRunningMemberIsNoOutage(t *testing.T) {
 			t.Fatal("the leader advises to remove a node that runs")
 		}
 		other.kill()
-		redistest.Eventually(t, "a warning about the stopped node", func() bool { return log.has(`send RAFT REMOVE" group=1`) })
+		redistest.Eventually(t, "a warning about the stopped node", func() bool { return log.has("member replace`\" group=1") })
 	})
 }

@@ -382,7 +382,7 @@ func TestEmptiedWithoutID(t *testing.T) {
 		losses()["everything"](t, f)
 		join := func(o *Options) { o.Join = c.joinAddr }
 		r := <-c.reopen(f, func(o *Options) { join(o); o.NodeID = "" })
-		if r.err == nil || !strings.Contains(r.err.Error(), f.ID()) || !strings.Contains(r.err.Error(), "old --node-id; or send RAFT REMOVE") {
+		if r.err == nil || !strings.Contains(r.err.Error(), f.ID()) || !strings.Contains(r.err.Error(), "--node-id. Or run `redraft member replace") {
 			t.Fatal(r.err)
 		}
 		c.replaceNode(f, <-c.reopen(f, join))

@@ -148,7 +148,7 @@ func (c *Controller) CheckRemove(id string) error {
 		}
 		if !g.Slots.IsEmpty() && up <= len(g.Status.Voters)/2 {
 			return fmt.Errorf("group %d has no majority without the node: only %d of its %d voters answer. "+
-				"If the others are lost for good, see RAFT ABANDON", number, up, len(g.Status.Voters))
+				"If the others are lost for good, see docs/recovery.md", number, up, len(g.Status.Voters))
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ func (w waiting) ofGroup(g *clustermap.Group) string {
 		for _, id := range filter(g.Status.Voters, func(id string) bool { return !w.up(id) }) {
 			down = append(down, w.name(id))
 		}
-		return "a majority of its voters: start " + strings.Join(down, " or ") + ". If they are lost for good, see RAFT ABANDON"
+		return "a majority of its voters: start " + strings.Join(down, " or ") + ". If they are lost for good, see docs/recovery.md"
 	}
 	return cmp.Or(w.ofMembers(g), w.ofSlots(g))
 }

@@ -207,10 +207,11 @@ func (r *Requests) handleJoin(ctx context.Context, request *join.Request, respon
 	switch {
 	case errors.Is(err, reconfig.ErrMemberID):
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
-			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
+			"run `redraft member remove %s` first", request.ID, err, request.ID)
 	case errors.Is(err, reconfig.ErrMemberAddr):
-		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with its old --node-id; "+
-			"or send RAFT REMOVE with that id to the leader first", err)
+		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with that id as --node-id. "+
+			"Or run `redraft member replace %s` against a running member, and start this node again when that command waits for it",
+			err, request.Name())
 	case err != nil:
 		return err
 	}

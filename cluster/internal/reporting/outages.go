@@ -98,9 +98,12 @@ func (o *Outages) checkPeer(s raft.Server, state outage, now time.Time, maxSilen
 	case nodeIsUp && !state.absent && silence >= absenceAfter:
 		state.absent = true
 		log.Warn(o.Names.Of(s) + " runs, but still takes no part in " + event.Subject(o.Self.Group) + ": see its log")
+	case !nodeIsUp && (roster.IsPlaceholder(s) || errors.Is(err, link.ErrWrongNode)):
+		state.logged = true
+		log.Warn(o.Names.Of(s) + " does not answer, and another node has its address. If it is gone for good, run `redraft member replace`")
 	case !nodeIsUp:
 		state.logged = true
-		log.Warn(o.Names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
+		log.Warn(o.Names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, run `redraft member replace`")
 	}
 	return state
 }

@@ -168,7 +168,7 @@ func (rf *Raft) raftReady(caller session.Caller, _ [][]byte, out reply.Sink) {
 		out.Error(errs.Removed)
 		return
 	case !rf.Node.Ready.Load(), !rf.Groups.Controller.Load().CaughtUp():
-		out.Error(errs.CatchingUp)
+		out.Error(rf.Node.Start.Explain(errs.CatchingUp))
 		return
 	}
 	timeout := min(readyTimeout, rf.Node.Settings.RequestTimeout())

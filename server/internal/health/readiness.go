@@ -37,7 +37,7 @@ func (ch *Checker) CheckReady(ctx context.Context) error {
 	case c.Status(core.RootGroup).LeaderID == "":
 		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
 	case !ch.Node.Ready.Load():
-		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
+		return errors.New(ch.Node.Start.Explain("the node is catching up with the cluster, or waits for the voters of bootstrap-expect"))
 	case !ch.Groups.Controller.Load().CaughtUp():
 		return errors.New("the node is catching up with its data groups")
 	}

@@ -95,7 +95,10 @@ func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster,
 	migrating := slices.ContainsFunc(c.Work, func(w overview.Work) bool { return w.Kind == overview.Migration })
 	code, _ := splitReply(readyErr)
 	awaitsSnapshot := code == "LOADING" && migrating // no node is ready while a migration lacks its snapshot
+	lacksMajority := slices.ContainsFunc(c.Problems, func(p overview.Problem) bool { return p.Kind == "no-majority" })
 	switch {
+	case lacksMajority && c.Groups[0].Leader == "":
+		return nil, errors.New("it knows no leader, and reaches no majority. " + aboutLostMajority)
 	case readyErr != nil && code != "NOPERM" && !awaitsSnapshot:
 		return nil, readyErr
 	case c.Groups[0].Leader == "":

@@ -13,6 +13,9 @@ import (
 // This file rejects work that would leave a group without a majority, before anything is changed. The leaders check each
 // individual change again.
 
+// aboutLostMajority is the advice for a group without a majority, whose members no subcommand of this package can change.
+const aboutLostMajority = "Start the voters that are down. If they are lost for good, see docs/recovery.md"
+
 // checkVotersWithout returns an error unless group 0 keeps a majority once the given nodes are no longer voters.
 func checkVotersWithout(c *overview.Cluster, ids ...string) error {
 	voters := filter(c.Groups[0].Members, func(m overview.Member) bool { return m.Voter && !slices.Contains(ids, m.ID) })
@@ -28,7 +31,7 @@ func checkDataGroups(c *overview.Cluster, groups []overview.Group) error {
 	for _, g := range groups {
 		voters := filter(g.Members, func(m overview.Member) bool { return m.Voter })
 		if err := checkMajority(c, fmt.Sprintf("group %d has", g.Number), voters); err != nil && g.SlotCount > 0 {
-			return err
+			return fmt.Errorf("%w. %s", err, aboutLostMajority)
 		}
 	}
 	return nil

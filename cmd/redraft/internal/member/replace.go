@@ -12,6 +12,17 @@ import (
 // Replace replaces a member, which may be running or dead, with a new node. It waits for the new node to join. If successor is empty, the
 // new node has the address of the old one.
 func (o *Operator) Replace(ctx context.Context, name, successor string) (string, error) {
+	var displaced *overview.Node
+	err := o.reach(ctx, func(c *overview.Cluster) error {
+		displaced = findDisplaced(c, name)
+		return nil
+	})
+	if err != nil {
+		return "", err
+	}
+	if displaced != nil && (successor == "" || successor == name) {
+		return o.replaceInPlace(ctx, *displaced)
+	}
 	old, err := o.resolveLeaving(ctx, name)
 	if err != nil {
 		return "", err
@@ -33,7 +44,19 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 	return o.finish(ctx, next.Name()+" has replaced "+old.Name(), about(next, inService), o.removed(ctx, old.ID), placed())
 }
 
-// replaceInPlace replaces a member with a node at the same address, which can join only after the member has been removed.
+// findDisplaced returns the old node if name stands for two members: one that is down, and a new one that has taken its address. That
+// happens with bootstrap-expect. Otherwise it returns nil.
+func findDisplaced(c *overview.Cluster, name string) *overview.Node {
+	found := matches(c, name)
+	i := slices.IndexFunc(found, func(n overview.Node) bool { return c.Successor(&n) != nil })
+	if len(found) != 2 || i < 0 {
+		return nil
+	}
+	return &found[i]
+}
+
+// replaceInPlace replaces a member with a node at the same address, which can join, or become a voter, only after the member has been
+// removed.
 func (o *Operator) replaceInPlace(ctx context.Context, old overview.Node) (string, error) {
 	addr := old.Name()
 	if old.Up && o.contacts.recallsRemoval(ctx, o.cluster, addr) { // this node is the successor from an earlier run

@@ -113,6 +113,23 @@ func TestAvailableClusters(t *testing.T) {
 	}
 }
 
+// TestAdviceForLostNodes: a node can be replaced only while its groups have a majority. Otherwise the advice must be the recovery guide,
+// which explains the risks, and not one of its irreversible steps.
+func TestAdviceForLostNodes(t *testing.T) {
+	for _, test := range []struct{ changes, want, unwanted string }{
+		{downC, "`redraft member replace c:1`", "recovery"},
+		{downC + "node3:id=d,addr=c:1,up=1", "The earlier node at c:1 (id c) does not answer, and a new node has its address", "Start it"},
+		{downA + downC, "see docs/recovery.md", "`redraft"},
+		{spread + downC + "copy3", "see docs/recovery.md", "ABANDON"},
+		{spread + downC + "copy3", "Start c:1", "member replace"},
+	} {
+		got := fmt.Sprint(mustParse(t, test.changes).Problems)
+		if !strings.Contains(got, test.want) || strings.Contains(got, test.unwanted) {
+			t.Errorf("%s: got %s, want %q and not %q", test.changes, got, test.want, test.unwanted)
+		}
+	}
+}
+
 func TestRefusingClusters(t *testing.T) {
 	for _, test := range []struct{ changes, problems, headline string }{
 		{downA + unready, "no-leader node-down", "No leader: writes wait for the election"},

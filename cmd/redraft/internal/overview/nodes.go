@@ -153,8 +153,7 @@ func checkPresence(j *judgement, n *Node) {
 	r, name := j.node(n.ID), n.Name()
 	switch {
 	case !n.Up:
-		j.warn("node-down", n.ID, fmt.Sprintf("%s does not answer. Start it, or check the network to %s. "+
-			"If it is gone for good, use `redraft member replace`.", name, n.ClusterAddr))
+		j.warn("node-down", n.ID, downAdvice(j, n))
 	case !j.Writable && !anyReady(j): // no node is ready, and a critical problem already says why
 	case r.is("moving"):
 		j.warn("node-moving", n.ID, name+" has a new address, which the leader has not confirmed yet. If that lasts, read its log.")
@@ -172,6 +171,30 @@ func checkPresence(j *judgement, n *Node) {
 		j.warn("demoted", n.ID, fmt.Sprintf("%s was demoted, and does not count for the majority. Run `redraft member promote %[1]s`, "+
 			"or give the node `replica yes` if it is to stay so.", name))
 	}
+}
+
+// downAdvice says what to do about a node that does not answer.
+func downAdvice(j *judgement, n *Node) string {
+	text := fmt.Sprintf("%s does not answer. Start it, or check the network to %s.", n.Name(), n.ClusterAddr)
+	if j.Successor(n) != nil {
+		text = fmt.Sprintf("The earlier node at %s (id %s) does not answer, and a new node has its address.", n.Name(), n.ID)
+	}
+	for _, g := range j.Groups {
+		isMember := slices.ContainsFunc(g.Members, func(m Member) bool { return m.ID == n.ID })
+		if isMember && g.isNeeded() && !g.Abandoned && g.votersUp() < g.majority() {
+			return text // the node cannot be replaced, and a critical problem names the recovery guide
+		}
+	}
+	return text + " If it is gone for good, run `redraft member replace " + n.Name() + "`."
+}
+
+// Successor returns the running member that has taken the client address of n, which is down. It returns nil if there is no such member.
+func (c *Cluster) Successor(n *Node) *Node {
+	i := slices.IndexFunc(c.Nodes, func(other Node) bool { return other.Up && other.Addr == n.Addr })
+	if n.Up || n.Addr == "" || i < 0 {
+		return nil
+	}
+	return &c.Nodes[i]
 }
 
 func anyReady(j *judgement) bool { return j.nodes.find("ready", "1") != nil }

@@ -34,12 +34,8 @@ func checkLeaders(j *judgement) {
 			continue
 		}
 		subject := "The cluster"
-		lastResort := "`redraft recover`"
 		if j.Mode != Single {
 			subject = fmt.Sprintf("Group %d", g.Number)
-		}
-		if g.Number != 0 {
-			lastResort = "RAFT ABANDON"
 		}
 		headline := leaderlessHeadline(j)
 		moved := movedVoter(j, &g)
@@ -48,11 +44,11 @@ func checkLeaders(j *judgement) {
 			j.fail("restoring", "The keys are being restored from a backup", fmt.Sprintf("The cluster serves no clients until it has all "+
 				"its keys, and %d slots are left. If that number stays the same, read the log of the node that created the cluster.", g.SlotCount))
 		case g.Abandoned:
-			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
+			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group; see docs/recovery.md.")
 		case g.votersUp() < g.majority():
 			j.fail("no-majority", headline, fmt.Sprintf("%s needs %d of its %d voters, and this node reaches %d. Start %s, or check the "+
-				"network. If a node runs at a new address, ask it for its status. If they are lost for good, see %s.",
-				subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g), lastResort))
+				"network. If a node runs at a new address, ask it for its status. If they are lost for good, see docs/recovery.md.",
+				subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g)))
 		case moved != "" && g.votersUp() < g.voters():
 			j.fail("move-unconfirmed", headline, fmt.Sprintf("%s has no leader, and %s cannot vote until a majority of the other voters has "+
 				"confirmed its new address. Start %s. If a voter is lost for good, see docs/moving.md.", subject, moved, votersDown(j, &g)))
