@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -78,13 +77,14 @@ func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
 		if flags.Changed("port") && !flags.Changed("http-port") {
 			d.httpPort = 0 // leave the default HTTP port to a cluster on the default client port
 		}
-		return d.run(args)
+		out := newDevOutput(os.Stdout, d.logStyle(args))
+		return out.fail(os.Stderr, d.run(args, out))
 	}
 }
 
 // run runs a cluster until it is interrupted. Each node is a process of this program, and gets nodeArgs. The data stays in the directory
 // for the next run.
-func (d *devCluster) run(nodeArgs []string) error {
+func (d *devCluster) run(nodeArgs []string, out *devOutput) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -97,7 +97,6 @@ func (d *devCluster) run(nodeArgs []string) error {
 	defer runtime.UnlockOSThread()
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
-	out := &prefixed{to: os.Stdout}
 	children, err := d.startNodes(ctx, program, nodeArgs, out)
 	if err != nil || ctx.Err() != nil {
 		stopChildren(children)
@@ -105,6 +104,15 @@ func (d *devCluster) run(nodeArgs []string) error {
 	}
 	go d.announce(ctx, children, out)
 	return superviseChildren(ctx, children, out)
+}
+
+// logStyle returns the style in which the nodes begin to log.
+func (d *devCluster) logStyle(nodeArgs []string) *cmdline.LogStyle {
+	line, _ := cmdline.Parse(nodeArgs, os.Getenv) // the nodes print the error, which makes dev exit
+	if line == nil {
+		return cmdline.ErrorStyle(nodeArgs)
+	}
+	return line.Style()
 }
 
 // host returns a host on which the nodes listen.
@@ -137,7 +145,7 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 //
 // If only the first node's data directory was emptied, that node starts last. It has no --join, so it would otherwise create a new cluster
 // while the others are still loading.
-func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
+func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *devOutput) (children []*child, err error) {
 	host := d.host(nodeArgs)
 	startAt := 0
 	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
@@ -190,7 +198,7 @@ func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, extra
 
 // devHTTP returns the flags for the HTTP port of node number i, and prints its URL. basePort is the HTTP port of node 0. If the port is
 // taken, the node runs without an HTTP port.
-func devHTTP(host string, i, basePort int, out *prefixed) []string {
+func devHTTP(host string, i, basePort int, out *devOutput) []string {
 	if basePort == 0 {
 		return nil
 	}
@@ -207,7 +215,7 @@ func devHTTP(host string, i, basePort int, out *prefixed) []string {
 
 // startChild starts a node that writes to out. The node has a process group of its own, so Ctrl-C only reaches dev, which then
 // stops the nodes.
-func startChild(name, program string, words []string, out *prefixed) (*child, error) {
+func startChild(name, program string, words []string, out *devOutput) (*child, error) {
 	c := &child{name: name, cmd: exec.Command(program, words...), gone: make(chan struct{})}
 	c.line = shellescape.Quote(os.Args[0]) + " " + shellescape.QuoteCommand(words) // the program need not be in PATH
 	c.cmd.SysProcAttr = childAttributes()
@@ -219,11 +227,7 @@ func startChild(name, program string, words []string, out *prefixed) (*child, er
 	copied := make(chan struct{})
 	go func() {
 		defer close(copied)
-		scanner := bufio.NewScanner(r)
-		for scanner.Scan() {
-			out.line(name, scanner.Text())
-		}
-		_, _ = io.Copy(io.Discard, r)
+		out.relay(name, r)
 	}()
 	go func() {
 		c.err = c.cmd.Wait()
@@ -236,7 +240,7 @@ func startChild(name, program string, words []string, out *prefixed) (*child, er
 
 // superviseChildren waits until ctx ends or all nodes have exited. If somebody kills a node, the others keep running, as a cluster should.
 // If a node exits with an error, all nodes are stopped.
-func superviseChildren(ctx context.Context, children []*child, out *prefixed) error {
+func superviseChildren(ctx context.Context, children []*child, out *devOutput) error {
 	failed := make(chan *child, len(children))
 	var running sync.WaitGroup
 	for _, c := range children {
@@ -281,25 +285,4 @@ func stopChildren(children []*child) {
 	for _, c := range children {
 		<-c.gone
 	}
-}
-
-// prefixed writes lines from several sources, each with the name of its source in front.
-type prefixed struct {
-	mu   sync.Mutex
-	to   io.Writer
-	last time.Time // when the last line was written
-}
-
-func (p *prefixed) line(name, text string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	_, _ = fmt.Fprintf(p.to, "%-5s | %s\n", name, text)
-	p.last = time.Now()
-}
-
-// quietFor returns the time since the last line.
-func (p *prefixed) quietFor() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Since(p.last)
 }

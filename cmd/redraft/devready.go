@@ -30,9 +30,9 @@ type devClient struct {
 
 func newDevClient(c *config.Config) devClient { return devClient{c, devHost(c.Get("bind"))} }
 
-// announce waits until all nodes are ready, shards the cluster if --spread is set, and prints a command to try. It returns early if ctx
-// ends.
-func (d *devCluster) announce(ctx context.Context, children []*child, out *prefixed) {
+// announce waits until all nodes are ready, shards the cluster if --spread is set, and prints a table of the nodes and a command to
+// try. It returns early if ctx ends.
+func (d *devCluster) announce(ctx context.Context, children []*child, out *devOutput) {
 	line, err := cmdline.Parse(children[0].cmd.Args[1:], os.Getenv)
 	if err != nil {
 		return // the node prints this error, which makes dev exit
@@ -51,11 +51,12 @@ func (d *devCluster) announce(ctx context.Context, children []*child, out *prefi
 	if ctx.Err() != nil {
 		return
 	}
+	out.table(devTable(children))
 	out.line("dev", "ready. Ctrl-C stops the cluster. In another terminal, try: "+c.example())
 }
 
 // awaitChild waits up to a minute for a node to become ready or to exit. It returns false if ctx ends.
-func awaitChild(ctx context.Context, node *child, out *prefixed) bool {
+func awaitChild(ctx context.Context, node *child, out *devOutput) bool {
 	line, err := cmdline.Parse(node.cmd.Args[1:], os.Getenv)
 	if err != nil {
 		return true // the node prints this error, which makes dev exit

@@ -10,6 +10,9 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
+	"log"
+	"log/slog"
 	"os"
 	"syscall"
 	"time"
@@ -30,8 +33,8 @@ func main() { os.Exit(newProgram().Main(os.Args[1:])) }
 // newProgram returns the program with the environment of this process.
 func newProgram() *subcommands.Program {
 	env := &cli.Env{Context: context.Background(), Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Notify: notify, Exclusive: true}
-	return &subcommands.Program{Env: env, Version: version, RunNode: serve, UntilSignal: untilSignal,
-		ProcessCommands: []cli.Command{devCommand()}}
+	return &subcommands.Program{Env: env, Version: version, RunNode: serve,
+		UntilSignal: func() context.Context { return untilSignal(os.Stderr) }, ProcessCommands: []cli.Command{devCommand()}}
 }
 
 // serve runs a node, in the background if its configuration says so.
@@ -43,12 +46,15 @@ func serve(line *cmdline.Line) error {
 	if err != nil {
 		return err
 	}
-	return run(line.Node)
+	stderr := line.Style().Plain(os.Stderr, slog.LevelWarn)
+	log.SetOutput(stderr) // for libraries that use the standard logger, such as net/http
+	return run(line.Node, stderr)
 }
 
-// run runs a node as the only job of this process, until a signal, SHUTDOWN or an error stops it.
-func run(o node.Options) error {
-	ctx := untilSignal()
+// run runs a node as the only job of this process, until a signal, SHUTDOWN or an error stops it. stderr gets the few messages that
+// concern the process, and are not part of the node's log.
+func run(o node.Options, stderr io.Writer) error {
+	ctx := untilSignal(stderr)
 	raiseTimerSlack()
 	go tuneCollector(ctx)
 	announcePprof, err := servePprof(o.Config.Get("pprof"), o.Log)
@@ -70,7 +76,7 @@ func run(o node.Options) error {
 	}
 	o.Process.Exec = func(cause error, join string) error {
 		pid.remove() // the restarted program may fail before it takes over the pidfile
-		return restartWith(syscall.Exec)(cause, join)
+		return restartWith(syscall.Exec, stderr)(cause, join)
 	}
 	n, err := node.Start(ctx, o)
 	if errors.Is(err, node.ErrStopped) { // stopped by a signal

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -59,7 +60,7 @@ func notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 }
 
 // untilSignal returns a context that ends with the first SIGTERM or SIGINT. A second signal makes the process exit.
-func untilSignal() context.Context {
+func untilSignal(stderr io.Writer) context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -67,20 +68,20 @@ func untilSignal() context.Context {
 		received := (<-signals).(syscall.Signal)
 		cancel(errors.New("received " + unix.SignalName(received)))
 		<-signals
-		fmt.Fprintln(os.Stderr, "redraft: a second signal: ended at once")
+		_, _ = fmt.Fprintln(stderr, "redraft: a second signal: ended at once")
 		os.Exit(1)
 	}()
 	return ctx
 }
 
 // restartWith returns the function for node.Process.Exec. Outside tests, exec is syscall.Exec.
-func restartWith(exec func(program string, args, environment []string) error) func(cause error, join string) error {
+func restartWith(exec func(program string, args, environment []string) error, stderr io.Writer) func(cause error, join string) error {
 	return func(cause error, join string) error {
 		program, err := os.Executable()
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(os.Stderr, "redraft: "+cmdline.OneLine(cause.Error())+"; this node restarts by itself")
+		_, _ = fmt.Fprintln(stderr, "redraft: "+cmdline.OneLine(cause.Error())+"; this node restarts by itself")
 		args := slices.Clone(os.Args)
 		if join != "" {
 			args = append(args, "--join", join)

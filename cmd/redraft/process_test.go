@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"os"
 	"slices"
 	"testing"
@@ -17,7 +18,7 @@ func TestRestart(t *testing.T) {
 				t.Errorf("the node starts %s with the arguments %q, want itself with %q", program, args, want)
 			}
 			return noExec
-		})
+		}, io.Discard)
 		if err := restart(errors.New("a fault"), join); !errors.Is(err, noExec) {
 			t.Errorf("got %v, want the error of exec", err)
 		}

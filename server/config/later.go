@@ -23,11 +23,8 @@ const (
 )
 
 func laterProcessConstants() []*parameter.Spec {
-	const oneFormat = "log messages have one format"
 	return []*parameter.Spec{
 		constant("hide-user-data-from-log", parameter.Bool, "no", "a message about a key or a command that causes a problem may name it"),
-		enumConstant("log-format", oneFormat, "logfmt", "legacy", "json"),
-		enumConstant("log-timestamp-format", oneFormat, "iso8601", "legacy", "milliseconds"),
 		constant("extended-redis-compatibility", parameter.Bool, "yes", "replies always call the server Redis"),
 		constant("lookahead", parameter.Int, "16", noPrefetch),
 		constant("prefetch-batch-max-size", parameter.Int, "16", noPrefetch),

@@ -91,6 +91,7 @@ func (in *instance) serve() (err error) {
 	if err != nil {
 		return openError(ctx, opening, err)
 	}
+	in.reportRoleToLog()
 
 	// 3. Catch up.
 	err = in.becomeReady(ctx, gates)
@@ -121,6 +122,7 @@ func (in *instance) serve() (err error) {
 // build creates the components of the instance. It does not open any port or store.
 func (in *instance) build(events *event.Journal) (err error) {
 	o, given := in.options, in.owner.options
+	in.reportFormatToLog()
 	in.machine = fsm.New()
 	in.backups = newNodeBackups(o, in.machine, func() *server.Server { return in.server }, in.fail, in.log)
 	in.server, err = server.New(server.Options{

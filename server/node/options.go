@@ -23,7 +23,8 @@ type Options struct {
 	// Config holds the parameters; nil means the defaults. The node works with a copy. It ignores the parameters that concern a whole
 	// process: daemonize, logfile, pidfile, pprof and supervised.
 	Config *config.Config
-	// Log receives the messages for the operator; nil means no log.
+	// Log receives the messages for the operator; nil means no log. Its handler chooses their format, whatever the parameters log-format
+	// and log-timestamp-format say.
 	Log *slog.Logger
 	// LogLevel, if not nil, is kept in sync with the parameter loglevel. Pass it to the handler of Log.
 	LogLevel *slog.LevelVar

@@ -1,4 +1,5 @@
-// Package cmdline turns redraft's command line, configuration file and environment into a node's options.
+// Package cmdline turns redraft's command line, configuration file and environment into a node's options, and writes the node's log in the
+// format that they choose.
 package cmdline
 
 import (
@@ -28,6 +29,7 @@ type Line struct {
 	Help, Version, Check bool // --help, --version and --check-config
 
 	flags []config.Flag // the flags that are parameters, and the unknown ones
+	style *LogStyle     // nil until Style is called
 }
 
 func newLine() *Line { return &Line{Node: node.Options{Config: config.New()}} }

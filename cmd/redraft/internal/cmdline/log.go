@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// OpenLog creates the node's logger, which writes in the text format of log/slog. The output goes to the file named by the logfile
-// parameter, or to out if that is not set. OpenLog also logs a warning about directives that have no effect.
+// OpenLog creates the node's logger. The output goes to the file named by the logfile parameter, or to out if that is not set. OpenLog also
+// logs a warning about directives that have no effect.
 func (l *Line) OpenLog(out io.Writer) error {
 	if path := l.Node.Config.Get("logfile"); path != "" {
 		file := &logFile{path: path, crashes: daemon.Detached()}
@@ -24,7 +24,7 @@ func (l *Line) OpenLog(out io.Writer) error {
 		out = file
 	}
 	l.Node.LogLevel = new(slog.LevelVar)
-	l.Node.Log = NewLog(out, l.Node.LogLevel)
+	l.Node.Log = l.Style().Logger(out, l.Node.LogLevel)
 	if names := l.Directives.Ignored(); len(names) > 0 {
 		l.Node.Log.Warn("some directives of the configuration have no effect; the same command with --check-config says why",
 			"directives", strings.Join(names, " "))
@@ -32,29 +32,25 @@ func (l *Line) OpenLog(out io.Writer) error {
 	return nil
 }
 
-// NewLog returns a log in the format of a node's log. It drops the lines below level.
+// NewLog returns a log in the default format of a node's log. It drops the lines below level.
 func NewLog(out io.Writer, level slog.Leveler) *slog.Logger {
-	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: redisLevel}))
+	return NewLogStyle(config.New()).Logger(out, level)
 }
 
-// redisLevel renames the level in a log message to the name that the loglevel parameter uses.
-func redisLevel(groups []string, a slog.Attr) slog.Attr {
-	level, ok := a.Value.Any().(slog.Level)
-	if len(groups) > 0 || a.Key != slog.LevelKey || !ok {
-		return a
+// ErrorStyle returns the style for the errors of a command line that Parse has rejected without returning a Line. Only the flags count.
+func ErrorStyle(args []string) *LogStyle {
+	l := newLine()
+	_ = l.parseFlags(newFlags(l), args) // the flags before a mistake are enough
+	l.Node.Config.NewReader().Flags(l.flags)
+	return l.Style()
+}
+
+// Style returns the style of the node's log. The first call takes it from the configuration. From then on, it follows CONFIG SET.
+func (l *Line) Style() *LogStyle {
+	if l.style == nil {
+		l.style = NewLogStyle(l.Node.Config)
 	}
-	name := "error"
-	switch {
-	case level < slog.LevelInfo-1:
-		name = "debug"
-	case level < slog.LevelInfo:
-		name = "verbose"
-	case level < slog.LevelWarn:
-		name = "notice"
-	case level < slog.LevelError:
-		name = "warning"
-	}
-	return slog.String(a.Key, name)
+	return l.style
 }
 
 // logFile appends to a file. It opens the file for each line, so log rotation can rename the file at any time.

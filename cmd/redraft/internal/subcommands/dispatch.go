@@ -3,6 +3,8 @@ package subcommands
 import (
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -14,7 +16,7 @@ import (
 
 // Main executes a command line, prints any error, and returns the exit status. args does not include the program's name.
 func (p *Program) Main(args []string) (status int) {
-	err := p.dispatch(args)
+	errorOutput, err := p.dispatch(args)
 	if err == nil {
 		return 0
 	}
@@ -24,38 +26,45 @@ func (p *Program) Main(args []string) (status int) {
 		err, status = exit.Err, exit.Status
 	}
 	if err != nil {
-		p.Notef("%s", cmdline.ErrorText(err))
+		_, _ = io.WriteString(errorOutput, cmdline.ErrorText(err)) // there is nowhere else to report a failure
 	}
 	return status
 }
 
-// dispatch runs the subcommand that args starts with. Without a subcommand, it runs a node.
-func (p *Program) dispatch(args []string) error {
+// dispatch runs the subcommand that args starts with. Without a subcommand, it runs a node. errorOutput is where err has to be
+// printed: the errors of a node follow its log-format.
+func (p *Program) dispatch(args []string) (errorOutput io.Writer, err error) {
 	if len(args) > 0 {
 		sub, ok := cli.Find(p.Commands(), args[0])
 		switch {
 		case ok && p.isConfigFile(args):
 			p.Notef("warning: %s is taken for the configuration file of that name, not for the subcommand; write ./%[1]s\n", args[0])
 		case ok:
-			return sub.Execute(args[1:], p.Stdout)
+			return p.Stderr, sub.Execute(args[1:], p.Stdout)
 		}
 	}
-	err := p.serve(args)
-	if missing, ok := errors.AsType[*cmdline.MissingFileError](err); ok {
-		return fmt.Errorf("%s is neither a file nor a subcommand; %s", cli.Redact(missing.Path), p.subcommandAdvice(missing.Path))
+	line, err := cmdline.Parse(args, p.Getenv)
+	switch {
+	case line == nil:
+		errorOutput = cmdline.ErrorStyle(args).Plain(p.Stderr, slog.LevelError)
+	case line.Check: // a report for a person, even after an error, so that the operator sees which lines are rejected
+		p.Printf("%v", line.Directives)
+		errorOutput = p.Stderr
+	default:
+		errorOutput = line.Style().Plain(p.Stderr, slog.LevelError)
 	}
-	return err
+	if err == nil {
+		err = p.serve(line)
+	}
+	if missing, ok := errors.AsType[*cmdline.MissingFileError](err); ok {
+		err = fmt.Errorf("%s is neither a file nor a subcommand; %s", cli.Redact(missing.Path), p.subcommandAdvice(missing.Path))
+	}
+	return errorOutput, err
 }
 
-// serve executes a command line without a subcommand.
-func (p *Program) serve(args []string) error {
-	line, err := cmdline.Parse(args, p.Getenv)
-	if line != nil && line.Check { // even after an error, so that the operator sees which lines are rejected
-		p.Printf("%v", line.Directives)
-	}
+// serve executes a valid command line without a subcommand.
+func (p *Program) serve(line *cmdline.Line) error {
 	switch {
-	case err != nil:
-		return err
 	case line.Help:
 		return p.printHelp(nil)
 	case line.Version:

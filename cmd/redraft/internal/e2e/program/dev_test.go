@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -101,8 +102,16 @@ func emptyFirstOfDev(t *harness.T, dev *harness.Node, nodes []*harness.Node) {
 	dev.Stop()
 }
 
-// killChild kills a node that `redraft dev` runs. It gets the process id from the node.
+// killChild kills a node that `redraft dev` runs.
 func killChild(t *harness.T, dev, node *harness.Node) {
+	t.Helper()
+	if err := syscall.Kill(childPid(t, dev, node), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// childPid asks a node that `redraft dev` runs for its process id.
+func childPid(t *harness.T, dev, node *harness.Node) int {
 	t.Helper()
 	for _, line := range strings.Split(node.Must("INFO", "server").(string), "\r\n") {
 		if text, ok := strings.CutPrefix(line, "process_id:"); ok {
@@ -110,13 +119,11 @@ func killChild(t *harness.T, dev, node *harness.Node) {
 			if err != nil || pid == dev.Pid() {
 				t.Fatalf("INFO has the process_id %s, want that of a child of dev", text)
 			}
-			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-				t.Fatal(err)
-			}
-			return
+			return pid
 		}
 	}
 	t.Fatal("INFO has no process_id")
+	return 0
 }
 
 // TestDevQuotesCommands: a shell must read the command that dev prints as the arguments that the node has.
@@ -240,7 +247,8 @@ func testDevSpread(t *harness.T) {
 	dev.Stop()
 }
 
-// TestDevHTTP: `redraft dev` must give its nodes HTTP ports and print their URLs. A node whose port is taken must run without one.
+// TestDevHTTP: `redraft dev` must give its nodes HTTP ports and list their consoles in its table. A node whose port is taken must run
+// without one.
 func TestDevHTTP(t *testing.T) { harness.Processes(t, testDevHTTP) }
 
 func testDevHTTP(t *harness.T) {
@@ -258,6 +266,15 @@ func testDevHTTP(t *harness.T) {
 	}
 	nodes[0].AwaitPath("/readyz", http.StatusOK, "ready")
 	nodes[2].AwaitPath("/readyz", http.StatusOK, "ready")
+	redistest.Eventually(t, "dev to be ready", dev.Logs("dev   | ready. "))
+	beforeReady, _, _ := strings.Cut(dev.LogText(), "dev   | ready. ")
+	rows := []string{"dev | NODE PORT PID CONSOLE\n"}
+	for i, console := range []string{"http://" + nodes[0].MonitoredAt() + "/", "-", "http://" + nodes[2].MonitoredAt() + "/"} {
+		rows = append(rows, fmt.Sprintf("dev | %s %s %d %s\n", nodes[i].Name, nodes[i].Port(), childPid(t, dev, nodes[i]), console))
+	}
+	if err := harness.ContainsEach(regexp.MustCompile(" +").ReplaceAllString(beforeReady, " "), rows...); err != nil {
+		t.Errorf("the table of nodes: %v", err)
+	}
 	dev.Stop()
 	for _, line := range []string{"node3 serves http://" + nodes[2].MonitoredAt() + "/", "node2 runs without an HTTP port"} {
 		if !strings.Contains(dev.LogText(), line) {
