@@ -50,6 +50,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	case protocol.CallStatus:
 		if !fenced {
 			g.leaderTime.Hear(body)
+			g.peers.Attendance.Hear(from, body)
 		}
 		status := g.ownStatus(from)
 		status.IsFenced = fenced

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/liblog"
@@ -208,9 +209,16 @@ func (g *group) checkState(config *raft.Config, id datadir.Identity) error {
 		return fmt.Errorf("directory %s is of node %s of cluster %s, but its log is gone; "+
 			"to let the node join anew, remove the directory and this id from the cluster",
 			g.dir.Path(), id.NodeID, id.ClusterID)
-	default:
-		return nil
+	case g.self.Group == 0 && g.hasEarlierEntries():
+		g.log.Info(g.options.ClientAddr+" (this node) has started again", event.Outage.Attr())
 	}
+	return nil
+}
+
+// hasEarlierEntries reports whether the stores hold entries from an earlier run of this node.
+func (g *group) hasEarlierEntries() bool {
+	last, _ := g.stores.Log.LastIndex() // startRaft reports an error
+	return !g.createdFromData && max(last, g.stores.Snapshots.Newest().Index) > 0
 }
 
 // runGroup starts Raft for a group of which this node is a member.

@@ -23,6 +23,7 @@ const (
 	Snapshot   Kind = "snapshot"   // a snapshot was taken, loaded, sent or installed
 	Recovery   Kind = "recovery"   // a node has lost data, or is back after that
 	Flush      Kind = "flush"      // databases were emptied or swapped, or such a change can no longer be undone
+	Outage     Kind = "outage"     // a node has gone down, or is back
 )
 
 const (

@@ -26,7 +26,8 @@ const (
 const absenceAfter = time.Minute
 
 // Outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
-// same when they lose the leader. Only the group's housekeeping goroutine uses it.
+// same when they lose the leader. In group 0, it also logs an event on every node when another node goes down or is back (presence.go).
+// Only the group's housekeeping goroutine uses it.
 type Outages struct {
 	Self             protocol.Self
 	State            *raftstate.State
@@ -42,7 +43,8 @@ type Outages struct {
 	followers map[raft.ServerID]outage // the other members, while this node leads
 	// leader records when this node last knew of any leader. Nothing is logged here before the first leader is known, because until then
 	// the caller of cluster.Open logs what the node is waiting for.
-	leader outage
+	leader   outage
+	presence map[raft.ServerID]presence // the other members; only in group 0
 }
 
 // outage records when a node was last heard from, and whether its silence since then was logged.
@@ -58,6 +60,14 @@ type outage struct {
 func (o *Outages) Check(now time.Time) {
 	maxSilence := max(outageAfter, outageTimeouts*o.HeartbeatTimeout)
 	o.checkLeader(now, maxSilence)
+	o.checkFollowers(now, maxSilence)
+	if o.Self.Group == 0 && !o.leader.heard.IsZero() && !o.Members.WasRemoved() {
+		o.checkPresence(now, maxSilence)
+	}
+}
+
+// checkFollowers updates o.followers. It sets them to nil unless this node leads.
+func (o *Outages) checkFollowers(now time.Time, maxSilence time.Duration) {
 	before := o.followers
 	if o.State.Leadership() == nil {
 		o.followers = nil

@@ -23,6 +23,7 @@ const MaxStatusAge = 5 * protocol.StatusInterval
 // Peers requests the status of the other members, and keeps the last answer of each.
 type Peers struct {
 	PeersConfig
+	Attendance AttendanceRelay
 
 	polling sync.Map // has the IDs of the members to which Poll has a request in flight
 
@@ -85,7 +86,8 @@ func (p *Peers) Request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 	requestedAt := time.Now()
 	proposed := p.Admission.ProposedBytes()
 	applied := p.Progress.Index()
-	b, err := p.Call(ctx, p.Members.Locate(peer), protocol.CallStatus, p.LeaderTime.Tell(p.State.Leadership(), applied))
+	body := p.Attendance.appendTo(p.LeaderTime.Tell(p.State.Leadership(), applied))
+	b, err := p.Call(ctx, p.Members.Locate(peer), protocol.CallStatus, body)
 	var s protocol.NodeStatus
 	if err == nil {
 		s, err = protocol.DecodeMemberStatus(b)
