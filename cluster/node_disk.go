@@ -58,6 +58,10 @@ func (n *Node) LimitLog(bytes int64) {
 // UndoStatus says what this node keeps to undo flushes. It does not wait.
 func (n *Node) UndoStatus() UndoStatus { return n.undo.Status() }
 
+// UndoHistories describes the files that this node keeps to undo flushes, the oldest first. A History with very many flushes lists only
+// the newest. The caller must not change the result. UndoHistories does not wait.
+func (n *Node) UndoHistories() []History { return n.undo.Histories() }
+
 // openUndo opens the node's files for undo. It removes the oldest of them for as long as the disk is so full that the stores might not open
 // otherwise.
 func (n *Node) openUndo() *undo.Store {

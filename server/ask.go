@@ -69,6 +69,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return []byte(s.health.CertificateProblem()), nil
 		case survey.AskReport:
 			return s.survey.Answer(ctx)
+		case survey.AskUndo:
+			return s.survey.AnswerUndo()
 		case leaders.AskLost:
 			return s.leaders.AnswerLost(string(rest)), nil
 		case leaders.AskMayPass:

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
@@ -18,8 +19,9 @@ type set struct {
 	dir     string
 	applied Applied
 	flushes int
-	newest  int64 // the timestamp of the last flush
-	bytes   int64 // the disk space that it takes; see measure
+	recent  []Flush // its last flushes, at most maxListed; the slice is replaced, and never changed
+	newest  int64   // the timestamp of the last flush
+	bytes   int64   // the disk space that it takes; see measure
 }
 
 // linkSnapshot hard-links a snapshot file into the set. path is relative to storesDir, the directory of the group's stores.
@@ -61,8 +63,15 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 	}
 	s.applied = applied
 	s.flushes += len(flushes)
+	s.remember(flushes)
 	s.newest = last.Time
 	return nil
+}
+
+// remember adds flushes to s.recent.
+func (s *set) remember(flushes []Flush) {
+	s.recent = slices.Concat(s.recent, flushes[max(0, len(flushes)-maxListed):])
+	s.recent = s.recent[max(0, len(s.recent)-maxListed):]
 }
 
 func (s *set) remove() error {

@@ -24,6 +24,8 @@ const (
 	setPrefix = "flush-"
 	// maxSets bounds the work of measure.
 	maxSets = 1000
+	// maxListed is how many flushes of each set Store.Histories returns.
+	maxListed = 128
 	// negligibleBytes is how much space the sets may take even when the disk is nearly full. So a set is not removed while the node itself
 	// still uses all of the set's large files.
 	negligibleBytes = 64 << 10
@@ -55,6 +57,7 @@ type Store struct {
 	options Options
 	dir     string
 	status  atomic.Pointer[Status]
+	listed  atomic.Pointer[[]History]
 
 	mu   sync.Mutex // held while the sets change on disk
 	sets []*set     // ordered by their last flushes
@@ -78,6 +81,7 @@ func Open(o Options) *Store {
 		}
 		stored.applied = h.Applied
 		stored.flushes = len(h.Flushes)
+		stored.remember(h.Flushes)
 		stored.newest = h.Flushes[len(h.Flushes)-1].Time
 		s.sets = append(s.sets, stored)
 	}
@@ -88,14 +92,20 @@ func Open(o Options) *Store {
 // Status reports what the node keeps. It does not wait.
 func (s *Store) Status() Status { return *s.status.Load() }
 
+// Histories describes the sets, each with its last maxListed flushes. The caller must not change the result. Histories does not wait.
+func (s *Store) Histories() []History { return *s.listed.Load() }
+
 // update orders the sets, and publishes their status. The caller holds mu.
 func (s *Store) update() {
 	slices.SortStableFunc(s.sets, func(a, b *set) int { return cmp.Compare(a.newest, b.newest) })
 	status := new(Status)
+	var listed []History
 	for _, stored := range s.sets {
 		status.Flushes += stored.flushes
 		status.Bytes += stored.bytes
+		listed = append(listed, History{Dir: stored.dir, Applied: stored.applied, Flushes: stored.recent})
 	}
+	s.listed.Store(&listed)
 	s.status.Store(status)
 }
 

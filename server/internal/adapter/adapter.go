@@ -8,7 +8,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster"
@@ -32,6 +34,7 @@ var (
 	_ core.SlowAsker    = (*Member)(nil)
 	_ core.DataLimiter  = (*Member)(nil)
 	_ core.MoveReporter = (*Member)(nil)
+	_ core.FlushKeeper  = (*Member)(nil)
 
 	_ cluster.FlushReporter = (*fsm.Machine)(nil)
 )
@@ -85,6 +88,23 @@ func (refusedError) Refused() bool   { return true }
 func (m *Member) Disk(group int) core.DiskStatus {
 	d := m.Node.Disk(group)
 	return core.DiskStatus{Free: d.Free, Reserved: d.Reserved, MaxLog: d.MaxLog, Short: d.Short}
+}
+
+// KeptFlushes implements core.FlushKeeper. It leaves out the files of an earlier cluster that used the same directory.
+func (m *Member) KeptFlushes() (kept []core.KeptFlush) {
+	const enough = 1000
+	for _, h := range slices.Backward(m.UndoHistories()) {
+		if h.Cluster != m.ClusterID() || len(kept) >= enough {
+			continue
+		}
+		for _, f := range h.Flushes {
+			k := core.KeptFlush{Group: h.Group, Index: f.Index, Time: f.Time}
+			if json.Unmarshal(f.Details, &k.Flush) == nil {
+				kept = append(kept, k)
+			}
+		}
+	}
+	return kept
 }
 
 // Links implements core.Cluster.

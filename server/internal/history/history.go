@@ -101,11 +101,23 @@ func (r *Ring) Advance(now time.Time, measure func() Point) {
 
 // Points returns the points up to now, the oldest first.
 func (r *Ring) Points(now time.Time) []Point {
+	points, _ := r.PointsAndEnd(now)
+	return points
+}
+
+// PointsAndEnd is like Points, and also returns when the step of the last point ended, by the same wall clock as now.
+func (r *Ring) PointsAndEnd(now time.Time) (points []Point, end time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := r.added % Length
 	list := slices.Concat(r.points[next:min(r.added, Length)], r.points[:next])
-	return aged(list, now.Sub(r.end)-Step/2) // Advance may be a little late
+	age := now.Sub(r.end)
+	gap := age - Step/2 // Advance may be a little late
+	points = aged(list, gap)
+	if len(points) == 0 {
+		return nil, now.Truncate(Step)
+	}
+	return points, now.Add(max(0, gap).Truncate(Step) - age)
 }
 
 // aged appends an Unknown point for each full step in gap, which is a period without measurements. It keeps only the newest Length points.

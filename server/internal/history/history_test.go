@@ -33,6 +33,11 @@ func TestRing(t *testing.T) {
 	expect(t, r.Points(second(30)), Reads, 50, 10, 10, 10, 7)
 	expect(t, r.Points(second(30)), CommitMicros, 4000, 0, 0, 0, 0)
 	expect(t, r.Points(second(39)), SlowestCommit, 3000, 0, 0, 0, 0, Unknown, Unknown)
+	for now, want := range map[int64]int64{26: 25, 30: 25, 39: 35} {
+		if _, end := r.PointsAndEnd(second(now)); !end.Equal(second(want)) {
+			t.Errorf("at second %d, the points end at %v, want second %d", now, end, want)
+		}
+	}
 	for at := int64(30); at <= 5000; at += 5 {
 		advance(at, 7)
 	}

@@ -66,6 +66,7 @@ func (rep *Reporter) sections() []section {
 		{title: "Raft", fields: raftFields(), lines: digestLines},
 		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},
 		{title: "Overview", lines: overviewLines, costly: true},
+		{title: "Undo", lines: undoLines, costly: true},
 		{title: "Events", lines: eventLines, extra: true},
 	}
 }

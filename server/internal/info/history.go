@@ -85,7 +85,9 @@ func (h *History) lines(v *view, line func(name, value string)) {
 		})
 	}
 	line("history_step_ms", decimalOf(history.Step.Milliseconds()))
-	line("history_node0", h.format(h.Node.ID, h.Own.Points(v.now)))
+	own, end := h.Own.PointsAndEnd(v.now)
+	line("history_end_ms", decimalOf(end.Round(time.Millisecond).UnixMilli()))
+	line("history_node0", h.format(h.Node.ID, own))
 	for i, id := range others {
 		line(fmt.Sprint("history_node", i+1), h.format(id, h.peers.Points(id, v.now)))
 	}

@@ -6,13 +6,24 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
 // overviewLines writes the Overview section, which describes all nodes.
 func overviewLines(v *view, line func(name, value string)) {
+	surveyLines(v, v.reporter.Survey.Lines, line)
+}
+
+// undoLines writes the Undo section, which lists the flushes that the nodes can undo.
+func undoLines(v *view, line func(name, value string)) {
+	surveyLines(v, v.reporter.Survey.UndoLines, line)
+}
+
+// surveyLines writes the lines that collect returns. collect may wait for other nodes.
+func surveyLines(v *view, collect func() []survey.Line, line func(name, value string)) {
 	v.caller.Client().Untimed(func() string {
 		v.caller.HandOff()
-		for _, l := range v.reporter.Survey.Lines() {
+		for _, l := range collect() {
 			line(l.Name, l.Value)
 		}
 		return ""
@@ -26,7 +37,8 @@ func (rep *Reporter) Describe(line func(name, value string)) {
 	wanted := []string{"redraft_version", "uptime_in_seconds", "connected_clients", "instantaneous_ops_per_sec", "used_memory", "maxmemory",
 		"loading", "async_loading", "rdb_last_bgsave_status", "disk_free_bytes", "disk_reserved_bytes", "backup_in_progress",
 		"backup_last_error", "archive_last_error", "raft_clock_offset_ms", "raft_log_clock_offset_ms", "raft_wrong_clocks", "raft_feature_level",
-		"bucket_enabled", "bucket_branch", "bucket_restorable_time", "bucket_restorable_age_seconds", "bucket_last_error"}
+		"bucket_enabled", "bucket_branch", "bucket_restorable_time", "bucket_restorable_age_seconds", "bucket_last_error",
+		"backup_enabled", "backup_last_time", "archive_enabled", "archive_last_base_time"}
 	for _, section := range rep.sections() {
 		for _, f := range section.fields {
 			if slices.Contains(wanted, f.name) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// A Line is a line of INFO overview. docs/reference/status.md describes them.
+// A Line is a line of INFO overview or INFO undo. docs/reference/status.md and docs/reference/info.md describe them.
 type Line struct{ Name, Value string }
 
 // A record holds the fields of one line. An empty value is the same as a missing field.
@@ -43,9 +43,12 @@ func flag(b bool) string {
 }
 
 // numbered returns a line for each record, named overview_<kind>0, overview_<kind>1 and so on.
-func numbered(kind string, records ...record) (lines []Line) {
+func numbered(kind string, records ...record) []Line { return numberedLines("overview_"+kind, records) }
+
+// numberedLines returns a line for each record, named by prefix and the record's index.
+func numberedLines(prefix string, records []record) (lines []Line) {
 	for i, r := range records {
-		lines = append(lines, Line{"overview_" + kind + decimal(i), r.String()})
+		lines = append(lines, Line{prefix + decimal(i), r.String()})
 	}
 	return lines
 }

@@ -2,9 +2,11 @@ package survey
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -40,15 +42,21 @@ func (s *Survey) WatchBackups(b core.Backups) core.Backups {
 
 type watchedBackups struct {
 	core.Backups
-	open *sync.Map
+	downloads *downloads
+}
+
+// downloads tracks the backups that clients fetch from this node.
+type downloads struct {
+	open     sync.Map     // its keys are the open *download values
+	lastTime atomic.Int64 // the Unix time at which the last complete download began; 0 if there was none
 }
 
 func (b watchedBackups) Open(ctx context.Context) (_ io.ReadCloser, size int64, err error) {
-	d := &download{open: b.open}
-	b.open.Store(d, nil)
+	d := &download{all: b.downloads, began: time.Now()}
+	d.all.open.Store(d, nil)
 	d.backup, size, err = b.Backups.Open(ctx)
 	if err != nil {
-		b.open.Delete(d)
+		d.all.open.Delete(d)
 		return nil, 0, err
 	}
 	d.size.Store(size)
@@ -58,18 +66,26 @@ func (b watchedBackups) Open(ctx context.Context) (_ io.ReadCloser, size int64, 
 // A download is a backup that a client fetches.
 type download struct {
 	backup     io.ReadCloser
-	open       *sync.Map
+	all        *downloads
+	began      time.Time
 	sent, size atomic.Int64 // size is 0 while the snapshot is being taken
+	reachedEnd atomic.Bool
 }
 
 func (d *download) Read(p []byte) (int, error) {
 	n, err := d.backup.Read(p)
 	d.sent.Add(int64(n))
+	if errors.Is(err, io.EOF) {
+		d.reachedEnd.Store(true)
+	}
 	return n, err
 }
 
 func (d *download) Close() error {
-	d.open.Delete(d)
+	d.all.open.Delete(d)
+	if d.reachedEnd.Load() {
+		d.all.lastTime.Store(d.began.Unix())
+	}
 	return d.backup.Close()
 }
 
@@ -82,11 +98,14 @@ func (s *Survey) describeBackups(r record, counts map[int]keyCount) {
 	}
 	r["current_save_keys_processed"] = decimal(saved)
 	r["current_save_keys_total"] = decimal(toSave)
-	for key := range s.downloads.Range {
+	for key := range s.downloads.open.Range {
 		d := key.(*download)
 		downloads++
 		sent += d.sent.Load()
 		size += d.size.Load()
+	}
+	if last := s.downloads.lastTime.Load(); last > 0 {
+		r["download_last_time"] = decimal(last)
 	}
 	if downloads > 0 {
 		r["downloads"] = decimal(downloads)

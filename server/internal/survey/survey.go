@@ -42,7 +42,7 @@ type Survey struct {
 	rounds    rounds
 	counter   keyCounter
 	moves     moveTotal
-	downloads sync.Map // its keys are the open *download values
+	downloads downloads
 }
 
 // Lines returns the lines of INFO overview, which the caller must not change. It takes a second at most.
