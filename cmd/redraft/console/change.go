@@ -68,11 +68,11 @@ func editValue(r *http.Request, p *page, conn *observe.Conn) error {
 	}
 	ch := p.Change
 	if err := ch.Old.CheckEditable(ch.Target); err != nil || !r.PostForm.Has("text") {
-		ch.Draft = edit.DraftOf(ch.Old.Text)
+		ch.Draft = ch.Old.DraftOf(ch.Old.Text)
 		return err
 	}
 	ch.Draft = edit.Draft{Text: r.PostForm.Get("text"), Escaped: r.PostForm.Has("escaped")}
-	value, err := ch.Draft.Value()
+	value, err := ch.Old.Parse(ch.Draft)
 	switch {
 	case err != nil:
 		p.reject(err)

@@ -108,7 +108,7 @@ func (c *console) routes() *http.ServeMux {
 		route("GET /prompt", view, c.showPrompt)
 		route("POST /prompt", view, c.answerPrompt)
 	}
-	for _, name := range []string{"console.css", "console.js", "prompt.js", "icon.svg"} {
+	for _, name := range []string{"console.css", "console.js", "charts.js", "prompt.js", "icon.svg"} {
 		mux.HandleFunc("GET /"+name, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, assets, "assets/"+name) })
 	}
 	return mux
@@ -145,6 +145,9 @@ func (c *console) write(w http.ResponseWriter, p *page) {
 		w.Header().Set("Location", p.redirect) // http.Redirect would make it absolute, which is wrong behind a proxy
 		w.WriteHeader(http.StatusSeeOther)
 		return
+	}
+	if p.Table.Changing {
+		w.Header().Set("Refresh", "2")
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(cmp.Or(p.httpStatus, http.StatusOK))

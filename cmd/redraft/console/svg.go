@@ -39,6 +39,14 @@ func areaPath(s observe.Series) string {
 	return b.String()
 }
 
+// verticalPath returns the SVG path of a line across a chart, at the time of a mark.
+func verticalPath(m observe.Mark) string {
+	return fmt.Sprintf("M%.0f,0V%d", m.X*chartWidth, chartHeight)
+}
+
+// percent returns a position as a percentage, for an SVG attribute.
+func percent(share float64) string { return fmt.Sprintf("%.1f%%", 100*share) }
+
 func coordinates(line []observe.Point) string {
 	var b strings.Builder
 	for _, p := range line {

@@ -61,6 +61,7 @@ func fillView(p *page, conn *observe.Conn) (err error) {
 		return err
 	}
 	p.Table, err = p.View.Load(conn, p.Query)
+	p.LoadFailed = err != nil
 	if err != nil {
 		p.Table.Note = err.Error()
 	}

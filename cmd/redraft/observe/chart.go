@@ -13,6 +13,10 @@ type Chart struct {
 	Span        string // the time that it covers, such as "15 minutes"
 	Top, Bottom string // the figures at the upper and the lower edge
 	Series      []Series
+
+	Ticks     []Mark   // round clock times, for the horizontal axis
+	Elections []Mark   // the elections that the node has seen
+	Times     []string // the clock times of the values, evenly spaced from the left edge to the right edge
 }
 
 // A Series is one figure of a chart.
@@ -20,6 +24,8 @@ type Series struct {
 	Name  string
 	Now   string    // the newest value
 	Lines [][]Point // one line for each run of known values, so unknown values leave gaps
+	// Values has a text for each of the newest Chart.Times, the oldest first. It is shorter than Times while the history is short.
+	Values []string
 }
 
 // A Point is a position in a chart. X runs from 0 (one Span ago) to 1 (the newest sample). Y runs from 0 (bottom) to 1 (top).
@@ -60,7 +66,10 @@ type namedCurve struct {
 }
 
 // A timeAxis makes charts that cover span, from curves that have one value per step.
-type timeAxis struct{ span, step time.Duration }
+type timeAxis struct {
+	span, step time.Duration
+	end        time.Time // the time of the newest values
+}
 
 // visible returns the values that are within the span.
 func (t timeAxis) visible(c curve) curve { return c[:min(len(c), int(t.span/max(1, t.step))+1)] }
@@ -78,8 +87,12 @@ func (t timeAxis) chart(title string, format func(float64) string, axisUpTo func
 	chart := Chart{Title: title, Span: fmt.Sprintf("%.0f minutes", t.span.Minutes()), Top: format(a.top), Bottom: format(a.bottom)}
 	for _, c := range curves {
 		s := Series{Name: c.name, Now: unknown, Lines: t.lines(c.values, a)}
-		if len(c.values) > 0 && !math.IsNaN(c.values[0]) {
-			s.Now = format(c.values[0])
+		for _, v := range slices.Backward(t.visible(c.values)) {
+			s.Now = unknown
+			if !math.IsNaN(v) {
+				s.Now = format(v)
+			}
+			s.Values = append(s.Values, s.Now)
 		}
 		chart.Series = append(chart.Series, s)
 	}

@@ -206,17 +206,13 @@ func encode(commands []command) (b []byte) {
 
 // read reads one value. depth is the number of arrays that enclose it.
 func (c *Conn) read(maxBytes int64, depth int) (v value, err error) {
-	raw, err := c.in.ReadSlice('\n')
+	c.budget -= valueCost
+	line, err := c.readLine()
 	if err != nil {
 		return v, err
 	}
-	line := strings.TrimRight(string(raw), "\r\n")
 	if line == "" || depth > replyDepth {
 		return v, errProtocol
-	}
-	c.budget -= valueCost + int64(len(line))
-	if c.budget < 0 {
-		return v, errTooLarge
 	}
 	kind, text := line[0], line[1:]
 	n, err := strconv.ParseInt(text, 10, 64)
@@ -241,6 +237,21 @@ func (c *Conn) read(maxBytes int64, depth int) (v value, err error) {
 		v.list = append(v.list, element)
 	}
 	return v, nil
+}
+
+// readLine reads a line, which may be longer than the buffer, and returns it without its CRLF.
+func (c *Conn) readLine() (string, error) {
+	var line []byte
+	for {
+		piece, err := c.in.ReadSlice('\n')
+		line = append(line, piece...)
+		c.budget -= int64(len(piece))
+		if c.budget < 0 {
+			return "", errTooLarge
+		} else if !errors.Is(err, bufio.ErrBufferFull) {
+			return strings.TrimRight(string(line), "\r\n"), err
+		}
+	}
 }
 
 // readString reads a string of size bytes and the CRLF after it, and keeps only the first maxBytes bytes.

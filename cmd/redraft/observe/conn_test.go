@@ -57,6 +57,19 @@ func TestLongStringsAreCut(t *testing.T) {
 	}
 }
 
+// TestLongLines: FT.INFO has names of any length in simple strings, and the error for a query may quote it.
+func TestLongLines(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", 3*keyBytes)
+	c := openScripted(t, map[string]string{"STATUS": "+" + long + "\r\n", "ERROR": "-" + long + "\r\n"})
+	if reply, err := c.do(itemBytes, "STATUS"); err != nil || reply.text != long {
+		t.Errorf("got %d bytes, %v", len(reply.text), err)
+	}
+	if _, err := c.do(itemBytes, "ERROR"); !Refused(err) {
+		t.Errorf("got %.80v, want a refusal", err)
+	}
+}
+
 func TestBadReplies(t *testing.T) {
 	t.Parallel()
 	for reply, want := range map[string]error{
@@ -64,7 +77,7 @@ func TestBadReplies(t *testing.T) {
 		"\r\n":                         errProtocol,
 		strings.Repeat("*1\r\n", 20):   errProtocol,
 		"*99999999999\r\n" + strings.Repeat(":1\r\n", replyBytes/valueCost): errTooLarge,
-		"+" + strings.Repeat("x", 1<<16):                                    bufio.ErrBufferFull,
+		"+" + strings.Repeat("x", 2*replyBytes):                             errTooLarge,
 	} {
 		if _, err := openScripted(t, map[string]string{"BAD": reply}).do(itemBytes, "BAD"); !errors.Is(err, want) {
 			t.Errorf("reply %.30q: got %v, want %v", reply, err, want)

@@ -30,7 +30,7 @@ func (h *History) Charts() []Chart { return h.ChartsOfLast(h.newest().length().R
 // ChartsOfLast is like Charts, but the charts cover span, which is clamped to the range from two minutes to Window.
 func (h *History) ChartsOfLast(span time.Duration) []Chart {
 	p := h.newest()
-	t := timeAxis{min(max(span, 2*time.Minute), Window), p.step}
+	t := timeAxis{min(max(span, 2*time.Minute), Window), p.step, p.end}
 	decimal := linear(10, 10, 1, 2, 5)
 	commits := p.sum("commits")
 	ofEachNode := func(figure string) (curves []namedCurve) {
@@ -39,7 +39,7 @@ func (h *History) ChartsOfLast(span time.Duration) []Chart {
 		}
 		return curves
 	}
-	return []Chart{
+	charts := []Chart{
 		t.chart("Operations per second", formatRounded, decimal, namedCurve{"reads", p.rate("reads")}, namedCurve{"writes", p.rate("writes")}),
 		t.chart("Write latency, log scale", formatMicros, logarithmic(100), namedCurve{"mean", p.sum("commit_usec").per(commits)},
 			namedCurve{"slowest", p.combine(math.Max, "commit_max_usec").where(commits)}),
@@ -49,6 +49,13 @@ func (h *History) ChartsOfLast(span time.Duration) []Chart {
 		t.chart("Clients", formatRounded, decimal, ofEachNode("clients")...),
 		t.chart("Execution time", formatMicros, decimal, namedCurve{"mean per command", p.sum("execution_usec").per(p.sum("reads", "writes"))}),
 	}
+	ticks, marks, times := t.ticks(), t.marks(p.elections), t.times()
+	for i := range charts {
+		charts[i].Ticks = ticks
+		charts[i].Elections = marks
+		charts[i].Times = times
+	}
+	return charts
 }
 
 // Note says which nodes are missing from the charts. Usually it is empty.

@@ -48,3 +48,38 @@ func isTooDeep(text string) bool {
 	}
 	return true
 }
+
+// HighlightJSON splits a line of Row.JSON into cells, whose tones tell apart names, strings, other values and punctuation. Joined, their
+// texts are the line.
+func HighlightJSON(line string) (cells []Cell) {
+	const punctuation = " {}[],:"
+	for line != "" {
+		end, tone := len(line)-len(strings.TrimLeft(line, punctuation)), Tone("")
+		switch {
+		case end > 0:
+		case line[0] == '"':
+			end, tone = quotedLength(line), Good
+			if strings.HasPrefix(line[end:], ":") {
+				tone = Accent
+			}
+		default:
+			end, tone = strings.IndexAny(line+" ", punctuation), Warning
+		}
+		cells = append(cells, Cell{line[:end], tone})
+		line = line[end:]
+	}
+	return cells
+}
+
+// quotedLength returns the length of the JSON string with which text begins, including its quotes.
+func quotedLength(text string) int {
+	for i := 1; i < len(text); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case '"':
+			return i + 1
+		}
+	}
+	return len(text)
+}

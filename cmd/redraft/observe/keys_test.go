@@ -117,3 +117,17 @@ func TestJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestHighlightJSON(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		`  "a\":": "b\\",`: `[{   } {"a\":" accent} {:  } {"b\\" good} {, }]`,
+		`"{": [`:           `[{"{" accent} {: [ }]`,
+		`-1.5e3,`:          `[{-1.5e3 warning} {, }]`,
+		`"cut o\`:          `[{"cut o\ good}]`,
+	} {
+		if got := fmt.Sprint(HighlightJSON(line)); got != want {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}

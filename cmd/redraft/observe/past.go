@@ -8,11 +8,14 @@ import (
 	"time"
 )
 
-// A past holds the content of INFO history. It is immutable.
+// A past holds the content of INFO history, and the elections in INFO events. It is immutable.
 type past struct {
 	read  time.Time     // when the history was requested
 	step  time.Duration // the time between two values of a curve; 0 if the node keeps no history
+	end   time.Time     // when the newest step ended
 	nodes []nodePast    // sorted by name
+
+	elections []event // the oldest first
 }
 
 // A nodePast holds the figures of one node, by their names in INFO.
@@ -26,6 +29,10 @@ type curve []float64
 
 func parsePast(info map[string]string, now time.Time) *past {
 	p := &past{read: now, step: time.Duration(number(info["history_step_ms"])) * time.Millisecond}
+	p.end = now.Truncate(p.step) // for a node that runs an older version
+	if end := number(info["history_end_ms"]); end > 0 {
+		p.end = time.UnixMilli(end)
+	}
 	for field, line := range info {
 		if !strings.HasPrefix(field, "history_node") || p.step <= 0 {
 			continue

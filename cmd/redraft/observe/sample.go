@@ -17,6 +17,7 @@ import (
 type Sample struct {
 	info    map[string]string // fields of INFO
 	cluster overview.Cluster
+	backups overview.Backups
 	past    *past
 }
 
@@ -26,7 +27,7 @@ func (c *Conn) Sample() (*Sample, error) {
 	now := time.Now()
 	withPast := !c.skipsPast && c.past.isOutdated(now)
 	if withPast {
-		request = append(request, "history")
+		request = append(request, "history", "events")
 	}
 	info, err := c.do(replyBytes, request...)
 	if err != nil {
@@ -35,9 +36,11 @@ func (c *Conn) Sample() (*Sample, error) {
 	s := &Sample{info: pairs(info.text, "\r\n", ":")}
 	if withPast {
 		c.past = parsePast(s.info, now)
+		c.past.elections = elections(parseEvents(info.text))
 	}
 	s.past = c.past
 	c.starting = s.info["raft_joined"] == "0"
+	s.backups = overview.ParseBackups(info.text)
 	s.cluster, err = overview.Parse(info.text)
 	if errors.Is(err, overview.ErrNoOverview) {
 		s.cluster, err = c.earlierOverview()
@@ -136,5 +139,6 @@ func (s *Sample) Facts() []Fact {
 		{"May fail", fmt.Sprint(s.cluster.MayFail)},
 		{"Term", formatCount(number(s.info["raft_term"]))},
 		{"Read wait", read},
+		{"Last backup", s.lastBackup()},
 	}
 }

@@ -36,7 +36,7 @@ func dataTypes() map[string]dataType {
 
 // readKey lists a page of the value of a key.
 func readKey(c *Conn, q Query) (Table, error) {
-	name := value{text: q.Key, size: int64(len(q.Key))}
+	name := whole(q.Key)
 	t := Table{Title: keyInfo{name: name}.title()}
 	if err := c.selectDB(q.DB); err != nil {
 		return t, err

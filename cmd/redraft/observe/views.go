@@ -47,7 +47,7 @@ type Column struct {
 // A Row has a cell for each column.
 type Row struct {
 	Cells []Cell
-	Opens *Query // the query that opens the row's key or prefix; nil if the row cannot be opened
+	Opens *Query // the query that opens the row's key, prefix, index or flush; nil if the row cannot be opened
 	URL   string // the console of the node that the row is about; may be empty
 
 	Share    *float64 // from 0 to 1, for a bar beside the last cell; nil for none
@@ -68,10 +68,12 @@ type Table struct {
 
 	Partial bool    // the figures come from a sample, as Note explains
 	Type    string  // if the rows show a key's value, the key's type as TYPE reports it
-	Details []Table // further tables about that key
+	Details []Table // further tables about that key, index or flush
+	// Changing is set if the table shows work in progress. The caller should load it again soon, even if its view is not live.
+	Changing bool
 }
 
-// A Query selects keys, or a part of one key. Its strings are bytes, and need not be printable.
+// A Query selects keys, a part of one key, search results or a flush. Its strings are bytes, and need not be printable.
 type Query struct {
 	DB      int
 	Pattern string // as for SCAN; empty for all keys
@@ -79,32 +81,45 @@ type Query struct {
 	HasKey  bool   // the query is for the value of Key, which may be the empty string
 	Key     string
 	Cursor  string // empty for the beginning
+
+	HasIndex bool // the query is for the search index named Index
+	Index    string
+	Search   string // a query for that index; empty for all documents
+
+	HasFlush bool   // the query is for the view "undo"
+	Flush    string // the log entry of a flush, as INDEX or GROUP/INDEX; empty if it is not known
 }
 
 // A View is a page of the console, and a tab of `redraft top`.
 type View struct {
 	Name  string // identifies the view in URLs
 	Title string
-	// Live is set if the view is cheap, and is loaded again every Interval. The other views are about keys, and use the Query.
+	// Live is set if the view is cheap, and is loaded again every Interval. The other views use the Query.
 	Live bool
 	// OnRequest is set if the view is so expensive that the user must request each load explicitly.
 	OnRequest bool
 	// Tree is set if the view selects keys by Query.Prefix instead of a pattern, and has nested rows. Loading it can take seconds.
 	Tree bool
+	// Scope is a sentence that says how the view depends on the node that shows it. It is empty if the view describes the whole cluster.
+	Scope string
 	// Load reads the view's table. If it fails, the table has its title and no rows.
 	Load func(*Conn, Query) (Table, error)
 }
 
 // Views returns all views. The first one is the overview: its table belongs below the nodes and the charts.
 func Views() []View {
+	const ownCopy = "This page reads this node's own copy of the data, which may lag behind."
 	return []View{
 		{Name: "", Title: "Overview", Live: true, Load: recentEvents},
-		{Name: "timeline", Title: "Timeline", Live: true, Load: timeline},
-		{Name: "slowlog", Title: "Slow log", Live: true, Load: slowLog},
-		{Name: "clients", Title: "Clients", Live: true, Load: clients},
-		{Name: "keys", Title: "Keys", Load: browse},
-		{Name: "bigkeys", Title: "Big keys", OnRequest: true, Load: bigKeys},
-		{Name: "tree", Title: "Tree", Tree: true, Load: keyTree},
+		{Name: "timeline", Title: "Timeline", Live: true, Load: timeline,
+			Scope: "This page shows only the events that this node has seen since it started."},
+		{Name: "slowlog", Title: "Slow log", Live: true, Load: slowLog, Scope: "This page shows only the commands of this node's clients."},
+		{Name: "clients", Title: "Clients", Live: true, Load: clients, Scope: "This page shows only the clients of this node."},
+		{Name: "keys", Title: "Keys", Load: browse, Scope: ownCopy},
+		{Name: "bigkeys", Title: "Big keys", OnRequest: true, Load: bigKeys, Scope: ownCopy},
+		{Name: "tree", Title: "Tree", Tree: true, Load: keyTree, Scope: ownCopy},
+		{Name: "search", Title: "Search", Load: searchView, Scope: ownCopy},
+		{Name: "undo", Title: "Undo", Load: undoView},
 	}
 }
 
@@ -117,34 +132,6 @@ const (
 func (t *Table) add(cells ...Cell) { t.Rows = append(t.Rows, Row{Cells: cells}) }
 
 func plain(text string) Cell { return Cell{Text: text} }
-
-func recentEvents(c *Conn, q Query) (Table, error) {
-	t, err := timeline(c, q)
-	t.Title = "Recent events"
-	t.Rows = t.Rows[:min(len(t.Rows), recentRows)]
-	return t, err
-}
-
-// timeline lists the lines of INFO events, the newest first.
-func timeline(c *Conn, _ Query) (Table, error) {
-	t := Table{Title: "Timeline", Columns: []Column{{"Time", Word}, {"Kind", Label}, {"Event", Prose}}}
-	info, err := c.do(textBytes, "INFO", "events")
-	if err != nil {
-		return t, err
-	}
-	tones := map[string]Tone{"election": Accent, "membership": Good, "recovery": Warning, "snapshot": Faint, "flush": Bad}
-	for _, line := range slices.Backward(strings.Split(info.text, "\r\n")) {
-		_, line, _ = strings.Cut(line, ":")
-		if head, text, ok := strings.Cut(line, ",text="); ok {
-			f := pairs(head, ",", "=")
-			t.add(Cell{formatTime(time.UnixMilli(number(f["time"]))), Faint}, Cell{Printable(f["kind"]), tones[f["kind"]]}, plain(Printable(text)))
-		}
-	}
-	if len(t.Rows) == 0 {
-		t.Note = "This node has seen no events since it started."
-	}
-	return t, nil
-}
 
 func slowLog(c *Conn, _ Query) (Table, error) {
 	t := Table{Title: "Slow log", Columns: []Column{{"Time", Word}, {"Duration", Figure}, {"Client", Word}, {"Command", Data}}}
@@ -195,6 +182,9 @@ func clients(c *Conn, _ Query) (Table, error) {
 	}
 	return t, nil
 }
+
+// whole returns a string as a value.
+func whole(s string) value { return value{text: s, size: int64(len(s))} }
 
 // cut returns the first itemBytes of a string as a value.
 func cut(s string) value { return value{text: s[:min(len(s), itemBytes)], size: int64(len(s))} }

@@ -13,6 +13,8 @@ import (
 const (
 	axisWidth   = 8 // cells for the figures at the edges of a chart
 	tallestPlot = 6 // lines
+
+	electionMark = "┊"
 )
 
 func seriesColour(i int) string {
@@ -23,7 +25,7 @@ func seriesColour(i int) string {
 // drawCharts draws charts in two columns, in at most height lines. If space is short, it leaves out the last charts. If there is no room
 // for plots, it draws one line per chart with only the current figures, which may exceed height.
 func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
-	const extraLines = 3                                 // title, legend and the empty line below
+	const extraLines = 3                                 // title, legend and clock times
 	rowsThatFit := height / (extraLines + tallestPlot/2) // with plots of half the full height
 	charts = charts[:min(len(charts), max(4, rowsThatFit*2))]
 	plotHeight := min(height/((len(charts)+1)/2)-extraLines, tallestPlot)
@@ -34,8 +36,10 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 		}
 		return append(lines, "")
 	}
+	rows := (len(charts) + 1) / 2
+	emptyLines := min(1, height/rows-extraLines-plotHeight) // below each chart
 	for pair := range slices.Chunk(charts, 2) {
-		row := make([]string, plotHeight+extraLines)
+		row := make([]string, plotHeight+extraLines+emptyLines)
 		for _, c := range pair {
 			for i, line := range drawChart(c, half, plotHeight) {
 				row[i] += fit(line, half) + gap
@@ -66,8 +70,8 @@ func drawLegend(c observe.Chart, width, maxLines int) []string {
 	return lines
 }
 
-// drawChart returns plotHeight+2 lines: the title, the legend and the plot. A legend of several lines shrinks the plot, but never below two
-// lines.
+// drawChart returns plotHeight+3 lines: the title, the legend, the plot and the clock times. A legend of several lines shrinks the plot, but
+// never below two lines.
 func drawChart(c observe.Chart, width, plotHeight int) []string {
 	legend := drawLegend(c, width, plotHeight/2)
 	plotHeight -= len(legend) - 1
@@ -79,7 +83,14 @@ func drawChart(c observe.Chart, width, plotHeight int) []string {
 			}
 		}
 	}
-	lines := append([]string{styled(bold, c.Title) + gap + styled(faint, c.Span)}, legend...)
+	title := styled(bold, c.Title) + gap + styled(faint, c.Span)
+	for _, e := range c.Elections {
+		p.mark(e.X)
+	}
+	if len(c.Elections) > 0 {
+		title += gap + styled(red, electionMark) + styled(faint, " election")
+	}
+	lines := append([]string{title}, legend...)
 	for y, row := range p {
 		label := map[int]string{0: c.Top, plotHeight - 1: c.Bottom}[y]
 		var b strings.Builder
@@ -89,8 +100,23 @@ func drawChart(c observe.Chart, width, plotHeight int) []string {
 		}
 		lines = append(lines, b.String())
 	}
-	return lines
+	return append(lines, styled(faint, drawTicks(c.Ticks, width)))
 }
+
+// drawTicks returns the line below a plot, with each time centred at its position. It leaves out times that do not fit.
+func drawTicks(ticks []observe.Mark, width int) (line string) {
+	const left = axisWidth + 2
+	for _, t := range ticks {
+		start := left + cellAt(t.X, width-left) - len(t.Text)/2
+		if start > len(line) && start+len(t.Text) <= width {
+			line = fit(line, start) + t.Text
+		}
+	}
+	return line
+}
+
+// cellAt returns the column of a position from 0 to 1, in a plot that is width cells wide.
+func cellAt(x float64, width int) int { return int(math.Round(x*float64(2*width-1))) / 2 }
 
 // A plot is a grid of cells, with the top row first. Each cell is a Unicode Braille pattern, which has two columns of four dots.
 type plot [][]plotCell
@@ -98,11 +124,14 @@ type plot [][]plotCell
 type plotCell struct {
 	dots   rune
 	colour string
+	marked bool // there was an election at the cell's time
 }
 
 func (c plotCell) String() string {
 	const emptyPattern = 0x2800
-	if c.dots == 0 {
+	if c.dots == 0 && c.marked {
+		return styled(red, electionMark)
+	} else if c.dots == 0 {
 		return " "
 	}
 	return styled(c.colour, string(emptyPattern+c.dots))
@@ -114,6 +143,13 @@ func newPlot(width, height int) plot {
 		p[y] = make([]plotCell, width)
 	}
 	return p
+}
+
+// mark draws a vertical line behind the curves.
+func (p plot) mark(x float64) {
+	for _, row := range p {
+		row[cellAt(x, len(row))].marked = true
+	}
 }
 
 // connect draws a straight line.

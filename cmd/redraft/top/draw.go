@@ -26,6 +26,9 @@ const (
 
 const gap = "   " // between columns
 
+// jsonLine is the kind of a column that has a line of JSON in each row.
+const jsonLine observe.Kind = "json"
+
 func styled(style, text string) string {
 	if style == "" || text == "" {
 		return text
@@ -66,7 +69,7 @@ func (m *model) draw() []string {
 		const eventLines = 7 // reserved for the recent events
 		lines = append(lines, drawProblems(m.sample.Problems(), width)...)
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
-		for _, t := range []observe.Table{m.sample.Work(), m.sample.Zones(), m.sample.Groups()} {
+		for _, t := range []observe.Table{m.sample.Work(), m.sample.Zones(), m.sample.Groups(), m.sample.Backups()} {
 			if len(t.Rows) > 0 {
 				lines = append(append(lines, drawTable(t, -1, width, height-len(lines))...), "")
 			}
@@ -76,8 +79,11 @@ func (m *model) draw() []string {
 		}
 		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-eventLines)...)
 	}
+	if scope := m.view().Scope; scope != "" {
+		lines = slices.Insert(lines, len(lines)-1, styled(faint, scope))
+	}
 	for _, t := range m.table.Details {
-		lines = append(append(lines, drawTable(t, -1, width, height/5)...), "")
+		lines = append(append(lines, m.drawDetail(t, width, height)...), "")
 	}
 	selected := m.selected
 	if m.current == 0 {
@@ -93,25 +99,71 @@ func (m *model) draw() []string {
 }
 
 func (m *model) drawHeader() []string {
-	var tabs, facts []string
-	for i, v := range observe.Views() {
-		tab := fmt.Sprintf("%d %s", i+1, v.Title)
-		if i == m.current {
-			tab = styled(reverse, tab)
-		}
-		tabs = append(tabs, tab)
-	}
-	if m.sample != nil {
-		for _, f := range m.sample.Facts() {
-			facts = append(facts, styled(faint, f.Name)+" "+f.Value)
-		}
-	}
 	status := styled(styleOf(m.status.Tone), "● "+m.status.Text)
-	menu := strings.Join(tabs, "  ")
-	if named := styled(bold+";"+red, "redraft") + gap + menu; ansi.StringWidth(named) <= m.width-2 {
-		menu = named
+	lines := []string{m.drawMenu(), "", styled(bold, observe.Printable(m.addr)) + gap + status, ""}
+	if m.sample == nil {
+		return lines
 	}
-	return []string{menu, "", styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
+	for _, f := range m.sample.Facts() {
+		fact := styled(faint, f.Name) + " " + f.Value
+		last := &lines[len(lines)-1]
+		switch {
+		case *last == "":
+			*last = fact
+		case ansi.StringWidth(*last+gap+fact) > m.width-2:
+			lines = append(lines, fact)
+		default:
+			*last += gap + fact
+		}
+	}
+	return lines
+}
+
+// drawMenu returns the line with the tabs. If the line is too narrow, the first tabs lose their titles until the rest fits.
+func (m *model) drawMenu() string {
+	var tabs []string
+	for i, v := range observe.Views() {
+		tabs = append(tabs, fmt.Sprintf("%d %s", i+1, v.Title))
+	}
+	tabs[m.current] = styled(reverse, tabs[m.current])
+	if named := styled(bold+";"+red, "redraft") + gap + strings.Join(tabs, "  "); ansi.StringWidth(named) <= m.width-2 {
+		return named
+	}
+	for i := 0; i < m.current && ansi.StringWidth(strings.Join(tabs, "  ")) > m.width-2; i++ {
+		tabs[i] = fmt.Sprint(i + 1)
+	}
+	return strings.Join(tabs, "  ")
+}
+
+// drawDetail returns the lines for one of the Details of the current table. height is that of the whole screen.
+func (m *model) drawDetail(t observe.Table, width, height int) []string {
+	const headLines = 2 // title and heading
+	switch {
+	case m.view().Name == undoView:
+		return drawSteps(t, width)
+	case !m.query.HasIndex:
+		return drawTable(t, -1, width, height/5)
+	case len(t.Rows) <= max(1, height/4-headLines):
+		return drawTable(t, -1, width, height)
+	}
+	var fields []string // a long schema must leave room for the results, so it has only the names and types
+	for _, row := range t.Rows {
+		fields = append(fields, row.Cells[0].Text+" "+styled(faint, row.Cells[1].Text))
+	}
+	text := ansi.Truncate(styled(bold, t.Title)+gap+strings.Join(fields, ", "), width*max(1, height/8), "…")
+	return strings.Split(ansi.Wrap(text, width, ""), "\n")
+}
+
+// drawSteps returns the steps that undo a flush. Their commands are wrapped rather than truncated, so that the user can copy them.
+func drawSteps(t observe.Table, width int) []string {
+	lines := drawTable(observe.Table{Title: t.Title, Note: t.Note}, -1, width, 0)
+	for _, row := range t.Rows {
+		lines = append(lines, styled(faint, row.Cells[0].Text+". "+row.Cells[1].Text))
+		// The shell removes a backslash with the line break after it, except within quotes.
+		wrapped := ansi.Hardwrap(row.Cells[2].Text, max(1, width-1), true)
+		lines = append(lines, strings.Split(strings.ReplaceAll(wrapped, "\n", "\\\n"), "\n")...)
+	}
+	return lines
 }
 
 // drawProblems returns the most severe problems. They are wrapped rather than truncated, because each ends with advice.
@@ -138,9 +190,17 @@ func (m *model) drawHelp() string {
 	}
 	keys := []string{"q quit", fmt.Sprintf("1-%d view", len(observe.Views())), "n next node"}
 	if !m.view().Live {
-		keys = []string{"q quit", "enter open", "/ " + strings.ToLower(filter) + " " + observe.Printable(text), "+/- database", "r reload"}
+		keys = []string{"q quit", "enter open", "r reload"}
+	} else if m.current != 0 && m.opens() != nil {
+		keys = append(keys, "↑↓ scroll", "enter undo")
 	} else if m.current != 0 {
 		keys = append(keys, "↑↓ scroll")
+	}
+	if m.listsKeys() {
+		keys = slices.Insert(keys, 2, "+/- database")
+	}
+	if filter != "" {
+		keys = slices.Insert(keys, 2, "/ "+strings.ToLower(filter)+" "+observe.Printable(text))
 	}
 	if len(m.earlier) > 0 {
 		keys = slices.Insert(keys, 1, "esc back")
@@ -173,12 +233,14 @@ func drawTable(t observe.Table, selected, width, height int) []string {
 	lines = append(lines, drawRow(t.Columns, widths, heading))
 	var rows []string
 	firstVisible := 0
-	for i, row := range t.Rows {
+	skipped := max(0, selected-max(0, height)) // rows that are too far above the selected row to be visible
+	selected -= skipped
+	for i, row := range t.Rows[skipped:min(len(t.Rows), skipped+2*max(0, height)+1)] {
 		if i != selected {
 			rows = append(rows, drawRow(t.Columns, widths, row.Cells))
 			continue
 		}
-		rows = append(rows, drawSelected(t.Columns, widths, row.Cells)...)
+		rows = append(rows, drawSelected(t.Columns, widths, row)...)
 		firstVisible = min(i, max(0, len(rows)+len(lines)-height))
 	}
 	return append(lines, rows[firstVisible:min(len(rows), firstVisible+max(0, height-len(lines)))]...)
@@ -191,7 +253,7 @@ func columnWidths(t observe.Table, width int) []int {
 	widths := make([]int, len(t.Columns))
 	excess := len(gap)*(len(t.Columns)-1) - width
 	for i, c := range t.Columns {
-		widths[i] = max(1, len(c.Name))
+		widths[i] = max(1, ansi.StringWidth(c.Name))
 		for _, row := range t.Rows {
 			widths[i] = max(widths[i], min(width, ansi.StringWidth(row.Cells[i].Text)))
 		}
@@ -201,7 +263,7 @@ func columnWidths(t observe.Table, width int) []int {
 		widest := -1
 		maxWidth := narrowest
 		for i := range widths {
-			if kind := t.Columns[i].Kind; (kind == observe.Data || kind == observe.Prose) && widths[i] > maxWidth {
+			if kind := t.Columns[i].Kind; (kind == observe.Data || kind == observe.Prose || kind == jsonLine) && widths[i] > maxWidth {
 				widest, maxWidth = i, widths[i]
 			}
 		}
@@ -219,14 +281,30 @@ func drawRow(columns []observe.Column, widths []int, cells []observe.Cell) strin
 		text := fit(c.Text, widths[i])
 		if columns[i].Kind == observe.Figure {
 			text = fitRight(c.Text, widths[i])
+		} else if columns[i].Kind == jsonLine && c.Tone == "" {
+			text = fit(highlight(c.Text), widths[i])
 		}
 		parts = append(parts, styled(styleOf(c.Tone), text))
 	}
 	return strings.Join(parts, gap)
 }
 
-// drawSelected draws a highlighted row, wrapping long cells instead of truncating them.
-func drawSelected(columns []observe.Column, widths []int, cells []observe.Cell) (lines []string) {
+// highlight returns a line of JSON in colours.
+func highlight(line string) string {
+	var b strings.Builder
+	for _, c := range observe.HighlightJSON(line) {
+		b.WriteString(styled(styleOf(c.Tone), c.Text))
+	}
+	return b.String()
+}
+
+// drawSelected draws a highlighted row, wrapping long cells instead of truncating them. It formats JSON that has only a few lines.
+func drawSelected(columns []observe.Column, widths []int, row observe.Row) (lines []string) {
+	const maxJSONLines = 12
+	cells := slices.Clone(row.Cells)
+	if len(row.JSON) > 0 && len(row.JSON) <= maxJSONLines {
+		cells[len(cells)-1].Text = strings.Join(row.JSON, "\n")
+	}
 	var parts [][]observe.Cell // the cells of each screen line
 	for i, c := range cells {
 		for n, text := range strings.Split(ansi.Hardwrap(c.Text, widths[i], true), "\n") {
@@ -237,7 +315,7 @@ func drawSelected(columns []observe.Column, widths []int, cells []observe.Cell) 
 		}
 	}
 	for _, line := range parts {
-		lines = append(lines, styled(reverse, drawRow(columns, widths, line)))
+		lines = append(lines, styled(reverse, ansi.Strip(drawRow(columns, widths, line))))
 	}
 	return lines
 }

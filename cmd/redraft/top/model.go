@@ -51,6 +51,12 @@ type place struct {
 	selected int // index of a row
 }
 
+// The names of the views that are neither live nor lists of keys.
+const (
+	searchView = "search"
+	undoView   = "undo"
+)
+
 // placesKept limits how far Esc can go back: to the previous place, and to this many places before it.
 const placesKept = 100
 
@@ -82,7 +88,11 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		return m, m.sampleCommand()
 	case sampled:
 		m.record(msg)
-		return m, tea.Tick(observe.Interval-time.Since(msg.began), func(time.Time) tea.Msg { return due{} })
+		next := tea.Tick(observe.Interval-time.Since(msg.began), func(time.Time) tea.Msg { return due{} })
+		if m.table.Changing {
+			return m, tea.Batch(next, m.refreshCommand())
+		}
+		return m, next
 	case loaded:
 		m.show(msg)
 	case tea.KeyPressMsg:
@@ -144,22 +154,40 @@ func (m *model) press(key string) tea.Cmd {
 		m.move(moves[key])
 	case !m.view().Live:
 		return m.pressInBrowser(key)
+	case key == "enter" && m.current != 0 && m.opens() != nil: // the event of a flush
+		q := *m.opens()
+		m.current = slices.IndexFunc(observe.Views(), func(v observe.View) bool { return v.Name == undoView })
+		return m.start(q)
 	}
 	return nil
 }
 
-// pressInBrowser handles the keystrokes that work only in the views that list database keys.
+// opens returns the query that opens the selected row, or nil.
+func (m *model) opens() *observe.Query {
+	if len(m.table.Rows) == 0 {
+		return nil
+	}
+	return m.table.Rows[m.selected].Opens
+}
+
+// listsKeys reports whether the current view lists the keys of a database.
+func (m *model) listsKeys() bool {
+	v := m.view()
+	return !v.Live && v.Name != searchView && v.Name != undoView
+}
+
+// pressInBrowser handles the keystrokes that work only in the views that are not live.
 func (m *model) pressInBrowser(key string) tea.Cmd {
 	firstPage := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern, Prefix: m.query.Prefix}
+	filter, text := m.filter()
 	switch {
-	case key == "/":
-		_, text := m.filter()
+	case key == "/" && filter != "":
 		m.editing = true
 		m.input = text
-	case key == "+":
+	case key == "+" && m.listsKeys():
 		firstPage.DB++
 		return m.start(firstPage)
-	case key == "-" && firstPage.DB > 0:
+	case key == "-" && m.listsKeys() && firstPage.DB > 0:
 		firstPage.DB--
 		return m.start(firstPage)
 	case key == "r":
@@ -167,8 +195,8 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 		return m.loadCommand()
 	case key == "space" && m.table.Next != nil:
 		return m.follow(*m.table.Next)
-	case key == "enter" && len(m.table.Rows) > 0 && m.table.Rows[m.selected].Opens != nil:
-		return m.follow(*m.table.Rows[m.selected].Opens)
+	case key == "enter" && m.opens() != nil:
+		return m.follow(*m.opens())
 	case (key == "esc" || key == "backspace") && len(m.earlier) > 0:
 		last := len(m.earlier) - 1
 		m.goTo(m.earlier[last])
@@ -177,12 +205,17 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	return nil
 }
 
-// filter returns the kind of filter that the current view selects keys by, "Prefix" or "Pattern", and its current text.
+// filter returns the kind of filter that the current view selects keys by, and its current text. name is empty if there is no filter.
 func (m *model) filter() (name, text string) {
-	if m.view().Tree {
+	switch {
+	case m.query.HasIndex:
+		return "Query", m.query.Search
+	case m.view().Tree:
 		return "Prefix", m.query.Prefix
+	case m.listsKeys():
+		return "Pattern", m.query.Pattern
 	}
-	return "Pattern", m.query.Pattern
+	return "", ""
 }
 
 // edit handles a keystroke while the user types a pattern.
@@ -190,7 +223,9 @@ func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
 	switch key.String() {
 	case "enter":
 		m.editing = false
-		if m.view().Tree {
+		if m.query.HasIndex {
+			return m.follow(observe.Query{HasIndex: true, Index: m.query.Index, Search: m.input})
+		} else if m.view().Tree {
 			return m.start(observe.Query{DB: m.query.DB, Prefix: m.input})
 		}
 		return m.start(observe.Query{DB: m.query.DB, Pattern: m.input})

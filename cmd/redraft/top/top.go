@@ -111,9 +111,10 @@ func load(conn *observe.Conn, view observe.View, q observe.Query, request int) l
 	if err != nil {
 		table.Note = err.Error()
 	}
-	if table.Type == "string" && len(table.Rows) == 1 && table.Rows[0].JSON != nil { // a row for each line, so that the user can scroll
+	isWholeValue := len(table.Rows) == 1 && (table.Type == "string" || table.Type == "ReJSON-RL")
+	if isWholeValue && table.Rows[0].JSON != nil { // a row for each line, so that the user can scroll
 		lines := table.Rows[0].JSON
-		table.Columns = []observe.Column{{Name: "JSON", Kind: observe.Data}}
+		table.Columns = []observe.Column{{Name: "JSON", Kind: jsonLine}}
 		table.Rows = nil
 		for _, line := range lines {
 			table.Rows = append(table.Rows, observe.Row{Cells: []observe.Cell{{Text: line}}})
@@ -145,9 +146,15 @@ func (m *model) sampleCommand() tea.Cmd {
 
 // loadCommand returns the command that loads the current view with the current query.
 func (m *model) loadCommand() tea.Cmd {
+	m.table = observe.Table{Title: m.view().Title, Note: "Loading…"}
+	return m.refreshCommand()
+}
+
+// refreshCommand is like loadCommand, but the current table stays on the screen in the meantime.
+func (m *model) refreshCommand() tea.Cmd {
 	ctx, cancel := context.WithCancel(m.ctx)
 	m.cancel = cancel
-	m.table = observe.Table{Title: m.view().Title, Note: "Loading…"}
+	m.table.Changing = false // one refresh at a time
 	o := m.options
 	addr := m.addr
 	view := m.view()

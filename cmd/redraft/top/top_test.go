@@ -133,7 +133,7 @@ func TestEditedPrefixKeepsItsBytes(t *testing.T) {
 func TestLongLegendWraps(t *testing.T) {
 	t.Parallel()
 	c := observe.Chart{Series: []observe.Series{{Name: strings.Repeat("a", 35), Now: "1"}, {Name: "last", Now: "2"}}}
-	if lines := drawChart(c, 40, 4); len(lines) != 6 || ansi.Strip(lines[2]) != "last 2" {
+	if lines := drawChart(c, 40, 4); len(lines) != 7 || ansi.Strip(lines[2]) != "last 2" {
 		t.Errorf("got %q", lines)
 	}
 }

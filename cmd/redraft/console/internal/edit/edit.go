@@ -43,9 +43,11 @@ type Target struct {
 // A Value is the current state of a Target.
 type Value struct {
 	Type    string // the type of the key
-	Text    string // the content of a string or an element; for a sorted set, the score
+	Text    string // the content of a string, a JSON document or an element; for a sorted set, the score
 	Cut     bool   // Text is only the beginning
 	Version string
+
+	unreadable error // why Text is missing
 }
 
 // CheckEditable returns a Rejection if Save would not replace the value.
@@ -53,6 +55,8 @@ func (v Value) CheckEditable(t Target) error {
 	switch {
 	case !CanSave(v.Type, t.Element != nil):
 		return ErrType
+	case v.unreadable != nil:
+		return v.unreadable
 	case v.Cut:
 		return ErrTooLarge
 	}
@@ -62,7 +66,8 @@ func (v Value) CheckEditable(t Target) error {
 // CanSave reports whether Save works for a whole key of a type, or for one of its elements.
 func CanSave(keyType string, element bool) bool { return accessTo(keyType, element).save != nil }
 
-// Read returns the value of a target. The version of a whole key other than a string depends only on its type.
+// Read returns the value of a target. The version of a whole key depends only on its type, unless the key is a string or a
+// JSON document.
 func Read(c *observe.Conn, t Target) (Value, error) {
 	kind, err := c.Do(MaxBytes, "TYPE", t.Key)
 	if err != nil {
@@ -75,6 +80,9 @@ func Read(c *observe.Conn, t Target) (Value, error) {
 		return Value{}, ErrType
 	}
 	found, err := a.read(c, t)
+	if a.readIsOptional && observe.Refused(err, "NOPERM") {
+		return Value{Type: kind.Text, Version: "unreadable", unreadable: err}, nil
+	}
 	if err == nil && found.Kind == observe.NullReply {
 		err = ErrGone
 	}
@@ -83,7 +91,7 @@ func Read(c *observe.Conn, t Target) (Value, error) {
 		length, err = c.Do(MaxBytes, a.length, t.Key)
 	}
 	version := sha256.Sum256(fmt.Appendln(nil, kind.Text, length.Text, found.Omitted, found.Text))
-	return Value{kind.Text, found.Text, found.Omitted > 0, fmt.Sprintf("%x", version)}, err
+	return Value{Type: kind.Text, Text: found.Text, Cut: found.Omitted > 0, Version: fmt.Sprintf("%x", version)}, err
 }
 
 // Save replaces the value of a target. It preserves the TTL of the key, and of a hash field.

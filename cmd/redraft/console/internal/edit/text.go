@@ -20,14 +20,36 @@ type Draft struct {
 
 // DraftOf returns a Draft that stands for value, even after a round trip through a browser.
 func DraftOf(value string) Draft {
-	needsEscape := func(r rune) bool {
-		isPlain := strconv.IsPrint(r) || r == '\n' || r == '\t'
-		return !isPlain || r == utf8.RuneError
-	}
 	if strings.ContainsFunc(value, needsEscape) {
 		return Draft{observe.Printable(value), true}
 	}
 	return Draft{value, false}
+}
+
+// needsEscape reports whether a browser might hide or change a character.
+func needsEscape(r rune) bool {
+	isPlain := strconv.IsPrint(r) || r == '\n' || r == '\t'
+	return !isPlain || r == utf8.RuneError
+}
+
+// DraftOf returns a Draft for text, which is the current or a new content of v. A JSON document is indented.
+func (v Value) DraftOf(text string) Draft {
+	if v.IsDocument() {
+		return documentDraft(text)
+	}
+	return DraftOf(text)
+}
+
+// Parse returns the new content of v that a draft stands for. It is the reverse of Value.DraftOf.
+func (v Value) Parse(d Draft) (string, error) {
+	if !v.IsDocument() {
+		return d.Value()
+	}
+	text, err := d.decode()
+	if err == nil {
+		text, err = compactDocument(text)
+	}
+	return withinLimit(text, err)
 }
 
 // LineOf is like DraftOf, but for a field that has only one line.
@@ -39,11 +61,18 @@ func LineOf(value string) Draft {
 }
 
 // Value returns the bytes that a draft stands for. Browsers send each line ending as CRLF, which stands for LF.
-func (d Draft) Value() (value string, err error) {
-	value = strings.ReplaceAll(d.Text, "\r\n", "\n")
+func (d Draft) Value() (value string, err error) { return withinLimit(d.decode()) }
+
+func (d Draft) decode() (string, error) {
+	text := strings.ReplaceAll(d.Text, "\r\n", "\n")
 	if d.Escaped {
-		value, err = unescape(value)
+		return unescape(text)
 	}
+	return text, nil
+}
+
+// withinLimit returns its arguments, or ErrTooLarge if the value is too long.
+func withinLimit(value string, err error) (string, error) {
 	if len(value) > MaxBytes {
 		return "", ErrTooLarge
 	}

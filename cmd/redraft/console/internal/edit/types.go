@@ -17,6 +17,8 @@ type access struct {
 	length string                                                 // a command whose reply is part of the version; may be empty
 	save   func(c *observe.Conn, t Target, text string) ([]command, error)
 	remove func(t Target) []command
+
+	readIsOptional bool // a user whom the ACL denies read can still delete the target
 }
 
 func accessTo(keyType string, element bool) access {
@@ -29,6 +31,8 @@ func accessTo(keyType string, element bool) access {
 			"zset":   {read: readWith("ZSCORE"), save: saveScore, remove: removeWith("ZREM")},
 			"stream": {read: readEntry, remove: removeWith("XDEL")},
 		}[keyType]
+	case keyType == documentType:
+		return access{read: readDocument, readIsOptional: true, save: saveDocument, remove: removeKey}
 	case keyType == "string":
 		return access{read: readString, length: "STRLEN", save: saveString, remove: removeKey}
 	}

@@ -44,7 +44,7 @@ func testHistory(t *harness.T) {
 	for _, p := range nodes {
 		check(p)
 	}
-	viewerOf(nodes[2], "").expect("", nil, 200, `class="line" d="M`, harness.Size("2 minutes ago", "59 minutes ago"),
+	viewerOf(nodes[2], "").expect("", nil, 200, `class="line" d="M`, harness.Size("The 2 minutes up to", "The 59 minutes up to"),
 		`href="http://`+nodes[0].MonitoredAt()+`/"`, `href="`+announced+`"`)
 	nodes[0].Kill()
 	time.Sleep(6 * time.Second)
@@ -75,7 +75,20 @@ func testConsoleOfSpreadCluster(t *harness.T) {
 	harness.ExpectConsolePage(t, v.home+"keys?key="+far, 200, "mailers", "anna")
 	v.enter("DBSIZE", "(integer) 601")
 
+	c.Nodes[0].MustAll("FT.CREATE shop ON JSON PREFIX 0 SCHEMA $.n AS n NUMERIC")
+	for _, at := range c.Nodes {
+		c.Nodes[0].Must("JSON.SET", c.KeyAt(at, "doc"), "$", `{"n":4711}`)
+	}
+	farDoc := c.KeyAt(c.NodeWithHomeNotOn(p), "doc")
+	page := harness.ExpectConsolePage(t, v.home+"search?index=shop&query=@n>0", 200, "Matches 1 to 4 of 4.", ">"+farDoc+"<")
+	if got := strings.Count(page, ">4711<"); got != 4 {
+		t.Errorf("%d of the 4 results have their field:\n%s", got, page)
+	}
+	v.expect("search", nil, 200, ">shop<", ">4<")
+
 	p.MustAll(users[1])
+	v.expect("edit?key="+farDoc, v.confirmed("edit?key="+farDoc, "[1]"), 200, "saved")
+	expectReply(c.Nodes[0], "JSON.GET "+farDoc, "[1]")
 	for _, at := range c.Nodes {
 		key := c.KeyAt(at, "hash")
 		c.Nodes[0].Must("HSET", key, "f", "old")
@@ -86,4 +99,10 @@ func testConsoleOfSpreadCluster(t *harness.T) {
 	for _, each := range c.Nodes {
 		expectReply(each, "ACL LOG", "[]")
 	}
+
+	keys := fmt.Sprint(c.Nodes[0].Must("DBSIZE"))
+	c.Nodes[0].Must("FLUSHALL")
+	page = harness.ExpectConsolePage(t, v.home+"undo", 200, "Keys deleted: "+keys+".", "before-2.rdb", "(partly)")
+	followUndoSteps(t, page)
+	expectReply(c.Nodes[0], "DBSIZE", keys)
 }

@@ -1,0 +1,216 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"math/bits"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// These limits say which log entries belong to one flush. `redraft export` uses the same rules.
+const (
+	maxEntryGap          = 30 * time.Second
+	maxConcurrentFlushes = 8
+)
+
+const slotCount = 16384
+
+// Undo is the content of INFO undo: the flushes that the nodes can undo.
+type Undo struct {
+	Nodes   []*UndoNode // the node that was asked comes first; empty if that node runs an older version
+	Flushes []*Flush    // the newest first
+}
+
+// An UndoNode is a member of the cluster that may keep undo files. Its strings are printable.
+type UndoNode struct {
+	Name      string
+	Known     bool          // it has answered, so the following fields are set
+	Dir       string        // its data directory
+	Keep      time.Duration // undo-keep
+	Truncated bool          // it has reported only its newest flushes
+}
+
+// A Flush is a FLUSHALL, FLUSHDB or SWAPDB. In a sharded cluster, it has an entry in the log of each group.
+type Flush struct {
+	Command string // such as "FLUSHDB of database 3" or "SWAPDB 0 1"
+	Time    time.Time
+	Keys    int64
+	Entries []*FlushEntry // the oldest first
+
+	isSharded bool
+	slots     big.Int // a bit for each slot of the entries
+}
+
+// A FlushEntry is a log entry of a Flush.
+type FlushEntry struct {
+	Name    string      // INDEX or GROUP/INDEX, as for `redraft export --before-flush`
+	Keepers []*UndoNode // the nodes that have its undo files
+
+	record record
+}
+
+// An Export is one run of `redraft export`.
+type Export struct {
+	Node  *UndoNode
+	Entry string // the value for --before-flush
+}
+
+// ParseUndo reads the undo section of an INFO reply. Like `redraft export --list`, it omits flushes that found no keys.
+func ParseUndo(info string) (u Undo) {
+	nodes := recordsNamed(info, "undo_node")
+	slices.SortStableFunc(nodes, func(a, b record) int {
+		return cmp.Or(cmp.Compare(b["self"], a["self"]), compareAddrs(a["addr"], b["addr"]))
+	})
+	kept := recordsNamed(info, "undo_flush")
+	var entries []*FlushEntry
+	byName := map[string]*FlushEntry{}
+	for _, r := range nodes {
+		n := &UndoNode{Name: cmp.Or(r["addr"], r["id"]), Known: r.is("known"), Dir: r["dir"],
+			Keep: time.Duration(r.number("keep_hours")) * time.Hour, Truncated: r.is("truncated")}
+		u.Nodes = append(u.Nodes, n)
+		for _, k := range kept.where("node", r["id"]) {
+			name := EntryName(k.number("group"), k.number("index"))
+			if byName[name] == nil {
+				byName[name] = &FlushEntry{Name: name, record: k}
+				entries = append(entries, byName[name])
+			}
+			byName[name].Keepers = append(byName[name].Keepers, n)
+		}
+	}
+	u.Flushes = slices.DeleteFunc(flushesOf(entries), func(f *Flush) bool { return f.Keys == 0 && f.MissingSlots() == 0 })
+	slices.Reverse(u.Flushes)
+	return u
+}
+
+// EntryName returns the name by which `redraft export` knows an entry of a group's log.
+func EntryName(group, index int64) string {
+	if group == 0 {
+		return fmt.Sprint(index)
+	}
+	return fmt.Sprintf("%d/%d", group, index)
+}
+
+// recordsNamed returns the records in the lines of info whose names consist of prefix and a number.
+func recordsNamed(info, prefix string) (list records) {
+	for line := range strings.Lines(info) {
+		name, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ":")
+		if strings.TrimRight(name, "0123456789") == prefix {
+			list = append(list, parseRecord(value))
+		}
+	}
+	return list
+}
+
+// flushesOf sorts entries into the flushes that caused them, the oldest first.
+func flushesOf(entries []*FlushEntry) (all []*Flush) {
+	slices.SortFunc(entries, func(a, b *FlushEntry) int {
+		by := func(field string) int { return cmp.Compare(a.record.number(field), b.record.number(field)) }
+		return cmp.Or(by("time"), by("group"), by("index"))
+	})
+	for _, e := range entries {
+		slots := slotBits(e.record["slots"])
+		recent := all[max(0, len(all)-maxConcurrentFlushes):]
+		var f *Flush
+		if i := slices.IndexFunc(recent, func(f *Flush) bool { return f.isContinuedBy(e, slots) }); i >= 0 {
+			f = recent[i]
+		} else {
+			f = &Flush{Command: e.record["command"], Time: e.time(), isSharded: e.record.is("part")}
+			all = append(all, f)
+		}
+		f.Entries = append(f.Entries, e)
+		f.Keys += e.record.number("keys")
+		f.slots.Or(&f.slots, slots)
+	}
+	return all
+}
+
+func (e *FlushEntry) time() time.Time { return time.UnixMilli(e.record.number("time")) }
+
+func (e *FlushEntry) isInRoot() bool { return e.record.number("group") == 0 }
+
+// isContinuedBy reports whether e, which has emptied the given slots, is another entry of f. A flush empties each slot exactly once.
+func (f *Flush) isContinuedBy(e *FlushEntry, slots *big.Int) bool {
+	isSoon := e.time().Sub(f.Entries[len(f.Entries)-1].time()) <= maxEntryGap
+	overlaps := new(big.Int).And(&f.slots, slots).Sign() != 0
+	if !f.isSharded || !e.record.is("part") || !isSoon || overlaps {
+		return false
+	}
+	if e.isInRoot() && slices.ContainsFunc(f.Entries, (*FlushEntry).isInRoot) { // only the first entry in group 0 empties all databases
+		return e.record["command"] != "FLUSHALL"
+	}
+	return e.record["command"] == f.Command
+}
+
+// slotBits returns a bit for each slot in a list such as "0-99,200".
+func slotBits(ranges string) *big.Int {
+	all := new(big.Int)
+	for text := range strings.SplitSeq(ranges, ",") {
+		firstText, lastText, _ := strings.Cut(text, "-")
+		first, err := strconv.Atoi(firstText)
+		last, _ := strconv.Atoi(cmp.Or(lastText, firstText))
+		for slot := first; err == nil && slot <= min(last, slotCount-1); slot++ {
+			all.SetBit(all, slot, 1)
+		}
+	}
+	return all
+}
+
+// MissingSlots returns the number of slots for which no node has reported an entry of f. Either the flush has not reached these slots, or
+// their undo files are not available.
+func (f *Flush) MissingSlots() int {
+	if !f.isSharded {
+		return 0
+	}
+	missing := slotCount
+	for _, word := range f.slots.Bits() {
+		missing -= bits.OnesCount(uint(word))
+	}
+	return missing
+}
+
+// Exports returns exports that together cover all entries of f. It uses few nodes, and prefers those that come first in nodes.
+func (f *Flush) Exports(nodes []*UndoNode) (exports []Export) {
+	missing := slices.Clone(f.Entries)
+	for range nodes {
+		var best Export
+		most := 0
+		for _, n := range nodes {
+			if covered := count(missing, n.keeps); covered > most {
+				most = covered
+				best = Export{n, missing[slices.IndexFunc(missing, n.keeps)].Name}
+			}
+		}
+		if most > 0 {
+			exports = append(exports, best)
+			missing = slices.DeleteFunc(missing, best.Node.keeps)
+		}
+	}
+	return exports
+}
+
+func (n *UndoNode) keeps(e *FlushEntry) bool { return slices.Contains(e.Keepers, n) }
+
+// Expires returns when undo-keep runs out for the first entry of f that then has no undo files left.
+func (f *Flush) Expires() (first time.Time) {
+	for _, e := range f.Entries {
+		longest := slices.MaxFunc(e.Keepers, func(a, b *UndoNode) int { return cmp.Compare(a.Keep, b.Keep) })
+		if end := e.time().Add(longest.Keep); first.IsZero() || end.Before(first) {
+			first = end
+		}
+	}
+	return first
+}
+
+// Find returns the flush that has an entry with the given name, or nil.
+func (u Undo) Find(entry string) *Flush {
+	for _, f := range u.Flushes {
+		if slices.ContainsFunc(f.Entries, func(e *FlushEntry) bool { return e.Name == entry }) {
+			return f
+		}
+	}
+	return nil
+}
