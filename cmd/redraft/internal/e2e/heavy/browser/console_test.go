@@ -6,19 +6,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-var imageDir = flag.String("console.images", "", "directory to which TestConsole and TestTopPicture write pictures; "+
-	"each then takes two minutes, to fill its charts")
+var imageDir = flag.String("console.images", "", "directory to which the tests write pictures; "+
+	"TestConsole and TestTopPicture then each take two minutes, to fill its charts")
 
 // A browser is a tab of headless Chromium.
 type browser struct {
@@ -78,6 +80,14 @@ func (b *browser) click(selector string) {
 	b.expect(fmt.Sprintf("document.querySelector(%q).click() ?? 'clicked'", selector), "clicked")
 }
 
+// pointAt moves the mouse to a position in the viewport.
+func (b *browser) pointAt(x, y float64) {
+	b.t.Helper()
+	if _, err := chromedp.Call(b.ctx, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: "mouseMoved", X: x, Y: y}); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
 // save writes a picture of the page in a colour scheme, if pictures are wanted.
 func (b *browser) save(name, scheme string) {
 	b.t.Helper()
@@ -126,8 +136,10 @@ func testConsole(t *harness.T) {
 		"true,true,true,true,true,true")
 	b.expect("window.loadedOnce", "yes")
 	b.expect("performance.getEntriesByType('resource').every(r => r.name.startsWith(location.origin))", "true")
+	b.see("#view", "outage "+nodes[old].Addr+" is down")
 	fillCharts()
 	b.save("console.png", "light")
+	hoverOverElection(b)
 
 	browseKeys(b, watched)
 	watched.Must("CONFIG", "SET", "http-console-writes", "yes")
@@ -136,10 +148,38 @@ func testConsole(t *harness.T) {
 	usePrompt(b, watched)
 	b.click("nav a[href$=clients]")
 	b.see("#view", "redraft-console")
+	b.see("#scope", "only the clients of this node", nodes[1-old].Addr)
 	watched.Kill()
 	b.see("#notice", "is not answering")
 	watched.Start()
 	b.expect("document.getElementById('notice').hidden", "true")
+}
+
+// hoverOverElection points at the newest election in the first chart. The tooltip must stay when the page is refreshed.
+func hoverOverElection(b *browser) {
+	b.do(chromedp.EmulateViewport(1200, 1300)) // the whole page
+	defer b.do(chromedp.EmulateViewport(1200, 600))
+	b.expect(`[...document.querySelectorAll('.chart .times text')].every(t => /^\d\d:\d\d/.test(t.textContent)) &&
+		document.querySelector('.chart .times').childElementCount > 1`, "true")
+	redistest.Eventually(b.t, "the tooltip of an election", func() error { // the marker moves with each step
+		var x, y float64
+		position := b.evaluate(`(r => Math.floor(r.x - 1) + " " + (r.y + 20))(
+			[...document.querySelector('.chart').querySelectorAll('.election')].at(-1).getBoundingClientRect())`)
+		if _, err := fmt.Sscan(position, &x, &y); err != nil {
+			return fmt.Errorf("the marker is at %q", position)
+		}
+		b.pointAt(x, y)
+		return harness.ContainsEach(b.evaluate("tooltip.hidden || tooltip.innerText"), "reads", "writes", "is the leader in term")
+	})
+	b.save("hover.png", "light")
+	b.expect("window.oldChart = document.querySelector('.chart')", "HTMLElement")
+	b.expect("oldChart.isConnected", "false")
+	text := b.evaluate("tooltip.hidden || tooltip.innerText")
+	if !regexp.MustCompile(`^\d\d:\d\d:\d\d .* reads [\d,]+ writes`).MatchString(text) {
+		b.t.Errorf("after a refresh, the tooltip has %q", text)
+	}
+	b.pointAt(0, 0)
+	b.expect("tooltip.hidden", "true")
 }
 
 // browseKeys finds and opens a key whose name and value would be a script if they were not escaped.
