@@ -37,8 +37,13 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	}
 	defer s.close()
 	c := &comparer{sides: s, report: report}
-	var result Comparison
-	result.Keys, err = s.scanBoth(ctx, c.visit, nil)
+	return c.compareAll(ctx, c.visit)
+}
+
+// compareAll compares the keys with visit, and then the libraries and indexes.
+func (c *comparer) compareAll(ctx context.Context, visit visitor) (result Comparison, err error) {
+	s, report := c.sides, c.report
+	result.Keys, err = s.scanBoth(ctx, visit, nil)
 	if err != nil {
 		return result, err
 	}
@@ -108,16 +113,32 @@ type comparer struct {
 }
 
 func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
-	var found []difference
-	for range maxReads {
-		var err error
-		found, _, err = c.differences(ctx, p, keys)
+	found, err := c.lastingDifferences(ctx, p, keys, func(context.Context) error { return nil })
+	c.record(p, found)
+	return err
+}
+
+// lastingDifferences returns the differences that remain after keys have been read maxReads times. It calls between before it reads any
+// keys again.
+func (c *comparer) lastingDifferences(ctx context.Context, p pair, keys []string, between func(context.Context) error) ([]difference, error) {
+	for reads := 1; ; reads++ {
+		found, _, err := c.differences(ctx, p, keys)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		found = slices.DeleteFunc(found, func(d difference) bool { return d.unreplicated })
+		if len(found) == 0 || reads == maxReads {
+			return found, nil
+		}
 		keys = keysOf(found)
+		if err := between(ctx); err != nil {
+			return nil, err
+		}
 	}
+}
+
+// record counts and reports differences.
+func (c *comparer) record(p pair, found []difference) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, d := range found {
@@ -130,7 +151,6 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 			c.report(describe(p.to.number, d.key) + ": " + d.what)
 		}
 	}
-	return nil
 }
 
 // A difference says how a key differs between the sides.
@@ -235,7 +255,14 @@ func deadlineText(deadline int64) string {
 
 // compareContents compares the values of keys, which have the same type on both sides.
 func (p pair) compareContents(ctx context.Context, keys []string, types map[string]string) (found []difference, err error) {
-	read := func(r *reader) content { return contentReader(types[r.key])(r) }
+	var horizon int64
+	if p.live {
+		horizon = time.Now().UnixMilli() + clockSlack
+	}
+	read := func(r *reader) content {
+		r.horizon = horizon
+		return contentReader(types[r.key])(r)
+	}
 	from, err := readEach(ctx, p.from, keys, read)
 	if err != nil {
 		return nil, err

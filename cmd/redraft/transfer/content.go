@@ -170,15 +170,21 @@ func readHash(r *reader) content {
 	r.scanValue("HSCAN", func(page []any) {
 		var names []any
 		for pair := range slices.Chunk(page, 2) {
-			fields.add(asText(pair[0]), asText(element(pair, 1)))
 			names = append(names, pair[0])
 		}
-		if !r.fieldDeadlines || len(names) == 0 {
-			return
+		var reply any
+		if r.fieldDeadlines && len(names) > 0 {
+			reply = r.ask(append(command{"HPEXPIRETIME", r.key, "FIELDS", len(names)}, names...)...)
 		}
-		reply := r.ask(append(command{"HPEXPIRETIME", r.key, "FIELDS", len(names)}, names...)...)
 		for i, name := range names {
-			if at := element(reply, i); asInt(at) > 0 {
+			const gone = -2
+			at := asInt(element(reply, i))
+			expires := at == gone || (at > 0 && at <= r.horizon)
+			if r.horizon != 0 && expires {
+				continue
+			}
+			fields.add(asText(name), asText(element(page, 2*i+1)))
+			if at > 0 {
 				deadlines.add(asText(name), asText(at))
 			}
 		}

@@ -5,6 +5,8 @@
 // Import makes the target identical to a running source. Add copies only what the target lacks, from a server or from files, in one pass
 // (add.go, files.go). Both write with RESTORE (write.go), and follow leader changes (route.go).
 //
+// Compare expects that nobody writes (compare.go). CompareLive is for a source that is in use, and that the target replicates (live.go).
+//
 // Import runs a series of passes. When a pass ends, the target has every write that the source accepted before the pass began. There are
 // three kinds of pass:
 //

@@ -14,7 +14,8 @@ import (
 // After the first error reply, or after readEach has given up, all further replies are nil.
 type reader struct {
 	*server
-	key string
+	key     string
+	horizon int64 // if not 0, readHash leaves out the fields that expire by this time, in ms since the epoch
 
 	yield   func([]command) bool
 	results []result // the results of the commands that were yielded last

@@ -219,6 +219,8 @@ type pair struct {
 	// empty is set if the master had no keys in the database when they were last counted. No commands are then sent to the master, because
 	// it may not have a database with that number.
 	empty bool
+	// live is set if the master is in use. Hash fields that are about to expire are then not compared.
+	live bool
 }
 
 func (s *sides) pair(master *server, db int) pair {
