@@ -190,6 +190,7 @@ func (rp *Replication) cutOver(caller session.Caller, position replicas.Position
 		out.Error(errs.FailoverToMaster)
 		return false
 	}
+	formats := rp.formatsForSource(caller)
 	var answer []byte
 	answered := rp.keepTrying(caller, func() (problem string) {
 		answer, problem = rp.tryCutOver(caller, position)
@@ -204,6 +205,9 @@ func (rp *Replication) cutOver(caller session.Caller, position replicas.Position
 		return false
 	}
 	rp.Node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", position.Offset)
+	if !rp.adoptFormats(caller, formats) {
+		return false
+	}
 	return rp.keepTrying(caller, func() string {
 		return caller.Client().Untimed(func() string { return rp.prepareSync(caller, request) })
 	})
