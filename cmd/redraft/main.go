@@ -33,7 +33,7 @@ func main() { os.Exit(newProgram().Main(os.Args[1:])) }
 // newProgram returns the program with the environment of this process.
 func newProgram() *subcommands.Program {
 	env := &cli.Env{Context: context.Background(), Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Notify: notify, Exclusive: true}
-	return &subcommands.Program{Env: env, Version: version, RunNode: serve,
+	return &subcommands.Program{Env: env, Version: version, Stdin: os.Stdin, RunNode: serve,
 		UntilSignal: func() context.Context { return untilSignal(os.Stderr) }, ProcessCommands: []cli.Command{devCommand()}}
 }
 

@@ -315,6 +315,9 @@ func nodeImports() map[string][]string {
 		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
 		"cmd/redraft/internal/changes": {"cluster/fileutil", "fsm/command", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/remote", "server/resp/client"},
+		"cmd/redraft/internal/migrate": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/internal/overview",
+			"cmd/redraft/internal/rdbkeys", "cmd/redraft/transfer", "fsm/parameter", "server/config", "server/migrator", "server/resp",
+			"server/resp/client", "snapshot/meter"},
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 

@@ -22,8 +22,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 )
 
-// The environment variables that hold the passwords for import and compare. They exist because other users of the machine can see a command
-// line.
+// The environment variables that hold the passwords for migrate, import and compare. They exist because other users of the machine can see
+// a command line.
 const (
 	sourcePasswordVariable = "REDRAFT_SOURCE_PASSWORD"
 	targetPasswordVariable = "REDRAFT_TARGET_PASSWORD"
@@ -31,7 +31,7 @@ const (
 
 var errInterrupted = errors.New("interrupted before the end")
 
-// transferFlags are the flags that import and compare have in common.
+// transferFlags are the flags that migrate, import and compare have in common.
 type transferFlags struct {
 	env                *cli.Env
 	sourceFlag, source string

@@ -6,6 +6,7 @@ package subcommands
 
 import (
 	"context"
+	"io"
 	"slices"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/changes"
@@ -18,6 +19,8 @@ import (
 type Program struct {
 	*cli.Env
 	Version string
+	// Stdin supplies the answers to a subcommand's questions. If it is nil, no question gets an answer.
+	Stdin io.Reader
 
 	// RunNode runs a node until it stops. It is called for a valid command line without a subcommand.
 	RunNode func(*cmdline.Line) error
@@ -49,6 +52,7 @@ func (p *Program) Commands() []cli.Command {
 		p.restoreCommand(),
 		p.checkCommand(),
 		p.exportCommand(),
+		p.migrateCommand(),
 		p.importCommand(),
 		compareCommand(p.Env),
 		changes.Command(p.Env, p.UntilSignal),

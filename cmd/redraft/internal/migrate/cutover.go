@@ -1,0 +1,271 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/transfer"
+)
+
+// With FAILOVER, the old server pauses its writes, waits for the leader's acknowledgement, and sends PSYNC … FAILOVER to the leader. The
+// cluster then accepts writes, and the old server becomes its replica. On its own, this can go wrong in two ways:
+//
+//   - If the old server cannot connect, it stays paused forever.
+//   - If the connection breaks after the cluster has taken over, the old server resumes as a master, and both sides accept writes.
+//
+// So the cut-over holds its own pause, CLIENT PAUSE WRITE, until it knows the outcome:
+//
+//  1. Pause the old server, and wait until the cluster has every write.
+//  2. Send FAILOVER. Abort it if it takes too long. The pause makes that safe.
+//  3. If the old server is a master again and the cluster has taken over, make the old server a replica with REPLICAOF. Its offset shows
+//     whether it has accepted a write since the FAILOVER.
+//  4. If it is a master again and the cluster still replicates it, wait until the cluster has its current replication ID. An aborted
+//     FAILOVER changes that ID, so from then on the cluster refuses a PSYNC … FAILOVER that was delayed.
+//  5. End the pause. It also expires by itself, in case this process is killed.
+
+const (
+	cutOverAttempts = 3
+	failoverTimeout = 3 * time.Second  // how long a FAILOVER may take before it is aborted
+	askTimeout      = 2 * time.Second  // limits each question to the cluster while the old server is paused
+	pauseLease      = 10 * time.Second // the length of a pause; it is renewed until the outcome is known
+	outcomeLimit    = 20 * time.Second // how long the pause is renewed
+)
+
+var (
+	errNotTakenOver = errors.New("the cut-over has failed, and the old server is still the master")
+	errDiverged     = errors.New("the cut-over was interrupted, and now both sides accept writes. Keep your applications on the old server. " +
+		"If none of them has written to the cluster, run the command again with --overwrite")
+)
+
+// confirmCutOver says what the cut-over does, and returns an error unless the user agrees.
+func (m *migration) confirmCutOver(ctx context.Context, s *survey) error {
+	state, err := m.cluster.info(ctx, "memory")
+	if err != nil {
+		return err
+	}
+	formats := s.release.formats()
+	m.heading("Cutting over")
+	if err := m.checkLimit(state); err != nil {
+		return err
+	}
+	m.say("  The old server will pause its writes briefly, and then reject them. It becomes a replica, and reloads its data from the cluster.")
+	if s.needsFormats() {
+		m.say("  To keep that copy complete, the cluster gets rdb-version %s and repl-redis-version %s.", formats.RDBVersion, formats.ReplRedisVersion)
+	}
+	if s.configurable && s.oldInfo["config_file"] != "" {
+		m.say("  The new role will be saved in the old server's %s.", s.oldInfo["config_file"])
+	}
+	if skipped := state.number("migration_skipped_keys"); skipped > 0 {
+		m.item("warning", "the old server will lose %s that redraft cannot store, so keep a copy of its dump.rdb", plural(skipped, "key"))
+	}
+	if n, _ := countSentinels(ctx, m.old); n > 0 {
+		m.item("warning", "%s", sentinelAdvice)
+	}
+	agreed, err := m.confirm(ctx, "Cut over now?")
+	if err == nil && !agreed {
+		err = errors.New("the cluster has not taken over, and keeps replicating the old server")
+	}
+	return err
+}
+
+// cutOver makes the cluster the master. It tries again if the leader changes or the cluster falls behind.
+func (m *migration) cutOver(ctx context.Context, s *survey, comparison *transfer.LiveComparison) error {
+	if n, _ := countSentinels(ctx, m.old); n > 0 { // checkSentinels has warned if the command fails
+		return fmt.Errorf("the old server is still monitored by %s. %s", plural(n, "Sentinel"), sentinelAdvice)
+	}
+	err := m.prepareWayBack(ctx, s)
+	for attempt := 1; err == nil; attempt++ {
+		var again bool
+		again, err = m.tryCutOver(ctx, s, comparison)
+		if err == nil {
+			return nil
+		}
+		if again && attempt < cutOverAttempts {
+			m.say("  trying again: %v", err)
+			err = nil
+		}
+	}
+	m.abandonWayBack(s)
+	return err
+}
+
+// tryCutOver makes one attempt. again reports whether another attempt may succeed.
+func (m *migration) tryCutOver(ctx context.Context, s *survey, comparison *transfer.LiveComparison) (again bool, err error) {
+	before, err := m.awaitLeaderOnline(ctx)
+	if err != nil {
+		return false, err
+	}
+	leader := before["raft_leader_addr"]
+	if _, problem := m.probeWayBack(ctx, s, leader); problem != "" {
+		err = errors.New(problem)
+	} else {
+		err = m.failOver(ctx, leader, comparison)
+	}
+	if err == nil || errors.Is(err, errDifferent) || errors.Is(err, errDiverged) {
+		return false, err
+	}
+	after, stateErr := m.cluster.state(ctx)
+	if stateErr != nil || after["migration_stage"] == stageNone {
+		return false, err
+	}
+	return errors.Is(err, errBehind) || after["raft_term"] != before["raft_term"], err
+}
+
+// awaitLeaderOnline waits until the cluster has caught up, and the old server lists the leader as a replica. It returns the cluster's state.
+func (m *migration) awaitLeaderOnline(ctx context.Context) (fields, error) {
+	for giveUp := time.Now().Add(stallLimit); ; {
+		if err := m.awaitCaughtUp(ctx); err != nil {
+			return nil, err
+		}
+		state, err := m.cluster.state(ctx)
+		if err != nil {
+			return nil, err
+		}
+		old, err := readInfo(ctx, m.old, "replication")
+		if err != nil || isOnline(old, state["raft_leader_addr"]) {
+			return state, err
+		}
+		if time.Now().After(giveUp) {
+			return nil, fmt.Errorf("the old server does not list the leader, %s, as a replica; see redraft status", state["raft_leader_addr"])
+		}
+		if err := sleep(ctx, retryPause); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// failOver carries out the steps at the top of this file. Once it has sent FAILOVER, signals no longer interrupt it.
+func (m *migration) failOver(ctx context.Context, leader string, comparison *transfer.LiveComparison) error {
+	began := time.Now()
+	defer m.unpause()
+	if err := m.pause(ctx); err != nil {
+		return fmt.Errorf("pausing the old server: %w", err)
+	}
+	if err := m.catchUpWithin(ctx, askTimeout); err != nil {
+		return err
+	}
+	if err := m.compareChanging(ctx, comparison); err != nil {
+		return err
+	}
+	old, err := readInfo(ctx, m.old, "replication")
+	if err != nil {
+		return err
+	}
+	if !isOnline(old, leader) { // it is reconnecting
+		return errBehind
+	}
+	host, port, _ := net.SplitHostPort(leader)
+	_, err = m.old.do(m.env.Context, "FAILOVER", "TO", host, port, "TIMEOUT", strconv.FormatInt(failoverTimeout.Milliseconds(), 10))
+	refusal := replyText(err) // whatever the reply was, only the state of both sides tells the outcome
+	err = m.awaitOutcome(old["master_replid"])
+	switch {
+	case errors.Is(err, errNotTakenOver) && refusal != "":
+		return fmt.Errorf("%w: %s", err, refusal)
+	case errors.Is(err, errNotTakenOver):
+		return fmt.Errorf("%w. Its log has the reason; check that it can connect to %s", err, leader)
+	case err != nil:
+		return err
+	}
+	m.item("ok", "writes were paused for %v", time.Since(began).Round(time.Millisecond))
+	if comparison != nil && comparison.Changing() > 0 {
+		m.item("warning", "there was no time to compare %s that kept changing", plural(comparison.Changing(), "key"))
+	}
+	return nil
+}
+
+// pause makes the old server delay all writes for pauseLease.
+func (m *migration) pause(ctx context.Context) error {
+	_, err := m.old.do(ctx, "CLIENT", "PAUSE", strconv.FormatInt(pauseLease.Milliseconds(), 10), "WRITE")
+	return err
+}
+
+func (m *migration) unpause() {
+	if _, err := m.old.do(m.env.Context, "CLIENT", "UNPAUSE"); err != nil {
+		m.item("warning", "the old server may delay writes for up to %v: %v", pauseLease, err)
+	}
+}
+
+// awaitOutcome keeps the old server paused until exactly one side is the master. It returns nil if that is the cluster. replID is the
+// replication ID that the old server had when it got FAILOVER.
+func (m *migration) awaitOutcome(replID string) error {
+	ctx := m.env.Context
+	began := time.Now()
+	for pause := time.Millisecond; time.Since(began) < outcomeLimit; pause = min(2*pause, retryPause) {
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+		if err := m.pause(ctx); err != nil {
+			continue
+		}
+		old, err := readInfo(ctx, m.old, "replication")
+		switch {
+		case err != nil:
+		case isFailingOver(old) && time.Since(began) > failoverTimeout:
+			_, _ = m.old.do(ctx, "FAILOVER", "ABORT") // the next round shows the result
+		case isFailingOver(old):
+		case m.isMember(masterOf(old)):
+			return nil
+		case masterOf(old) != "":
+			return fmt.Errorf("someone has made the old server a replica of %s", masterOf(old))
+		default:
+			if err := m.resolveAbort(ctx, old, replID); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.New("the outcome of the cut-over is unknown, because one side does not answer. Do not move your applications yet")
+}
+
+// resolveAbort handles an old server that is a master again after FAILOVER. old is its INFO. resolveAbort returns nil if the outcome
+// is still open.
+func (m *migration) resolveAbort(ctx context.Context, old fields, replID string) error {
+	limited, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	state, err := m.cluster.state(limited)
+	if err != nil {
+		return nil
+	}
+	// When a server becomes a master again, it keeps its former ID, and the offset of the first byte that it writes afterwards.
+	unwritten := old["master_replid2"] == replID && old.number("master_repl_offset")+1 == old.number("second_repl_offset")
+	switch stage := state["migration_stage"]; {
+	case stage == stageNone && unwritten:
+		_ = m.attach(ctx, state["raft_leader_addr"]) // the next round shows the result
+	case stage == stageNone:
+		return errDiverged
+	case stage != stageStreaming, state["migration_replid"] == old["master_replid"]:
+		return errNotTakenOver
+	}
+	return nil
+}
+
+// resumeCutOver handles an old server that already has a node as its master. old is its INFO. done is false if the old server has turned
+// out to be the master after all, so that the migration must continue.
+func (m *migration) resumeCutOver(ctx context.Context, old fields) (done bool, err error) {
+	if m.DryRun {
+		m.say("The cut-over has already begun: the old server's master is %s. Run the command without --dry-run to finish it.", masterOf(old))
+		return true, nil
+	}
+	if isFailingOver(old) {
+		m.say("Waiting for the cut-over that an earlier run has begun")
+		err := m.awaitOutcome(old["master_replid"])
+		m.unpause()
+		if errors.Is(err, errNotTakenOver) {
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+	}
+	state, err := m.cluster.state(ctx)
+	if err != nil {
+		return false, err
+	}
+	if state["migration_stage"] != stageNone {
+		return false, fmt.Errorf("the old server is a replica of the cluster, which is itself migrating from %s. "+
+			"Send REPLICAOF NO ONE to the side that should accept writes", state["migration_source"])
+	}
+	return true, m.finish(ctx)
+}
