@@ -77,7 +77,14 @@ func (m *migration) cutOver(ctx context.Context, s *survey, comparison *transfer
 	if n, _ := countSentinels(ctx, m.old); n > 0 { // checkSentinels has warned if the command fails
 		return fmt.Errorf("the old server is still monitored by %s. %s", plural(n, "Sentinel"), sentinelAdvice)
 	}
-	err := m.prepareWayBack(ctx, s)
+	old, err := m.readOld(ctx)
+	if err != nil {
+		return err
+	}
+	if master := masterOf(old); master != "" {
+		return fmt.Errorf("the old server has become a replica of %s", master)
+	}
+	err = m.prepareWayBack(ctx, s)
 	for attempt := 1; err == nil; attempt++ {
 		var again bool
 		again, err = m.tryCutOver(ctx, s, comparison)

@@ -57,12 +57,12 @@ func (m *migration) prepareWayBack(ctx context.Context, s *survey) error {
 	return nil
 }
 
-// abandonWayBack restores the old server's parameters after a failed cut-over, provided that it is still a master. It may need them to
+// abandonWayBack restores the old server's parameters after a failed cut-over, unless it replicates the cluster. It may need them to
 // replicate one of its own replicas later.
 func (m *migration) abandonWayBack(s *survey) {
 	ctx := m.env.Context
 	old, err := readInfo(ctx, m.old, "replication")
-	if err != nil || !s.configurable || masterOf(old) != "" || isFailingOver(old) {
+	if err != nil || !s.configurable || m.isMember(masterOf(old)) || isFailingOver(old) {
 		return
 	}
 	for name := range s.replicaParameters("") {

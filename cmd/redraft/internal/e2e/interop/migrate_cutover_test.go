@@ -106,3 +106,18 @@ func testMigrateWhileLeaderCrashes(t *harness.T) {
 	app.verify(follower)
 	expectTakenOver(t, old, follower)
 }
+
+// TestMigrateAfterOldServerIsDemoted: if the old server becomes a replica while the question is open, it must keep the login for its master.
+func TestMigrateAfterOldServerIsDemoted(t *testing.T) {
+	harness.Loopback(t, func(t *harness.T) {
+		old, node := startOld(t, "--masterauth", "earlier"), startTarget(t)
+		o := startOperator(t, migrateLine(old, node, ""))
+		o.await("Cut over now?")
+		old.Must("REPLICAOF", "127.0.0.1", t.FreePort())
+		o.say("y")
+		o.expectExit(1, "a replica of 127.0.0.1")
+		if password := configOf(old, "masterauth"); password != "earlier" {
+			t.Error("the old server's masterauth has changed")
+		}
+	})
+}
