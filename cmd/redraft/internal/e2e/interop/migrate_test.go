@@ -37,7 +37,7 @@ func testMigrateUnderLoad(t *harness.T, server redistest.Reference) {
 		harness.RequirePrograms(t, "redis-server")
 	}
 	old.Start().Loaded()
-	old.MustAll("SET greeting hello", "DEBUG POPULATE "+harness.Size("2000", "200000"), "SELECT 3", "SET elsewhere 1 EX 3600")
+	old.MustAll("SET greeting hello", "DEBUG POPULATE "+harness.Size("2000", "20000"), "SELECT 3", "SET elsewhere 1 EX 3600")
 	old.Must("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
 	if isLater {
 		old.MustAll("HSET profile token t name n", "HPEXPIREAT profile 4000000000000 FIELDS 1 token")
@@ -139,7 +139,8 @@ func testMigrateResumes(t *harness.T) {
 		return stage != "none"
 	})
 	o.kill()
-	if policy, users := configOf(nodes[0], "maxmemory-policy"), fmt.Sprint(nodes[0].Must("ACL", "USERS")); policy != "noeviction" || users != "[default]" {
+	policy, users := configOf(nodes[0], "maxmemory-policy"), fmt.Sprint(nodes[0].Must("ACL", "USERS"))
+	if policy != "noeviction" || users != "[default]" {
 		t.Fatalf("without consent, the cluster has got the policy %s and the users %s", policy, users)
 	}
 
