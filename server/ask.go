@@ -67,6 +67,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return leaders.YesOrNo(!s.node.ServesClients()), nil
 		case health.AskCertificates:
 			return []byte(s.health.CertificateProblem()), nil
+		case health.AskIntent:
+			return s.departure.Answer(), nil
 		case survey.AskReport:
 			return s.survey.Answer(ctx)
 		case survey.AskUndo:

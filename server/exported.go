@@ -108,6 +108,12 @@ func (s *Server) CheckSafeToStop() error {
 	return s.health.CheckSafeToStop()
 }
 
+// AwaitSafeToStop waits until this node can be stopped, until waiting has become pointless, or until ctx ends. Nodes that call it at the
+// same time take turns. The other nodes count on this one to leave, so the caller must then shut it down.
+func (s *Server) AwaitSafeToStop(ctx context.Context) {
+	s.departure.Await(ctx)
+}
+
 // CheckRemove returns an error if removing a member now would endanger its data groups. It must be called on the leader of group 0. It asks
 // the voters of those groups, and may wait for up to request-timeout.
 func (s *Server) CheckRemove(id string) error {

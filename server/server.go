@@ -102,6 +102,7 @@ type Server struct {
 	replicaFeed *replicafeed.Feed  // Redis servers that replicate this node
 	migrator    *migrator.Migrator // the Redis server that the cluster follows
 	health      *health.Checker
+	departure   health.Departure
 	survey      survey.Survey // collects the status of all nodes
 	longWork    info.LongWork
 
@@ -173,6 +174,7 @@ func (s *Server) prepareNode() {
 	s.groups = groups.NewSet(node)
 	s.leaders = leaders.NewView(node, s.groups)
 	s.health = &health.Checker{Node: node, Groups: s.groups, Leaders: s.leaders}
+	s.departure.Checker = s.health
 	s.limits = clientLimits{node: node, peerFiles: s.options.PeerFiles}
 	s.announcer = announcer{node: node, root: s.groups.Root, listeners: s.listeners}
 }

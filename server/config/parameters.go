@@ -117,6 +117,8 @@ func generalParameters() []*parameter.Spec {
 			Help: "format of the time in log messages: the traditional date of Redis, ISO 8601, or Unix time in milliseconds"},
 		{Name: "shutdown-timeout", Kind: parameter.Int, Default: "10", Max: max32, Usage: "seconds",
 			Help: "how long a leader tries to transfer its leadership when it shuts down; SHUTDOWN NOW does not wait"},
+		{Name: "shutdown-safe-timeout", Kind: parameter.Int, Default: "0", Max: max32, Usage: "seconds",
+			Help: "how long the node keeps running after SIGTERM or SIGINT if it is not safe to stop; SHUTDOWN does not wait"},
 		{Name: "daemonize", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "run in the background; the command returns once the node has started or failed to start; has no effect under systemd"},
 		{Name: "supervised", Kind: parameter.Enum, Default: "no", Values: []string{"no", "auto", "systemd"}, Flags: parameter.Immutable,
@@ -161,6 +163,9 @@ func clusterParameters() []*parameter.Spec {
 		{Name: "replace-timeout", Kind: parameter.Int, Default: "30000", Min: 1000, Max: 86400000, Flags: parameter.Immutable, Usage: "ms",
 			Help: "with bootstrap-expect: how long a member must be unreachable before the leader removes it, provided that other " +
 				"nodes have taken its place"},
+		{Name: "maintenance", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
+			Help: "keep the process running without opening the data directory, so that redraft recover or restore can work on it in the " +
+				"same container; also set by REDRAFT_MAINTENANCE"},
 		{Name: "force-new-cluster", Flags: parameter.Immutable, Usage: "cluster-id",
 			Help: "after losing the majority: create a new cluster from this node's data; the value is the ID of the cluster that the " +
 				"data belongs to"},

@@ -48,7 +48,8 @@ type Node struct {
 
 // Start starts a node, and returns when it has locked its directory and opened its ports. It does not wait for other nodes.
 //
-// ctx covers the whole life of the node: when ctx ends, the node shuts down as with Close, and logs the cause of ctx as the reason.
+// ctx covers the whole life of the node: when ctx ends, the node shuts down as with Close, and logs the cause of ctx as the reason. With
+// the parameter shutdown-safe-timeout, it first waits until it is safe to stop.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStopped, context.Cause(ctx))
@@ -56,7 +57,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{options: o.withDefaults(), done: make(chan struct{}), changed: make(chan struct{})}
 	n.running, n.stop = context.WithCancelCause(context.Background())
 	n.grace, n.hurry = context.WithCancel(context.Background())
-	unwatch := context.AfterFunc(ctx, func() { n.stop(&shutdownRequest{why: context.Cause(ctx).Error()}) })
+	unwatch := context.AfterFunc(ctx, func() { n.stopWhenSafe(context.Cause(ctx).Error()) })
 	go func() {
 		defer close(n.done)
 		defer unwatch()

@@ -33,6 +33,26 @@ type shutdownRequest struct {
 
 func (r *shutdownRequest) Error() string { return r.why }
 
+// stopWhenSafe stops the node. It first waits for up to shutdown-safe-timeout until that is safe. Any other request to stop, and any fatal
+// error, ends the wait.
+func (n *Node) stopWhenSafe(why string) {
+	defer n.stop(&shutdownRequest{why: why})
+	n.mu.Lock()
+	in := n.current
+	n.mu.Unlock()
+	if in == nil {
+		return
+	}
+	timeout := time.Duration(in.options.Config.Int("shutdown-safe-timeout")) * time.Second
+	if timeout == 0 {
+		return
+	}
+	defer panics.Catch(in.fail, nil)
+	ctx, cancel := context.WithTimeoutCause(in.ctx, timeout, errors.New("shutdown-safe-timeout has passed"))
+	defer cancel()
+	in.server.AwaitSafeToStop(ctx)
+}
+
 // stopError returns the error that ended ctx, or nil after a shutdownRequest that asks for no restart.
 func stopError(ctx context.Context) error {
 	cause := context.Cause(ctx)

@@ -16,4 +16,6 @@ const (
 	RepeatUncertain = "repeat-uncertain"
 	// ZoneBlind: the planner does not learn the zones of the nodes.
 	ZoneBlind = "zone-blind"
+	// LeaveTogether: a node that waits until it is safe to stop ignores that another node is leaving.
+	LeaveTogether = "leave-together"
 )

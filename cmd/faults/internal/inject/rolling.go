@@ -43,6 +43,52 @@ func ReplaceInTurn(i *Injector) {
 	}
 }
 
+// TerminateTogether tells all nodes except the leader to stop, at the same instant, and restarts those that have exited. The nodes must
+// have shutdown-safe-timeout, so they have to take turns: every group must keep its majority, and every node must get its turn.
+func TerminateTogether(i *Injector, terminate func(*testbed.Node)) {
+	leader := i.Leader()
+	if leader == nil {
+		i.Skip("there is no leader")
+		return
+	}
+	stopping := i.Others(leader)
+	i.Note("terminate %v", testbed.IDs(stopping))
+	for _, n := range stopping {
+		n.AllowExit(true)
+		terminate(n)
+	}
+	for len(stopping) > 0 {
+		err := testbed.AwaitFor(testbed.SettleTimeout, 20*time.Millisecond, "no terminated node exits", func() error {
+			if !slices.ContainsFunc(stopping, (*testbed.Node).Ended) {
+				return fmt.Errorf("%v are still running", testbed.IDs(stopping))
+			}
+			return nil
+		})
+		if err == nil {
+			time.Sleep(leaseOver * time.Duration(i.options.Stretch))
+			err = testbed.Await("terminated nodes have taken a majority with them", i.checkMajorities)
+		}
+		if err != nil {
+			i.RecordViolation(err)
+			return
+		}
+		stopping = i.restartEnded(stopping)
+	}
+}
+
+// restartEnded starts those of the nodes that have exited, and returns the others.
+func (i *Injector) restartEnded(nodes []*testbed.Node) (running []*testbed.Node) {
+	for _, n := range nodes {
+		if n.Ended() {
+			i.Note("start %s", n.ID)
+			i.Fail(n.Start())
+		} else {
+			running = append(running, n)
+		}
+	}
+	return running
+}
+
 // checkMajorities returns nil if group 0 and all groups with slots have a majority.
 func (i *Injector) checkMajorities() error {
 	leader := i.Leader()

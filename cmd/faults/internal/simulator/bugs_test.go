@@ -42,6 +42,7 @@ var seededBugs = []struct {
 	{"early-token-expiry", []string{"restore-paused"}},
 	{"skip-at-takeover", []string{"bucket"}},
 	{"zone-blind", []string{"zone-kill", "zone-cut"}},
+	{"leave-together", []string{"terminate"}},
 }
 
 // TestFindBugs shows that the simulator finds real bugs. It gives the nodes one bug at a time, and plays seeds until one has a violation.

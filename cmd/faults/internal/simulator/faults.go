@@ -90,6 +90,8 @@ func faults() []fault {
 		{name: "members", weight: 3, inject: shared(inject.ChangeMembers), minNodes: 2, needs: oneGroup, takesNodes: true},
 		{name: "replace", weight: 3, inject: shared(inject.ReplaceDead), minNodes: 3, needs: sharded, takesNodes: true},
 		{name: "rolling-replace", weight: 1, inject: shared(inject.ReplaceInTurn), minNodes: 3, takesNodes: true, long: true},
+		{name: "terminate", weight: 2, inject: terminateTogether, minNodes: 3, takesNodes: true, quiet: true, long: true,
+			settings: map[string]string{"shutdown-safe-timeout": "3600"}},
 		{name: "visit", weight: 3, inject: (*world).visit, takesNodes: true, long: true},
 		{name: "new-address", weight: 2, inject: (*world).changeAddresses, minNodes: 3, needs: isNewest, takesNodes: true},
 		{name: "clone", weight: 3, inject: (*world).cloneOne, minNodes: 3, needs: isNewest, takesNodes: true},
@@ -176,6 +178,10 @@ func (w *world) awaitWhole() error {
 		return nil
 	}
 	return w.AwaitComplete()
+}
+
+func terminateTogether(_ *world, i *inject.Injector) {
+	inject.TerminateTogether(i, func(n *testbed.Node) { machineOf(n).process.terminate() })
 }
 
 func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }

@@ -26,6 +26,9 @@ type process struct {
 	alive  context.Context // cancelled by kill
 	cancel context.CancelFunc
 
+	wanted    context.Context    // the context of node.Start
+	terminate context.CancelFunc // cancels wanted, as SIGTERM does
+
 	done      chan struct{} // closed when all goroutines of the node have exited, and err and wasKilled are set
 	err       error
 	wasKilled bool
@@ -36,6 +39,7 @@ type process struct {
 func (m *machine) startProcess() (*process, error) {
 	p := &process{machine: m, host: m.world.network.Host(m.name), done: make(chan struct{})}
 	p.alive, p.cancel = context.WithCancel(context.Background())
+	p.wanted, p.terminate = context.WithCancel(context.Background())
 	p.mount = m.disk.Mount(p.beforeDiskOp)
 	options, err := p.options()
 	if err != nil {
@@ -80,12 +84,11 @@ func (p *process) options() (node.Options, error) {
 
 // run runs the node until it exits by itself, or is killed.
 func (p *process) run(o node.Options) error {
-	starting, abort := context.WithCancel(context.Background())
-	defer abort()
+	defer p.terminate()
 	// A kill during the start aborts it by cancelling the context. A later kill must not cancel the context, because the node would then
 	// shut down gracefully, which takes time.
-	stopAborting := context.AfterFunc(p.alive, abort)
-	n, err := node.Start(starting, o)
+	stopAborting := context.AfterFunc(p.alive, p.terminate)
+	n, err := node.Start(p.wanted, o)
 	stopAborting()
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/rollout"
 )
 
 // Program is the redraft program, without the parts that need a process of their own.
@@ -37,6 +38,7 @@ func (p *Program) Commands() []cli.Command {
 		statusCommand(p.Env),
 		pingCommand(p.Env),
 		topCommand(p.Env),
+		sendCommand(p.Env),
 
 		// Changing its members.
 		member.Command(p.Env),
@@ -46,6 +48,7 @@ func (p *Program) Commands() []cli.Command {
 		p.recoverCommand(),
 		confirmMoveCommand(p.Env),
 		forkCommand(p.Env),
+		rollout.Command(p.Env),
 
 		// Data.
 		backupCommand(p.Env),

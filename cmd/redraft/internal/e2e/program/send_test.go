@@ -1,0 +1,35 @@
+package program
+
+import (
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// TestCLISubcommand: `redraft cli` passes its arguments on unchanged, and prints replies for scripts.
+func TestCLISubcommand(t *testing.T) { harness.Simulated(t, testCLISubcommand) }
+
+func testCLISubcommand(t *harness.T) {
+	p := t.NewNode("node", "--requirepass", "secret")
+	p.Auth = "secret"
+	p.Start().Ready()
+	command := "cli -p " + p.Port()
+	t.ExpectRun(1, command+" GET key", "NOAUTH", "REDISCLI_AUTH")
+	t.Setenv("REDISCLI_AUTH", "secret")
+	for _, c := range []struct {
+		words []string
+		want  string
+	}{
+		{[]string{"RPUSH", "list", "two words", "--help"}, "2\n"},
+		{[]string{"LRANGE", "list", "0", "-1"}, "two words\n--help\n"},
+		{[]string{"-n", "1", "EXISTS", "list"}, "0\n"},
+		{[]string{"BLPOP", "missing", harness.Size("0.1", "11")}, "\n"},
+	} {
+		if got := t.MustRun(append([]string{"cli", "-p", p.Port()}, c.words...)...); got != c.want {
+			t.Errorf("%q prints %q, want %q", c.words, got, c.want)
+		}
+	}
+	t.ExpectRun(1, command+" GET list", "WRONGTYPE")
+	t.ExpectRun(1, command+" -n 99 GET list", "out of range")
+	t.ExpectRun(1, command, "no command given")
+}
