@@ -265,6 +265,10 @@ func (n *Node) survey(ctx context.Context, s *Survivor) {
 	if err != nil {
 		s.Problem = err.Error()
 		s.Undecided = mayBeIntact(err)
+		if s.Undecided && n.isEmptyAt(ctx, s.Addr) {
+			s.Problem = "runs with an empty directory"
+			s.Undecided = false
+		}
 		return
 	}
 	s.Intact, s.members = true, response.Members
@@ -274,4 +278,10 @@ func (n *Node) survey(ctx context.Context, s *Survivor) {
 		return
 	}
 	s.LastTerm, s.Last = response.LastTerm, *response.LastIndex
+}
+
+// isEmptyAt reports whether the node at an address says that it belongs to no cluster.
+func (n *Node) isEmptyAt(ctx context.Context, addr string) bool {
+	report, err := n.askReport(ctx, addr)
+	return err == nil && !report.Member
 }

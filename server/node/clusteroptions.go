@@ -96,7 +96,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	loader := firstdata.NewLoader(o, in.machine, in.server, in.log)
 	c.ChooseFirstData = func(s cluster.Start) (*cluster.FirstData, error) { return loader.ChooseWithBucket(in.ctx, s) }
 	if c.Discovery != nil {
-		c.Discovery.ChooseFirstData = loader.FromBucket
+		c.Discovery.ChooseFirstData = loader.ChooseAsFounder
 	}
 	c.MayRemove = in.server.CheckRemove
 	c.IsStandby = in.server.IsStandby

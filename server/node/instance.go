@@ -42,7 +42,7 @@ type instance struct {
 	http    *httpport.Port
 	node    *cluster.Node // nil until the stores are open
 
-	bound   atomic.Bool   // the directory is locked, and all ports are open
+	bound   atomic.Bool   // the directory is locked, and all ports are open; or the node is in maintenance mode
 	ready   atomic.Bool   // the node has caught up, and serves all commands
 	dialed  atomic.Uint32 // counts the calls of dial
 	invited sync.Map      // IDs of the clusters whose nodes this node is inviting to join; see invite
@@ -82,6 +82,10 @@ func (in *instance) serve() (err error) {
 		in.log.Warn(o.BindWarning)
 	}
 
+	if o.Config.Bool("maintenance") {
+		return in.idle()
+	}
+
 	// 2. Open the stores, and become a member.
 	opening, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -117,6 +121,19 @@ func (in *instance) serve() (err error) {
 	<-ctx.Done()
 	logShutdown(in.log, context.Cause(ctx))
 	return stopError(ctx)
+}
+
+// idle takes the place of the remaining startup steps in maintenance mode. It touches neither the data directory nor the cluster port, so
+// to the other nodes this one is down.
+func (in *instance) idle() error {
+	in.wait.Set("the node is in maintenance mode", nil)
+	in.log.Warn("this node is in maintenance mode, and does not open its data. To work on the data, run a subcommand such as " +
+		fmt.Sprintf("`redraft recover --flags-of %d`. Then restart the node without maintenance or REDRAFT_MAINTENANCE", os.Getpid()))
+	in.bound.Store(true)
+	in.owner.publish(in)
+	<-in.ctx.Done()
+	logShutdown(in.log, context.Cause(in.ctx))
+	return stopError(in.ctx)
 }
 
 // build creates the components of the instance. It does not open any port or store.

@@ -69,7 +69,7 @@ func newFlags(l *Line) *pflag.FlagSet {
 	flags.StringSliceVar(&l.Node.SkipEntries, "skip-entry", nil,
 		"skip a log `entry` that makes every node stop; a majority of the nodes must have this flag; the node's log names the entry")
 	flags.StringVar(&l.Node.Restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file or its s3:// URL, "+
-		"the AOF directory of Redis 7 or later, or a single AOF; only for the first node, which must not have any data yet")
+		"the AOF directory of Redis 7 or later, or a single AOF; only for an empty first node, or for all nodes with bootstrap-expect")
 	flags.BoolVar(&l.Node.RestoreSkipUnsupported, "restore-skip-unsupported", false,
 		"when creating a cluster from a file, skip and count whatever cannot be loaded: unknown types, and AOF commands that fail")
 	for _, p := range l.Node.Config.Parameters() {

@@ -3,6 +3,7 @@ package cmdline
 import (
 	"cmp"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,15 @@ const (
 	FirstWaitVariable = "REDRAFT_FIRST_WAIT"
 )
 
-// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it. The node reads the AWS
-// variables itself.
+// maintenanceVariable turns on the parameter maintenance. Unlike a flag it may be empty, so it can come from an annotation of a pod.
+const maintenanceVariable = "REDRAFT_MAINTENANCE"
+
+// readEnvironment reads the settings for tests, maintenanceVariable, and the cluster secret unless a parameter sets it. The node reads the
+// AWS variables itself.
 func (l *Line) readEnvironment(getenv func(string) string) {
+	if !slices.Contains([]string{"", "no", "false", "0"}, strings.ToLower(getenv(maintenanceVariable))) {
+		l.Node.Config.Adjust("maintenance", "yes")
+	}
 	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
 		c.Adjust("cluster-secret", getenv(config.SecretVariable))
 	}

@@ -37,7 +37,7 @@ type pointInTime struct {
 
 func (p *Program) restoreCommand() cli.Command {
 	return cli.Command{
-		Name: "restore", Usage: "[--to-time TIME | --to-index N | --to-latest | --list] [--from PATH]… [file] [flags]", Files: true,
+		Name: "restore", Usage: "[--to-time TIME | --to-index N | --to-latest | --list] [--from PATH]… [--flags-of PID] [file] [flags]", Files: true,
 		Summary: "restore backups and archives to a point in time, as a new cluster",
 		Details: "Also pass the configuration file and the flags that the new node will run with. A single backup needs no " +
 			"target, and an encrypted one needs --backup-identity. See docs/backups.md and docs/disaster-recovery.md for the steps.",
@@ -53,12 +53,12 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.IntVar(&p.nodes, "nodes", 0, "`number` of nodes over which the keys of a sharded cluster are spread; 1 restores a single group. "+
 		"Defaults to the old number for a backup-url, or to bootstrap-expect if that is set; and to 1 for files")
 	p.point = addPointFlags(flags)
-	return func(args []string) error {
+	return withFlagsOf(flags, func(args []string) error {
 		p.nodeArgs = args
 		ctx, stop := p.program.Interruptible()
 		defer stop()
 		return p.run(ctx)
-	}
+	})
 }
 
 // run validates the flags before it touches the directory, and then lists or restores.

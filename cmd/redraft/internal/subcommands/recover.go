@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/spf13/pflag"
+
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
@@ -18,11 +20,11 @@ import (
 
 func (p *Program) recoverCommand() cli.Command {
 	return cli.Command{
-		Name: "recover", Usage: "[file] [flags]", Files: true,
+		Name: "recover", Usage: "[--flags-of PID] [file] [flags]", Files: true,
 		Summary: "turn a stopped node into a new cluster after a majority is permanently lost",
 		Details: "Pass the configuration file and the flags that the node normally runs with. The command shows what is left of the cluster, " +
 			"and changes nothing unless you add --force-new-cluster. See docs/recovery.md for the steps.",
-		Define: cli.NoFlags(p.recoverCluster), PassOn: cmdline.Flags,
+		Define: func(flags *pflag.FlagSet) cli.Run { return withFlagsOf(flags, p.recoverCluster) }, PassOn: cmdline.Flags,
 	}
 }
 
@@ -142,8 +144,8 @@ func refuseRecovery(s *cluster.Survey) error {
 				"restart it with this version and its directory, and try again", m.ID, m.Addr)
 		}
 		if m.Undecided {
-			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it says how much it has. "+
-				"If it waits to join with an empty directory, stop it; otherwise see its log", m.ID, m.Addr)
+			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it says how much it has, "+
+				"or see its log", m.ID, m.Addr)
 		}
 		if m.Compare(self) > 0 {
 			return fmt.Errorf("node %s at %s has more data than this one: stop it, and run this command there", m.ID, m.Addr)

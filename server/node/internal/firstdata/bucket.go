@@ -17,9 +17,8 @@ import (
 // restoresFromBucket reports whether empty nodes should restore their cluster from backup-url.
 func restoresFromBucket(c *config.Config) bool { return c.Get("backup-restore") != "no" }
 
-// BucketSettings describes the settings that decide what a new cluster starts with, for cluster.Discovery.FirstData. It is empty if the
-// cluster starts empty.
-func BucketSettings(c *config.Config) string {
+// bucketSettings describes the settings that decide what is restored from the bucket. It is empty if nothing is.
+func bucketSettings(c *config.Config) string {
 	if !restoresFromBucket(c) {
 		return ""
 	}
@@ -52,12 +51,11 @@ func (f *Loader) ChooseWithBucket(ctx context.Context, s cluster.Start) (*cluste
 		return nil, fmt.Errorf("the cluster could be created from %s, or from backup-url: remove that file or --restore, or set "+
 			"backup-restore to no", data.Origin.Name)
 	}
-	return f.FromBucket(ctx)
+	return f.fromBucket(ctx)
 }
 
-// FromBucket returns the data with which a cluster starts according to backup-restore, or nil for an empty cluster. It implements
-// cluster.Discovery.ChooseFirstData.
-func (f *Loader) FromBucket(ctx context.Context) (*cluster.FirstData, error) {
+// fromBucket returns the data with which a cluster starts according to backup-restore, or nil for an empty cluster.
+func (f *Loader) fromBucket(ctx context.Context) (*cluster.FirstData, error) {
 	o, c := f.options, f.options.Config
 	if !restoresFromBucket(c) {
 		return nil, nil

@@ -55,6 +55,8 @@ func NewLoader(o *setup.Options, machine *fsm.Machine, srv *server.Server, log *
 func (f *Loader) Choose(s cluster.Start) (*cluster.FirstData, error) {
 	path := f.options.Restore
 	switch {
+	case path != "" && f.options.Config.Int("bootstrap-expect") != 0:
+		return nil, nil // all nodes have the flag, and ChooseAsFounder decides
 	case path == "" && !s.Member && !s.Joins && f.replacesClusterNode():
 		return nil, fmt.Errorf("directory %s has the nodes.conf of a node of a Redis Cluster. A cluster that is created here would serve all "+
 			"slots without the keys of the other masters: start one node with an empty --dir and the others with --join, and copy the keys "+

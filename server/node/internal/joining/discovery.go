@@ -30,7 +30,7 @@ func NewDiscovery(o *setup.Options) *cluster.Discovery {
 		Expect:         int(c.Int("bootstrap-expect")),
 		Addresses:      resolver.clusterAddresses,
 		ReplaceTimeout: time.Duration(c.Int("replace-timeout")) * time.Millisecond,
-		FirstData:      firstdata.BucketSettings(c),
+		FirstData:      firstdata.Settings(o),
 		HasData:        firstdata.InDirectory(c),
 	}
 }

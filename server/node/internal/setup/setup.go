@@ -110,9 +110,11 @@ func checkDiscovery(o *Options) error {
 		return errors.New("--bootstrap-expect needs --join with a DNS name that has the addresses of all nodes, or with a list of them")
 	case c.Bool("replica"):
 		return errors.New("--bootstrap-expect is for voters: start a node with --replica with --join alone")
-	case o.Restore != "" || c.Get("force-new-cluster") != "":
-		return errors.New("--bootstrap-expect founds only empty clusters: create the cluster on one node without --bootstrap-expect " +
-			"and --join, and then start all nodes with both (docs/containers.md)")
+	case o.Restore != "" && c.Get("backup-restore") != "no":
+		return errors.New("the cluster could be created from --restore, or from backup-url: leave out --restore, or set backup-restore to no")
+	case c.Get("force-new-cluster") != "":
+		return errors.New("--force-new-cluster does not work with --bootstrap-expect: stop the node, and use `redraft recover` " +
+			"(docs/recovery.md)")
 	}
 	return nil
 }

@@ -14,10 +14,11 @@ func TestBootstrapExpectRefusals(t *testing.T) { harness.Simulated(t, testBootst
 
 func testBootstrapExpectRefusals(t *harness.T) {
 	for flags, want := range map[string]string{
-		"--bootstrap-expect 3":                             "needs --join",
-		"--bootstrap-expect 1 --join a:1":                  "for a single node",
-		"--bootstrap-expect 3 --join a:1 --replica":        "is for voters",
-		"--bootstrap-expect 3 --join a:1 --restore my.rdb": "only empty clusters",
+		"--bootstrap-expect 3":                                  "needs --join",
+		"--bootstrap-expect 1 --join a:1":                       "for a single node",
+		"--bootstrap-expect 3 --join a:1 --replica":             "is for voters",
+		"--bootstrap-expect 3 --join a:1 --force-new-cluster 1": "redraft recover",
+		"--bootstrap-expect 3 --join a:1 --restore my.rdb --backup-url s3://bucket/a --backup-restore yes": "leave out --restore",
 	} {
 		_, text, status := t.Redraft(append(strings.Fields(flags), "--check-config")...)
 		if status == 0 || !strings.Contains(text, want) {
