@@ -362,8 +362,34 @@ CHART_TEST := cd $(HEAVY) && REDRAFT_HELM=$(abspath $(HELM)) $(GO_TEST) -count 1
 test-chart: $(HELM) ## the Helm chart and the manifest: their objects, upgrades, and with root and Docker its pods through a rolling restart
 	$(CHART_TEST) -v
 
+# The components of Kubernetes are tools of the heavy module. They take a quarter of an hour to build on two cores.
+KUBERNETES_VERSION := $(shell awk '$$1 == "k8s.io/kubernetes" { print $$2 }' $(HEAVY)/go.mod)
+KUBERNETES         := .cache/kubernetes-$(KUBERNETES_VERSION)
+ON_KUBERNETES      := $(abspath $(HEAVY))/testdata/kubernetes/cluster.sh $(abspath $(KUBERNETES))
+KUBERNETES_TESTS   ?= .
+
+$(KUBERNETES)/helm: $(HELM) $(wildcard $(HEAVY)/internal/*/*.go)
+	cd $(HEAVY) && $(GO_SHARED) build -ldflags '-s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES_VERSION)' \
+	  -o $(abspath $(@D))/ tool ./internal/coredns ./internal/pause
+	mv $(@D)/server $(@D)/etcd
+	cp $(HELM) $@
+
+DEPLOYED_TEST := env REDRAFT_RELEASE_BIN=$(abspath $(RELEASE_BIN)) $(GO_TEST) -count 1 -v -timeout 90m ./deployed -run
+
+# The first cluster rolls out as Kubernetes does by default up to 1.36, and the second as it does from 1.37 on.
+.PHONY: test-kubernetes
+test-kubernetes: $(KUBERNETES)/helm $(RELEASE_BIN) ## the Helm chart on a real Kubernetes cluster, or only KUBERNETES_TESTS; needs root and Docker
+	$(GO) mod download && cd $(HEAVY) && $(GO_TEST) -run '^$$' ./deployed
+	cd $(HEAVY) && GATES=MaxUnavailableStatefulSet=false $(ON_KUBERNETES) $(DEPLOYED_TEST) '$(KUBERNETES_TESTS)'
+	$(if $(filter . %Rollout,$(KUBERNETES_TESTS)),cd $(HEAVY) && GATES=MaxUnavailableStatefulSet=true $(ON_KUBERNETES) $(DEPLOYED_TEST) TestRollout)
+
+.PHONY: kubernetes-shell
+kubernetes-shell: $(KUBERNETES)/helm image ## a shell next to a new Kubernetes cluster that has the image; needs root and Docker
+	$(ON_KUBERNETES) sh -c 'load-image $(IMAGE):latest && exec $${SHELL:-sh}'
+
 .PHONY: manifest
-manifest: $(HELM) ## write docs/deploy/kubernetes.yaml from the Helm chart
+manifest: $(HELM) ## write docs/deploy/kubernetes.yaml from the Helm chart, and copy the alerts into the chart
+	cp docs/deploy/alerts.yml docs/deploy/chart/alerts.yml
 	$(CHART_TEST) -run TestChartManifest -rewrite
 
 .PHONY: references
