@@ -103,7 +103,7 @@ func undoSteps(f *overview.Flush, u overview.Undo) Table {
 	}
 	t.Note = fmt.Sprintf("Keys deleted: %s. The cluster keeps running, and a key that was written after the flush keeps its new value. "+
 		"The export needs read access to the directory, and as much free memory as the data used. The import takes the same password "+
-		"and TLS flags as redis-cli.", formatCount(f.Keys))
+		"and TLS flags as redis-cli. On Kubernetes, write `kubectl exec POD -- /redraft` for `redraft`, and put the file in /tmp.", formatCount(f.Keys))
 	if len(exports) > 1 {
 		t.Note += " No node has the files of all groups, so each export exits with status 2."
 	}

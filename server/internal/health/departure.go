@@ -34,6 +34,9 @@ const (
 	// futileAfter is how long waiting must have been pointless before a node gives up. It outlasts an election, and the restart of a
 	// container.
 	futileAfter = 10 * time.Second
+	// followerDelay is how much longer a follower waits. So if all nodes stop, the leader still has a majority for its last upload to
+	// backup-url.
+	followerDelay = 5 * time.Second
 )
 
 // A Departure delays a shutdown until the node is safe to stop. Nodes that are told to stop at the same time take turns:
@@ -84,7 +87,7 @@ func (d *Departure) Await(ctx context.Context) {
 		futility := d.checkUseful(ctx, c)
 		if futility == nil {
 			lastUseful = time.Now()
-		} else if time.Since(lastUseful) >= futileAfter {
+		} else if time.Since(lastUseful) >= d.patience(c) {
 			node.Log.Warn("this node stops although that is not safe", "reason", futility)
 			return
 		}
@@ -95,6 +98,14 @@ func (d *Departure) Await(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// patience returns how long this node waits in vain.
+func (d *Departure) patience(c core.Cluster) time.Duration {
+	if c.Status(core.RootGroup).LeaderID == d.Checker.Node.ID {
+		return futileAfter
+	}
+	return futileAfter + followerDelay
 }
 
 // tryToLeave performs the three steps. It returns nil if the node may stop.

@@ -11,7 +11,7 @@ import (
 )
 
 // Env is everything that a command gets from its process, except files. A command uses nothing else from packages os, os/signal and net, so
-// tests can run several commands in one process, in simulated time. No command reads the standard input.
+// tests can run several commands in one process, in simulated time.
 type Env struct {
 	// Context ends when the command has to stop as if its process were killed. Signals do not end it.
 	Context        context.Context

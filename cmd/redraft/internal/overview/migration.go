@@ -42,7 +42,7 @@ func checkMigration(j *judgement) {
 			source, lag.Round(time.Second)))
 	default:
 		j.fail("migration", headline+" until the cut-over", "The cluster follows "+source+", and its own clients can only read. "+
-			"To cut over, send FAILOVER to that server.")
+			"To cut over, run `redraft migrate`, or send FAILOVER to that server.")
 	}
 	if skipped := int(r.number("migration_skipped_keys")); skipped > 0 {
 		j.warn("migration-skipped-keys", "", fmt.Sprintf("The migration has left out %s. Keep a copy of the old server's dump.rdb.",

@@ -61,6 +61,7 @@ func (f *Flags) Server() (Server, error) {
 	if err != nil {
 		return Server{}, err
 	}
+	e.Secure = f.useTLSDir(e.Secure)
 	s := Server{Addr: cmp.Or(f.socket, net.JoinHostPort(e.Host, e.Port)), User: e.User, Password: e.Password, socket: f.socket,
 		dialer: f.env.Network}
 	if password := f.env.Getenv(PasswordVariable); s.Password == "" && password != "" {
@@ -87,6 +88,7 @@ func (f *Flags) Target(source transfer.Endpoint, passwordVariable string) (trans
 	if err != nil {
 		return e, err
 	}
+	e.Secure = f.useTLSDir(e.Secure)
 	e.Password = cmp.Or(e.Password, f.env.Getenv(passwordVariable))
 	e.PasswordVariable = passwordVariable
 	if len(f.given("host", "port", "uri")) > 0 {

@@ -175,3 +175,31 @@ func TestExplain(t *testing.T) {
 		}
 	}
 }
+
+// TestTLSDir: the variable turns TLS on, unless the command line says otherwise.
+func TestTLSDir(t *testing.T) {
+	ca := authority.New(t)
+	cert, key := ca.Issue(authority.Leaf{Name: "tls"})
+	dir := t.TempDir()
+	for name, file := range map[string]string{"ca.crt": ca.File, "tls.crt": cert, "tls.key": key} {
+		if err := os.Symlink(file, dir+"/"+name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv(tlsDirVariable, dir)
+	for line, want := range map[string]bool{"": true, "-h h:7": true, "--to h:7": true, "-u rediss://h": true, "--tls --insecure": true,
+		"-u redis://h": false, "--to redis://h": false, "--tls=false": false} {
+		f := parse(t, line)
+		s, err := f.Server()
+		if err != nil || s.Secure() != want || (f.tls.cert != "") != want {
+			t.Errorf("%q: got TLS %v with certificate %q, and error %v", line, s.Secure(), f.tls.cert, err)
+		}
+		target, err := parse(t, line).Target(transfer.Endpoint{}, "")
+		if err != nil || target.Secure != want {
+			t.Errorf("%q: got a target with TLS %v, and error %v", line, target.Secure, err)
+		}
+	}
+	if s, err := parse(t, "-s socket").Server(); err != nil || s.Secure() {
+		t.Errorf("a socket gives TLS %v, and error %v", s.Secure(), err)
+	}
+}

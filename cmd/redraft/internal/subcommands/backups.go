@@ -176,7 +176,8 @@ func (d *download) save(ctx context.Context, path string) error {
 	refusal, _ := errors.AsType[client.Error](err)
 	switch {
 	case strings.HasPrefix(string(refusal), "ERR unknown command"):
-		return errors.New("the server is not a node of redraft; for a backup of Redis or Valkey, use redis-cli --rdb FILE")
+		return errors.New("the server is not a node of redraft, or that is its Sentinel port; for a backup of Redis or Valkey, " +
+			"use redis-cli --rdb FILE")
 	case err != nil:
 		return remote.Advise(err)
 	}

@@ -82,7 +82,7 @@ func (p *Program) importCommand() cli.Command {
 		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE|URL… | --from redis://host:port [--follow] [--overwrite]",
 		Summary: "copy data from another server or from RDB files into a cluster",
 		Details: "It copies keys and function libraries from a running server, a managed service or a Redis Cluster, or from RDB files " +
-			"written by redraft, Redis or Valkey. A file may be encrypted, or be an object named s3://bucket/key. " +
+			"written by redraft, Redis or Valkey. A file may be encrypted, be an object named s3://bucket/key, or be - for the standard input. " +
 			"The backup-url of a cluster stands for its latest state, or for the target that you give. " +
 			"The cluster must be empty unless you pass --keep-existing or --overwrite. " + targetHelp,
 		MaxArgs: cli.AnyArgs, Files: true,
@@ -129,6 +129,11 @@ func (f *importFlags) run(args []string) error {
 	if err := f.checkAccess(files); err != nil {
 		return err
 	}
+	files, remove, err := f.program.spoolStdin(files)
+	if err != nil {
+		return err
+	}
+	defer remove()
 	isArchive, err := namesArchive(f.env.Context, f.access, files)
 	if err := cmp.Or(err, checkPoint(f.point, isArchive)); err != nil {
 		return err

@@ -22,7 +22,7 @@ const pingPause = 500 * time.Millisecond
 
 func pingCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "ping", Usage: "[-h HOST] [-p PORT] [--ready] [--safe-to-stop] [--wait 5m]",
+		Name: "ping", Usage: "[HOST:PORT] [--ready] [--safe-to-stop] [--wait 5m]",
 		Summary: "exit with status 0 if a node is running, is ready, or is safe to stop",
 		Details: "A node counts as running if it answers and belongs to a cluster, even if there is no leader. No password is needed, but " +
 			"the check fails if the command line has a wrong one.",

@@ -47,7 +47,7 @@ func (p *Program) restoreCommand() cli.Command {
 
 func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&p.from, "from", nil, "`path` or s3:// URL of a backup, a directory with backups or archives, or a backup-url; "+
-		"may be repeated; defaults to backup-dir and archive-dir, or to backup-url")
+		"- for the standard input; may be repeated; defaults to backup-dir and archive-dir, or to backup-url")
 	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if the files come from several clusters")
 	flags.BoolVar(&p.list, "list", false, "list the branches at a backup-url and the times to which they can be restored, instead of restoring")
 	flags.IntVar(&p.nodes, "nodes", 0, "`number` of nodes over which the keys of a sharded cluster are spread; 1 restores a single group. "+
@@ -55,6 +55,12 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	p.point = addPointFlags(flags)
 	return withFlagsOf(flags, func(args []string) error {
 		p.nodeArgs = args
+		from, remove, err := p.program.spoolStdin(p.from)
+		if err != nil {
+			return err
+		}
+		defer remove()
+		p.from = from
 		ctx, stop := p.program.Interruptible()
 		defer stop()
 		return p.run(ctx)

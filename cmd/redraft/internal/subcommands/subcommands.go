@@ -20,7 +20,7 @@ import (
 type Program struct {
 	*cli.Env
 	Version string
-	// Stdin supplies the answers to a subcommand's questions. If it is nil, no question gets an answer.
+	// Stdin supplies the answers to a subcommand's questions, and the file that is named "-". If it is nil, it counts as empty.
 	Stdin io.Reader
 
 	// RunNode runs a node until it stops. It is called for a valid command line without a subcommand.
