@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: a505156d85f8505b
+# "make manifest" generates this file from the chart. Checksum of both: 78a87b6029f6c603
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1
@@ -76,7 +76,7 @@ metadata:
     app.kubernetes.io/instance: "redraft"
   annotations:
     redraft/bootstrap-expect: "3"
-    redraft/settings: "ed400b813d97581f"
+    redraft/settings: "27fbfde9fff1406f"
 spec:
   serviceName: redraft-nodes
   # At the first start this must be the number of --bootstrap-expect. Later it may be higher.
@@ -94,11 +94,12 @@ spec:
         app.kubernetes.io/name: redraft
     spec:
       automountServiceAccountToken: false
+      # The wait until the node is safe to stop, and 30 seconds for the shutdown.
+      terminationGracePeriodSeconds: 86430
       enableServiceLinks: false
-      # The wait of preStop, and 30 seconds for the shutdown.
-      terminationGracePeriodSeconds: 330
       securityContext:
         fsGroup: 65534
+        fsGroupChangePolicy: OnRootMismatch
         runAsGroup: 65534
         runAsNonRoot: true
         runAsUser: 65534
@@ -107,16 +108,28 @@ spec:
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: redraft
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: redraft
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/name: redraft
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: redraft
           image: "redraft:latest"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           args:
             - /etc/redraft/secret.conf
             - --bootstrap-expect=3
@@ -127,6 +140,10 @@ spec:
             # All IPv4 addresses, and all IPv6 addresses if the pod has IPv6.
             - --bind=* -::*
             - --http-port=9121
+            - --availability-zone=$(POD_ZONE)
+            - --machine-name=$(MACHINE_NAME)
+            # After SIGTERM, a node keeps running until every group has a majority without it.
+            - --shutdown-safe-timeout=86400
             # Replicated parameters, such as maxmemory, count only when the cluster is created. Later, change them with CONFIG SET.
             - "--maxmemory=700mb"
             - "--redis-version=8.6"
@@ -141,6 +158,20 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # Kubernetes 1.35 and later copy this label from the machine to the pod.
+            - name: POD_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: MACHINE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            # The annotation takes effect when the container restarts, and ends with the pod.
+            - name: REDRAFT_MAINTENANCE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.annotations['redraft/maintenance']
             # For subcommands that run in the pod.
             - name: REDISCLI_AUTH
               valueFrom:
@@ -155,11 +186,6 @@ spec:
               containerPort: 16379
             - name: http
               containerPort: 9121
-          # A pod that is to end keeps running until every group has a majority without it. After the wait it is stopped anyway.
-          lifecycle:
-            preStop:
-              exec:
-                command: [/redraft, ping, --safe-to-stop, --wait=300s]
           # /healthz answers from the start of the process, also while the node loads its data or waits for the others.
           livenessProbe:
             httpGet:
@@ -169,35 +195,38 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs is of no use to the majority, so it gets no time to wait.
+            terminationGracePeriodSeconds: 5
           readinessProbe:
             httpGet:
               path: /readyz
               port: http
               scheme: HTTP
             periodSeconds: 2
-            timeoutSeconds: 5
+            # /readyz answers within half a second. Until the probe has failed, the Service sends clients to a node that hangs.
+            timeoutSeconds: 2
             failureThreshold: 3
           resources:
             limits:
               memory: 1Gi
             requests:
               cpu: 500m
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data
             - name: secret
               mountPath: /etc/redraft
               readOnly: true
+            # For the files of subcommands, such as export.
+            - name: redraft-tmp
+              mountPath: /tmp
       volumes:
         - name: secret
           secret:
             secretName: "redraft"
             defaultMode: 0440
+        - name: redraft-tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -4,6 +4,8 @@ image:
   # There is no public image. Build one with "make image", and push it to your registry.
   repository: redraft
   tag: latest
+  # Pins the image, as in sha256:0123…. The tag is then ignored.
+  digest: ""
   pullPolicy: IfNotPresent
 # For example: [{name: my-registry}]
 imagePullSecrets: []
@@ -34,6 +36,30 @@ tls:
   # Whether clients need a certificate.
   authClients: true
 
+# Continuous backups to an S3-compatible bucket; see docs/kubernetes-backups.md.
+backup:
+  # For example s3://my-bucket/prod. Each cluster needs its own prefix. Leave empty to turn backups off.
+  url: ""
+  # For a store other than Amazon S3.
+  endpoint: ""
+  region: ""
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Leave empty if the service account has a role.
+  existingSecret: ""
+  # The public age keys with which backups are encrypted.
+  recipients: []
+
+# What a new cluster starts with. These values have no effect unless all volumes are empty.
+restore:
+  # true restores the archive at backup.url. "if-present" does the same, but also accepts an empty prefix.
+  fromBucket: false
+  # For fromBucket: a time such as 2026-12-17T10:00:00Z instead of the latest state, and the branch if the history has forked.
+  time: ""
+  branch: ""
+  # An RDB file of Redis, Valkey or redraft: its s3:// URL, or its path in a volume that all pods mount.
+  file: ""
+  # For encrypted backups: a Secret with the private age key in key.txt. You can delete the Secret after the restore.
+  identitySecret: ""
+
 sentinel:
   enabled: true
   masterName: mymaster
@@ -43,6 +69,7 @@ sentinel:
 config:
   redis-version: "8.6"
   # The Service routes to any node, and some libraries never write to a node that reports itself as a replica.
+  # Set this to slave if Sentinel clients read from replicas, because some of them reject a replica that reports itself as a master.
   replica-role: master
   replace-timeout: 300000
 
@@ -71,11 +98,39 @@ serviceMonitor:
   # The labels that your Prometheus uses to select ServiceMonitors.
   labels: {}
 
-# How long a terminating pod waits for every group to have a majority without it. After that, it is stopped anyway.
-stopWaitSeconds: 300
+# The alerts of docs/alerts.md, for this release only. Needs serviceMonitor.enabled.
+prometheusRule:
+  enabled: false
+  # The labels that your Prometheus uses to select PrometheusRules.
+  labels: {}
 
-# Two nodes on one machine fail together. "required" prevents that, while "preferred" also works on a single machine.
+# Closes the cluster port to everything but the nodes. Needs a network plugin that enforces policies.
+networkPolicy:
+  enabled: false
+  # Who may use the client and Sentinel ports, for example [{podSelector: {matchLabels: {app: shop}}}]. Empty means anyone.
+  clients: []
+  # Who may use the HTTP port, which serves the metrics. Empty means anyone.
+  monitoring: []
+
+# The nodes do not use the Kubernetes API. A service account can give them a role in your cloud, for the bucket.
+serviceAccount:
+  create: false
+  # If empty, a new account is named like the other objects. Without create, the pods then use the namespace's default account.
+  name: ""
+  annotations: {}
+
+# How long a terminating pod keeps running while the cluster needs it for a majority. After that, it is stopped anyway.
+stopWaitSeconds: 86400
+
+# If a pod is not ready during "helm upgrade", a Job replaces it first. Set this to false if you may not create Roles.
+unblockRollout: true
+
+# Two nodes on one machine, or in one zone, fail together. "required" prevents that, while "preferred" also works on a single machine.
 podAntiAffinity: preferred
+# "required" keeps the number of pods per zone even, and needs zone labels on the machines. topologySpreadConstraints replaces this rule.
+zoneSpread: preferred
+# Merged with the rule from podAntiAffinity.
+affinity: {}
 
 # These are passed to the pods unchanged.
 podLabels: {}
@@ -89,8 +144,12 @@ podSecurityContext:
   runAsUser: 65534
   runAsGroup: 65534
   fsGroup: 65534
+  fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
+extraEnv: []
+extraEnvFrom: []
+extraInitContainers: []
 # For example, a volume for backup-dir.
 extraVolumes: []
 extraVolumeMounts: []

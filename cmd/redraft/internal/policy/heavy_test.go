@@ -58,3 +58,14 @@ func TestHeavyModuleIsCurrent(t *testing.T) {
 		}
 	}
 }
+
+// TestChartIsCurrent: Helm reads only files inside the chart, so the chart has copies of the alerts and of the version.
+func TestChartIsCurrent(t *testing.T) {
+	if readRepository(t, "docs/deploy/chart/alerts.yml") != readRepository(t, "docs/deploy/alerts.yml") {
+		t.Error("the chart's alerts are out of date: change only docs/deploy/alerts.yml, and run `make manifest`")
+	}
+	version := regexp.MustCompile(`const Version = "(.*)"`).FindStringSubmatch(readRepository(t, "server/node/options.go"))[1]
+	if !strings.Contains(readRepository(t, "docs/deploy/chart/Chart.yaml"), "\nappVersion: "+version+"\n") {
+		t.Errorf("set appVersion in Chart.yaml to %s, and run `make manifest`", version)
+	}
+}

@@ -137,7 +137,8 @@ func allowedImports() map[string][]string {
 func programImports() map[string][]string {
 	return map[string][]string{
 		"cmd/redraft": {"server/config", "server/node", "server/resp/client", "cmd/redraft/*"},
-		"cmd/redraft/internal/subcommands": {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "server", "server/*",
+		"cmd/redraft/internal/subcommands": {"cmd/redraft/internal/rollout",
+			"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "server", "server/*",
 			"cluster/fileutil", "cmd/redraft/*"},
 		"cmd/redraft/internal/dial": {"server/resp/client"},
 
@@ -256,7 +257,8 @@ func serverLayerImports() map[string][]string {
 			"server/tracking", "server/internal/bigbuf"},
 		"server/internal/replicafeed": {"fsm", "fsm/clustermap", "server/config", "server/internal/core", "server/internal/groups",
 			"server/replicas"},
-		"server/internal/health": {"server/internal/certs", "cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
+		"server/internal/health": {"server/internal/certs", "server/internal/seeded",
+			"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
 			"server/internal/groups", "server/internal/leaders"},
 		"server/internal/survey": {"fsm/clustermap", "fsm/eviction", "server/internal/core", "server/internal/groups",
 			"server/internal/health", "server/internal/leaders", "server/placement", "server/resp"},
@@ -315,6 +317,7 @@ func nodeImports() map[string][]string {
 		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
 		"cmd/redraft/internal/changes": {"cluster/fileutil", "fsm/command", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/remote", "server/resp/client"},
+		"cmd/redraft/internal/rollout": {"cmd/redraft/internal/cli"},
 		"cmd/redraft/internal/migrate": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/rdbkeys", "cmd/redraft/transfer", "fsm/parameter", "server/config", "server/migrator", "server/resp",
 			"server/resp/client", "snapshot/meter"},

@@ -1,3 +1,5 @@
+{{/* After "helm upgrade --reuse-values", the values that an older chart did not have are missing. The templates allow for that. */}}
+
 {{/* The name of the objects. A StatefulSet with more than 52 characters cannot create pods. */}}
 {{- define "redraft.name" -}}
   {{- $name := .Release.Name -}}
@@ -38,52 +40,29 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- int .Values.bootstrapExpect | default (min $present .Values.replicas) -}}
 {{- end -}}
 
-{{/* 70 % of the memory limit, as a value of maxmemory. */}}
-{{- define "redraft.maxmemory" -}}
-  {{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
-  {{- $limit := .Values.resources.limits.memory -}}
-  {{- $unit := regexFind "[MGT]i?" $limit -}}
-  {{- div (mulf (trimSuffix $unit $limit) (get $units $unit) 0.7) $units.Mi -}}mb
-{{- end -}}
-
 {{/* A text as one word of a configuration file. Each byte is written as \xNN, so that none has a meaning there. */}}
 {{- define "redraft.configWord" -}}
 "{{ regexReplaceAll ".." (printf "%x" .) `\x${0}` }}"
 {{- end -}}
 
-{{/* The flags with which a subcommand in a pod reaches its node. Each has a space in front. */}}
+{{- define "redraft.image" -}}
+  {{- $image := .Values.image -}}
+  {{- print $image.repository (empty $image.digest | ternary (print ":" $image.tag) (print "@" $image.digest)) | quote -}}
+{{- end -}}
+
+{{/* Not empty if the tag names a version before 0.3, which lacks some flags and subcommands. */}}
+{{- define "redraft.isOldImage" -}}
+  {{- if not .Values.image.digest -}}
+    {{- regexFind `^v?0\.[12](\.|$)` .Values.image.tag -}}
+  {{- end -}}
+{{- end -}}
+
+{{/* The flags with which a subcommand of an old image reaches its node. Each has a space in front. Later images read REDRAFT_TLS_DIR. */}}
 {{- define "redraft.clientFlags" -}}
-  {{- if .Values.tls.enabled }} --tls --cacert=/tls/ca.crt --cert=/tls/tls.crt --key=/tls/tls.key{{ end -}}
+  {{- if and .Values.tls.enabled (include "redraft.isOldImage" .) }} --tls --cacert=/tls/ca.crt --cert=/tls/tls.crt --key=/tls/tls.key{{ end -}}
 {{- end -}}
 
-{{/* The flags for the value config, as items of a list. */}}
-{{- define "redraft.configFlags" -}}
-  {{- $reserved := concat
-    (list "dir" "bind" "port" "raft-port" "cluster-port" "http-port" "sentinel-port" "sentinel-master-name" "daemonize")
-    (list "node-id" "announce-host" "join" "replicaof" "bootstrap-expect" "requirepass" "sentinel-password" "cluster-secret")
-    (list "slaveof" "replica" "cluster-secret-file")
-    (list "tls-port" "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "tls-auth-clients" "tls-cluster" "tls-replication" "http-tls") -}}
-  {{- $config := .Values.config | default dict | deepCopy -}}
-  {{- if not (hasKey $config "maxmemory") -}}
-    {{- $_ := set $config "maxmemory" (include "redraft.maxmemory" .) -}}
-  {{- end -}}
-  {{- range $name, $value := $config -}}
-    {{- if has $name $reserved -}}
-      {{- fail (printf "config.%s is not allowed: the chart sets this parameter; see values.yaml" $name) -}}
-    {{- end -}}
-    {{- range kindIs "slice" $value | ternary $value (list $value) }}
-- {{ printf "--%s=%s" $name (include "redraft.flagValue" .) | quote }}
-    {{- end -}}
-  {{- end -}}
-{{- end -}}
-
-{{/* The text of a value. YAML reads yes as true, Helm prints 1000000 as 1e+06, and Kubernetes expands $(NAME) unless the $ is doubled. */}}
-{{- define "redraft.flagValue" -}}
-  {{- if kindIs "bool" . -}}
-    {{- ternary "yes" "no" . -}}
-  {{- else if kindIs "string" . -}}
-    {{- replace "$" "$$" . -}}
-  {{- else -}}
-    {{- toJson . -}}
-  {{- end -}}
+{{/* The job label of this release's metrics. The alerts and the dashboard need a name that begins with "redraft". */}}
+{{- define "redraft.prometheusJob" -}}
+redraft/{{ .Release.Namespace }}/{{ include "redraft.name" . }}
 {{- end -}}

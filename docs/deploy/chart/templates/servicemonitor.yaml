@@ -25,9 +25,8 @@ spec:
             key: ca.crt
       {{- end }}
       relabelings:
-        # The alerts and the dashboard need a job for each cluster, whose name begins with "redraft".
         - targetLabel: job
-          replacement: redraft/{{ .Release.Namespace }}/{{ $name }}
+          replacement: {{ include "redraft.prometheusJob" . }}
         # The address of a pod changes with each restart.
         - targetLabel: instance
           sourceLabels: [__meta_kubernetes_pod_name]

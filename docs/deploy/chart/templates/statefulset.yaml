@@ -1,6 +1,13 @@
 {{- $name := include "redraft.name" . -}}
 {{- $expect := include "redraft.bootstrapExpect" . -}}
 {{- $tls := .Values.tls -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- $backup := .Values.backup | default dict -}}
+{{- $identity := (.Values.restore | default dict).identitySecret -}}
+{{- $ownTemp := false -}}
+{{- range .Values.extraVolumeMounts -}}
+  {{- $ownTemp = or $ownTemp (eq (clean .mountPath) "/tmp") -}}
+{{- end -}}
 {{- $settings := list $expect .Values.auth.existingSecret (omit .Values "replicas" "bootstrapExpect" "auth") | toJson | sha256sum | trunc 16 -}}
 {{- if ne $tls.enabled (not (empty $tls.existingSecret)) -}}
   {{- fail "TLS needs both tls.enabled and tls.existingSecret" -}}
@@ -46,67 +53,22 @@ spec:
       {{- end }}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      # The wait of preStop, and 30 seconds for the shutdown.
-      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 30 }}
-      securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
-        {{- if get $.Values . }}
-          {{- pick $.Values . | toYaml | nindent 6 }}
-        {{- end }}
+      {{- with $account.name | default (empty $account.create | ternary "" $name) }}
+      serviceAccountName: {{ quote . }}
       {{- end }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.podAntiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  {{- include "redraft.selector" . | nindent 18 }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- include "redraft.selector" . | nindent 20 }}
-          {{- end }}
+      # The wait until the node is safe to stop, and 30 seconds for the shutdown.
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 30 }}
+      {{- include "redraft.podBasics" . | nindent 6 }}
+      {{- include "redraft.placement" . | nindent 6 }}
+      {{- with .Values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: redraft
-          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "redraft.containerBasics" . | nindent 10 }}
           args:
-            - /etc/redraft/secret.conf
-            - --bootstrap-expect={{ $expect }}
-            - --join={{ $name }}-nodes:6379
-            # With the name of the pod as its id, a node that has lost its volume is the same member as before.
-            - --node-id=$(POD_NAME)
-            - --announce-host=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc
-            # All IPv4 addresses, and all IPv6 addresses if the pod has IPv6.
-            - --bind=* -::*
-            - --http-port=9121
-            {{- if .Values.sentinel.enabled }}
-            - --sentinel-port=26379
-            - --sentinel-master-name={{ .Values.sentinel.masterName }}
-            {{- end }}
-            {{- if $tls.enabled }}
-            - --port=0
-            - --tls-port=6379
-            - --tls-cert-file=/tls/tls.crt
-            - --tls-key-file=/tls/tls.key
-            - --tls-ca-cert-file=/tls/ca.crt
-            - --tls-auth-clients={{ ternary "yes" "no" $tls.authClients }}
-            - --tls-cluster=yes
-            - --tls-replication=yes
-            - --http-tls=yes
-            {{- if not (hasKey (.Values.config | default dict) "tls-auto-reload-interval") }}
-            - --tls-auto-reload-interval=60
-            {{- end }}
-            {{- end }}
-            # Replicated parameters, such as maxmemory, count only when the cluster is created. Later, change them with CONFIG SET.
-            {{- include "redraft.configFlags" . | trim | nindent 12 }}
+            {{- include "redraft.args" . | nindent 12 }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -116,13 +78,43 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # For subcommands that run in the pod.
-            - name: REDISCLI_AUTH
+            # Kubernetes 1.35 and later copy this label from the machine to the pod.
+            - name: POD_ZONE
               valueFrom:
-                secretKeyRef:
-                  name: {{ include "redraft.secretName" . | quote }}
-                  key: password
-                  optional: true
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: MACHINE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            # The annotation takes effect when the container restarts, and ends with the pod.
+            - name: REDRAFT_MAINTENANCE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.annotations['redraft/maintenance']
+            # For subcommands that run in the pod.
+            {{- include "redraft.clientEnv" . | nindent 12 }}
+            {{- with $backup.endpoint }}
+            - name: AWS_ENDPOINT_URL_S3
+              value: {{ quote . }}
+            {{- end }}
+            {{- with $backup.region }}
+            - name: AWS_REGION
+              value: {{ quote . }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+              {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- if or $backup.existingSecret .Values.extraEnvFrom }}
+          envFrom:
+            {{- with $backup.existingSecret }}
+            - secretRef:
+                name: {{ quote . }}
+            {{- end }}
+            {{- with .Values.extraEnvFrom }}
+              {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- end }}
           ports:
             - name: redis
               containerPort: 6379
@@ -134,12 +126,14 @@ spec:
             - name: sentinel
               containerPort: 26379
             {{- end }}
-          # A pod that is to end keeps running until every group has a majority without it. After the wait it is stopped anyway.
+          {{- if include "redraft.isOldImage" . }}
+          # This image has no shutdown-safe-timeout. The hook cannot tell when waiting is pointless, so it waits five minutes at most.
           lifecycle:
             preStop:
               exec:
                 {{- $flags := include "redraft.clientFlags" . | replace " " ", " }}
-                command: [/redraft, ping, --safe-to-stop, --wait={{ int .Values.stopWaitSeconds }}s{{ $flags }}]
+                command: [/redraft, ping, --safe-to-stop, --wait={{ min .Values.stopWaitSeconds 300 }}s{{ $flags }}]
+          {{- end }}
           # /healthz answers from the start of the process, also while the node loads its data or waits for the others.
           livenessProbe:
             httpGet:
@@ -149,21 +143,19 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs is of no use to the majority, so it gets no time to wait.
+            terminationGracePeriodSeconds: 5
           readinessProbe:
             httpGet:
               path: /readyz
               port: http
               scheme: {{ ternary "HTTPS" "HTTP" $tls.enabled }}
             periodSeconds: 2
-            timeoutSeconds: 5
+            # /readyz answers within half a second. Until the probe has failed, the Service sends clients to a node that hangs.
+            timeoutSeconds: 2
             failureThreshold: 3
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data
@@ -174,6 +166,16 @@ spec:
             - name: tls
               mountPath: /tls
               readOnly: true
+            {{- end }}
+            {{- if $identity }}
+            - name: redraft-identity
+              mountPath: /identity
+              readOnly: true
+            {{- end }}
+            {{- if not $ownTemp }}
+            # For the files of subcommands, such as export.
+            - name: redraft-tmp
+              mountPath: /tmp
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
               {{- toYaml . | nindent 12 }}
@@ -188,6 +190,17 @@ spec:
           secret:
             secretName: {{ $tls.existingSecret | quote }}
             defaultMode: 0440
+        {{- end }}
+        {{- with $identity }}
+        - name: redraft-identity
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+            optional: true
+        {{- end }}
+        {{- if not $ownTemp }}
+        - name: redraft-tmp
+          emptyDir: {}
         {{- end }}
         {{- with .Values.extraVolumes }}
           {{- toYaml . | nindent 8 }}

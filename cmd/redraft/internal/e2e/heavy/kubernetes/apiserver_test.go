@@ -29,7 +29,8 @@ func newAPIServer() http.Handler {
 	mux := http.NewServeMux()
 	var groups metav1.APIGroupList
 	for group, kinds := range map[string][]string{
-		"": {"Secret", "Service"}, "apps": {"StatefulSet"}, "policy": {"PodDisruptionBudget"}, "monitoring.coreos.com": {"ServiceMonitor"},
+		"": {"Secret", "Service", "ServiceAccount"}, "apps": {"StatefulSet"}, "policy": {"PodDisruptionBudget"},
+		"monitoring.coreos.com": {"ServiceMonitor", "PrometheusRule"}, "networking.k8s.io": {"NetworkPolicy"},
 	} {
 		prefix := "/api/v1"
 		list := metav1.APIResourceList{GroupVersion: path.Join(group, "v1")}
@@ -39,7 +40,8 @@ func newAPIServer() http.Handler {
 			groups.Groups = append(groups.Groups, metav1.APIGroup{Name: group, Versions: versions})
 		}
 		for _, kind := range kinds {
-			list.APIResources = append(list.APIResources, metav1.APIResource{Name: strings.ToLower(kind) + "s", Kind: kind, Namespaced: true})
+			plural := strings.Replace(strings.ToLower(kind)+"s", "ys", "ies", 1)
+			list.APIResources = append(list.APIResources, metav1.APIResource{Name: plural, Kind: kind, Namespaced: true})
 		}
 		mux.Handle(prefix, constant(list))
 		mux.HandleFunc(prefix+"/namespaces/{namespace}/{resource}/{name}", s.serveObject)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
@@ -44,6 +46,9 @@ func testChartDefaults(t *harness.T) {
 		"the Secret shows the password":     len(o.password()) == 32 && c.Get("requirepass") == o.password(),
 		"Sentinel has the password":         c.Int("sentinel-port") == 26379 && c.Get("sentinel-password") == o.password(),
 		"there is no ServiceMonitor":        o.monitor.Name == "",
+		"there are no optional objects":     o.rule.Name+o.policy.Name+o.account.Name+o.set.Spec.Template.Spec.ServiceAccountName == "",
+		"the pods spread over zones":        o.set.Spec.Template.Spec.TopologySpreadConstraints[0].TopologyKey == corev1.LabelTopologyZone,
+		"no Service leads to the test":      other.test.Name != "" && !selects(other.set.Spec.Selector.MatchLabels, other.test.Labels),
 		"each release has its own password": other.password() != o.password(),
 		"each release has its own secret":   other.verify().Get("cluster-secret") != c.Get("cluster-secret"),
 		"each release has its own pods":     !selects(other.set.Spec.Selector.MatchLabels, o.set.Spec.Template.Labels),
@@ -64,7 +69,7 @@ func testChartValues(t *harness.T) {
 	for name, want := range map[string]string{
 		"port": "0", "tls-cluster": "yes", "http-tls": "yes", "tls-auth-clients": "no", "sentinel-master-name": "orders",
 		"snapshot-entries": "20000000", "latency-tracking": "no", "availability-zone": "$(POD_NAME)", "save": "900 1 60 1000",
-		"replica-role": "slave", "maxmemory": fmt.Sprint(1792 << 20), "bootstrap-expect": "5",
+		"replica-role": "slave", "maxmemory": fmt.Sprint(1792 << 20), "bootstrap-expect": "5", "shutdown-safe-timeout": "900",
 	} {
 		if got := c.Get(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
@@ -79,8 +84,7 @@ func testChartValues(t *harness.T) {
 		"the image can be pulled": len(pod.Spec.ImagePullSecrets) == 1,
 		"the claim is set":        *claim.StorageClassName == "fast" && claim.Resources.Requests.Storage().String() == "50Gi",
 		"the Service is set":      service.Spec.Type == "LoadBalancer" && service.Annotations["team"] == "shop",
-		"the hook waits":          slices.Contains(container.Lifecycle.PreStop.Exec.Command, "--wait=900s"),
-		"the hook has time":       *pod.Spec.TerminationGracePeriodSeconds == 930,
+		"the node has time":       *pod.Spec.TerminationGracePeriodSeconds == 930,
 		"the pods are marked":     pod.Labels["team"] == "shop" && pod.Annotations["team"] == "shop",
 		"the pods are apart":      len(pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) == 1,
 		"the pods are placed":     pod.Spec.NodeSelector["disk"] == "ssd" && len(pod.Spec.Tolerations) == 1,
@@ -115,6 +119,16 @@ func TestChartRefusals(t *testing.T) { harness.Processes(t, testChartRefusals) }
 func testChartRefusals(t *harness.T) {
 	h := newHelm(t)
 	for values, want := range map[string]string{
+		"image: {digest: abc}":                                               "/image/digest",
+		"backup: {url: my-bucket}":                                           "/backup/url",
+		"restore: {fromBucket: true}":                                        "needs backup.url",
+		"restore: {time: '2026-12-17T10:00:00Z'}":                            "need restore.fromBucket",
+		"restore: {file: dump.rdb}":                                          "/restore/file",
+		"prometheusRule: {enabled: true}":                                    "needs serviceMonitor.enabled",
+		"serviceAccount: {annotations: {a: b}}":                              "needs serviceAccount.create",
+		"config: {maintenance: true}":                                        "config.maintenance is not allowed",
+		"{backup: {url: 's3://a/b'}, config: {backup-url: 's3://a/c'}}":      "config.backup-url repeats",
+		"{backup: {url: 's3://a/b'}, restore: {fromBucket: true, file: /a}}": "not both",
 		"replicas: 2":                            "/replicas",
 		"replicaCount: 3":                        "'replicaCount' not allowed",
 		"bootstrapExpect: 5":                     "higher than replicas",

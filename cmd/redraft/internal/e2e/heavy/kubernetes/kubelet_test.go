@@ -148,14 +148,8 @@ func (p *pod) exec(command ...string) (string, error) {
 	return docker(append([]string{"exec", p.container}, command...)...)
 }
 
-func (p *pod) preStop() []string {
-	return slices.Clone(p.objects.container().Lifecycle.PreStop.Exec.Command)
-}
-
-// stop runs the hook, sends SIGTERM, and removes the container. Both the hook and the node must succeed.
+// stop sends SIGTERM, and removes the container. The node must exit cleanly.
 func (p *pod) stop() {
-	_, err := p.exec(p.preStop()...)
-	check(p.t, err)
 	k := p.kubelet
 	k.must("stop", "-t", fmt.Sprint(*p.objects.set.Spec.Template.Spec.TerminationGracePeriodSeconds), p.container)
 	if status := k.must("wait", p.container); status != "0" {

@@ -38,7 +38,7 @@ func testManifestObjects(t *harness.T) {
 func TestChartManifest(t *testing.T) { harness.Processes(t, testChartManifest) }
 
 func testChartManifest(t *harness.T) {
-	rendered := newHelm(t).must(policy.ManifestValues, "template", "redraft", chart)
+	rendered := newHelm(t).must(policy.ManifestValues, "template", "--skip-tests", "redraft", chart)
 	want, err := policy.Manifest(harness.Repository, rendered)
 	check(t, err)
 	if *rewrite {

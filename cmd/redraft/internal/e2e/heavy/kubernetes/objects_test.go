@@ -13,6 +13,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
@@ -31,6 +32,10 @@ type objects struct {
 	set      appsv1.StatefulSet
 	budget   policyv1.PodDisruptionBudget
 	monitor  serviceMonitor // without a name if there is none
+	rule     prometheusRule // likewise
+	account  corev1.ServiceAccount
+	policy   networkingv1.NetworkPolicy
+	test     corev1.Pod // the pod of `helm test`; only `helm template` shows it
 	services map[string]corev1.Service
 	secrets  map[string]secretData // a test adds those that the operator creates
 }
@@ -57,6 +62,12 @@ type serviceMonitor struct {
 	}
 }
 
+// prometheusRule is the Prometheus Operator's type. Its Spec has the format of a rule file.
+type prometheusRule struct {
+	metav1.PartialObjectMetadata
+	Spec json.RawMessage
+}
+
 // decodeObjects decodes the documents of a manifest.
 func decodeObjects(t *harness.T, manifest string) *objects {
 	t.Helper()
@@ -71,6 +82,14 @@ func decodeObjects(t *harness.T, manifest string) *objects {
 			o.budget = decode[policyv1.PodDisruptionBudget](t, document)
 		case "monitoring.coreos.com/v1 ServiceMonitor":
 			o.monitor = decode[serviceMonitor](t, document)
+		case "monitoring.coreos.com/v1 PrometheusRule":
+			o.rule = decode[prometheusRule](t, document)
+		case "networking.k8s.io/v1 NetworkPolicy":
+			o.policy = decode[networkingv1.NetworkPolicy](t, document)
+		case "v1 ServiceAccount":
+			o.account = decode[corev1.ServiceAccount](t, document)
+		case "v1 Pod":
+			o.test = decode[corev1.Pod](t, document)
 		case "v1 Service":
 			o.services[head.Name] = decode[corev1.Service](t, document)
 		case "v1 Secret":
@@ -140,9 +159,11 @@ func (o *objects) target(service, name string) string {
 // environment returns the variables of a pod.
 func (o *objects) environment(pod string) map[string]string {
 	env := map[string]string{}
-	fields := map[string]string{"metadata.name": pod, "metadata.namespace": namespace}
+	fields := map[string]string{"metadata.name": pod, "metadata.namespace": namespace, "spec.nodeName": "machine-of-" + pod}
 	for _, e := range o.container().Env {
-		if ref := e.ValueFrom.SecretKeyRef; ref == nil {
+		if e.ValueFrom == nil {
+			env[e.Name] = e.Value
+		} else if ref := e.ValueFrom.SecretKeyRef; ref == nil {
 			env[e.Name] = fields[e.ValueFrom.FieldRef.FieldPath]
 		} else if value, ok := o.secrets[ref.Name][ref.Key]; ok {
 			env[e.Name] = string(value)
@@ -245,10 +266,12 @@ func (o *objects) verify() *config.Config {
 		"the expected pods start":             c.Int("bootstrap-expect") == int64(*spec.Replicas),
 		"the pods start at once":              spec.PodManagementPolicy == appsv1.ParallelPodManagement,
 		"the probes ask the HTTP port":        probes(container.LivenessProbe, "/healthz") && probes(container.ReadinessProbe, "/readyz"),
-		"a pod waits until it can be stopped": slices.Contains(container.Lifecycle.PreStop.Exec.Command, "--safe-to-stop"),
+		"a pod waits until it can be stopped": c.Int("shutdown-safe-timeout") > 0,
+		"a pod that hangs does not wait":      *container.LivenessProbe.TerminationGracePeriodSeconds < 30,
+		"each node knows its machine":         c.Get("machine-name") == "machine-of-"+name+"-0",
 		"a disruption leaves a majority":      o.budget.Spec.MaxUnavailable.IntValue() == 1 && *spec.Replicas >= 3,
 		"there is a password and a secret":    c.Get("requirepass") != "" && c.Get("cluster-secret") != "",
-		"there is time to hand over the lead": *spec.Template.Spec.TerminationGracePeriodSeconds > c.Int("shutdown-timeout"),
+		"there is time to hand over the lead": *spec.Template.Spec.TerminationGracePeriodSeconds > c.Int("shutdown-safe-timeout")+c.Int("shutdown-timeout"),
 		"the data fit into the container":     c.Int("maxmemory") > 0 && c.Int("maxmemory") <= container.Resources.Limits.Memory().Value()*7/10,
 	})
 	return c

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,12 +126,12 @@ func (r *release) client(p *pod, service, port string) *harness.Node {
 	return &harness.Node{T: r.t, Name: p.name, On: p, Addr: addr, TLS: r.tls, Auth: r.objects.password()}
 }
 
-// emptyFirstPod gives a pod a new volume. While it is away, the hook of another pod must not let that other pod stop.
+// emptyFirstPod gives a pod a new volume. While it is away, another pod must not be safe to stop.
 func (r *release) emptyFirstPod() {
 	first, second := r.pods[0], r.pods[1]
 	first.stop()
-	if _, err := second.exec(append(second.preStop(), "--wait=1s")...); !strings.Contains(fmt.Sprint(err), "not safe to stop") {
-		r.t.Errorf("the hook of a pod that the majority needs has returned %v", err)
+	if _, err := second.exec("/redraft", "ping", "--safe-to-stop"); !strings.Contains(fmt.Sprint(err), "not safe to stop") {
+		r.t.Errorf("the check of a pod that the majority needs has returned %v", err)
 	}
 	first.claim = r.t.TempDir()
 	first.start(r.objects)
@@ -161,11 +160,10 @@ func (r *release) checkPorts(p *pod) {
 	}
 }
 
-// redraft runs a subcommand in the first pod, with the flags that Helm's notes show for connecting. It must succeed.
+// redraft runs a subcommand in the first pod. It must succeed.
 func (r *release) redraft(args ...string) {
 	r.t.Helper()
-	flags := regexp.MustCompile(`/redraft status --wait 10m(.*)`).FindStringSubmatch(r.helm.must("", "get", "notes", "db"))[1]
-	out, err := r.pods[0].exec(slices.Concat([]string{"/redraft"}, args, strings.Fields(flags))...)
+	out, err := r.pods[0].exec(append([]string{"/redraft"}, args...)...)
 	check(r.t, err)
 	r.t.Logf("redraft %s:\n%s", strings.Join(args, " "), out)
 }
