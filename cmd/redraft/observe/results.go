@@ -139,7 +139,7 @@ func (x searchIndex) readFields(c *Conn, keys []value, fields []indexField) (map
 	words := slices.Concat(command{"FT.SEARCH", x.name, "*", "INKEYS", fmt.Sprint(len(wanted))}, wanted,
 		command{"LIMIT", "0", fmt.Sprint(len(wanted)), "TIMEOUT", queryTimeout, "DIALECT", "3", "RETURN", fmt.Sprint(3 * len(fields))})
 	for n, f := range fields {
-		words = append(words, f.field("identifier").text, "AS", strconv.Itoa(n))
+		words = append(words, f.name(), "AS", strconv.Itoa(n)) // not its identifier, which may be the name of another field
 	}
 	reply, err := c.do(keyBytes, words...)
 	contents := map[string]value{}

@@ -121,7 +121,7 @@ func (x searchIndex) withVector(query string) (string, *knnClause, error) {
 	}
 	vector, err := fields[i].encodeVector(strings.Fields(strings.ReplaceAll(numbers, ",", " ")))
 	clause := &knnClause{vector, "__" + name + "_score"}
-	if alias := regexp.MustCompile(`(?i)(?:\bAS\s+|\$yield_distance_as\s*:\s*)(\w+)`).FindStringSubmatch(after); alias != nil {
+	if alias := regexp.MustCompile(`(?i)(?:\bAS\s+|\$yield_distance_as\s*:\s*)([^\s\];}]+)`).FindStringSubmatch(after); alias != nil {
 		clause.distance = alias[1]
 	}
 	return before + "$" + vectorParameter + after, clause, err
@@ -129,7 +129,8 @@ func (x searchIndex) withVector(query string) (string, *knnClause, error) {
 
 // encodeVector returns the binary form of a vector for this field. Its errors are Refusals, because they leave the connection usable.
 func (f indexField) encodeVector(numbers []string) (string, error) {
-	t, known := elementTypes()[f.field("data_type").text]
+	typeName := f.field("data_type").text
+	t, known := elementTypes()[typeName]
 	if dim := f.field("dim").number(); !known || dim != int64(len(numbers)) {
 		return "", Refusal(fmt.Sprintf("The vector needs %d numbers, but it has %d.", dim, len(numbers)))
 	}
@@ -139,7 +140,11 @@ func (f indexField) encodeVector(numbers []string) (string, error) {
 		if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
 			return "", Refusal("The vector contains " + cut(text).text + ", which is not a number.")
 		}
-		vector = append(vector, binary.LittleEndian.AppendUint64(nil, t.encode(n))[:t.size]...)
+		bits := t.encode(n)
+		if math.IsInf(t.decode(bits), 0) {
+			return "", Refusal("The vector contains " + cut(text).text + ", which is too large for " + typeName + ".")
+		}
+		vector = append(vector, binary.LittleEndian.AppendUint64(nil, bits)[:t.size]...)
 	}
 	return string(vector), nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// This file edits JSON documents. They are never decoded: only white space and escapes change between the node and the text field. So
-// numbers keep all their digits, and members keep their order.
+// This file edits JSON documents. Only white space and escapes change between the node and the text field, so numbers keep all their
+// digits, and members keep their order.
 
 // documentType is the name that TYPE returns for a JSON document.
 const documentType = "ReJSON-RL"
@@ -86,14 +86,60 @@ func indentedSize(text string) int {
 	return size
 }
 
-// compactDocument returns JSON without its white space. If the text is not valid, the Rejection names the line of the mistake.
+// compactDocument returns JSON without its white space. If the text is not valid, or the node would lose a part of it, the Rejection names
+// the line of the mistake.
 func compactDocument(text string) (string, error) {
 	err := json.Unmarshal([]byte(text), new(json.RawMessage)) // unlike json.Compact, this reports the offset
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		line := 1 + strings.Count(text[:max(0, syntax.Offset-1)], "\n")
-		return "", Rejection(fmt.Sprintf("This is not valid JSON. Line %d: %v.", line, syntax))
+		return "", Rejection(fmt.Sprintf("This is not valid JSON. Line %d: %v.", lineAt(text, syntax.Offset), syntax))
+	}
+	tokens := json.NewDecoder(strings.NewReader(text))
+	tokens.UseNumber()
+	if err := checkLossless(tokens); err != nil {
+		return "", Rejection(fmt.Sprintf("This cannot be stored as it is. Line %d: %v.", lineAt(text, tokens.InputOffset()), err))
 	}
 	var compact bytes.Buffer
 	err = json.Compact(&compact, []byte(text))
 	return compact.String(), err
+}
+
+// lineAt returns the number of the line in which the first size bytes of text end.
+func lineAt(text string, size int64) int { return 1 + strings.Count(text[:max(0, size-1)], "\n") }
+
+// checkLossless reads one valid JSON value. It returns an error if JSON.SET would silently drop a member, or round an integer.
+func checkLossless(tokens *json.Decoder) error {
+	token, err := tokens.Token()
+	if number, ok := token.(json.Number); ok {
+		return checkInteger(number.String())
+	}
+	isObject := token == json.Delim('{')
+	if !isObject && token != json.Delim('[') {
+		return err
+	}
+	names := map[string]bool{}
+	for tokens.More() {
+		if isObject {
+			token, _ := tokens.Token() // the text is valid
+			name, _ := token.(string)
+			if names[name] {
+				return fmt.Errorf("the object already has a member named %.40q", name)
+			}
+			names[name] = !strings.ContainsRune(name, utf8.RuneError) // different invalid names decode to the same text
+		}
+		if err := checkLossless(tokens); err != nil {
+			return err
+		}
+	}
+	_, err = tokens.Token()
+	return err
+}
+
+// checkInteger returns an error if a JSON number is an integer that needs more than 64 bits.
+func checkInteger(number string) error {
+	_, notSigned := strconv.ParseInt(number, 10, 64)
+	_, notUnsigned := strconv.ParseUint(number, 10, 64)
+	if notSigned == nil || notUnsigned == nil || strings.ContainsAny(number, ".eE") {
+		return nil
+	}
+	return errors.New("the integer needs more than 64 bits, and would be rounded. Put it in quotes, or add .0 to accept that")
 }

@@ -63,3 +63,23 @@ func TestWriteBeforeExec(t *testing.T) {
 		}
 	}
 }
+
+// TestLossyDocuments: the node would store something other than what the review shows, so the editor must reject these documents.
+func TestLossyDocuments(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		`{"a": 1, "b": {"a": "a"}, "c": [{"a": 1}, {"a": 2}, "c", "c"]}`: "",
+		`[18446744073709551615, -9223372036854775808, -0, 1e30, 1.5]`:    "",
+		"{\"\xfe\": 1, \"\xff\": 2}":                                     "",
+
+		"{\"a\": [{}],\n\"\\u0061\": 2}": `Line 2: the object already has a member named "a"`,
+		`[{"a": {"b": 1, "b": 1}}]`:      `a member named "b"`,
+		`[18446744073709551616]`:         "would be rounded",
+		`{"a": -9223372036854775809}`:    "would be rounded",
+	} {
+		_, err := Value{Type: documentType}.Parse(Draft{Text: text})
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}

@@ -42,6 +42,7 @@ func testConsoleSearch(t *harness.T) {
 		"v VECTOR FLAT 6 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2",
 		"FT.CREATE notes ON JSON PREFIX 1 note: SCHEMA $.user AS user TAG $.tags[*] AS tags TAG $.v AS v VECTOR FLAT 6 TYPE FLOAT16 DIM 2 "+
 			"DISTANCE_METRIC L2", `JSON.SET note:1 $ {"user":"ann","tags":["a","b"],"v":[0.5,-1]}`, `JSON.SET note:2 $ {"v":null}`,
+		"FT.CREATE swapped PREFIX 1 pair: SCHEMA a AS b TAG b AS a TAG", "HSET pair:1 a first b second",
 		"HSET item:bad cost free", "ACL SETUSER alice on >pw ~note:* +@read", "ACL SETUSER bob on >pw ~* +@all -@search")
 	p.Must("FT.CREATE", odd, "PREFIX", "1", strings.Repeat("p", 4096), "SCHEMA", "f", "TAG")
 	p.Must("HSET", "item:hat", "title", "Red Hat "+strings.Repeat("ü", 500), "cost", "15", "v", one+two+one+one)
@@ -56,11 +57,14 @@ func testConsoleSearch(t *harness.T) {
 		"item:huge|not loaded|", "more than 1 MiB", "price|NUMERIC|cost|", "FLAT, data_type FLOAT32, dim 4", "WEIGHT 1, SORTABLE|",
 		"could not be indexed is item:bad")
 	v.expectRows(searchPath("notes", ""), `note:1|ann|["a","b"]|[0.5, -1]|`, "note:2|–|–|–|")
+	v.expectRows(searchPath("swapped", ""), "Key|b|a|", "pair:1|first|second|")
 	v.expect(searchPath("shop", "shoe"), nil, 200, "Matches 1 to 25 of 30.", `href="search?cursor=25&db=0&index=shop&query=shoe"`)
 	v.expect(searchPath("shop", "shoe")+"&cursor=25", nil, 200, "Matches 26 to 30 of 30.")
 	v.expect("search?escaped-index="+url.QueryEscape(`odd \xff\r\n&`), nil, 200, "No documents match.")
 	v.expectRows(searchPath("shop", "*=>[KNN 2 @v [1, 2, 1, 2]]"), "Key|Distance|title|", "item:hat|1|Red", "item:0|2|shoe")
 	v.expectRows(searchPath("notes", "@user:{ann}=>[KNN 1 @v [0.5 2] AS d]"), "note:1|9|ann")
+	v.expectRows(searchPath("notes", "@user:{ann}=>[KNN 1 @v [0.5 2] AS nähe]"), "note:1|9|ann")
+	v.expect(searchPath("notes", "*=>[KNN 1 @v [0.5 1e6]]"), nil, 200, "1e6, which is too large for FLOAT16")
 	for query, problem := range map[string]string{"@price:[": "Syntax error", "@none:x": "Unknown field", "*=>[KNN 2 @v [1]]": "needs 4 numbers",
 		"*=>[KNN 2 @title [1]]": "no vector field", "*=>[KNN 2 @v [1 2 3 x]]": "not a number"} {
 		v.expect(searchPath("shop", query), nil, 200, `role="alert">`, problem, "Schema", `name="query" value="`+query)
@@ -129,6 +133,7 @@ func testConsoleEditsDocument(t *harness.T) {
 	v.expect(path, form, 409, "Someone else", `"z": "new"`)
 	v.expect(path, v.confirmed(path, "{\n\"a\": 1,\n}"), 409, "not valid JSON. Line 3:", "\"a\": 1,\n}</textarea>")
 	v.expect(path, v.confirmed(path, strings.Repeat("[", 200)+strings.Repeat("]", 200)), 409, "(error)")
+	v.expect(path, v.confirmed(path, "{\"z\": 1,\n\"z\": 2}"), 409, "Line 2: the object already has")
 	expectReply(p, "JSON.GET k z", `"new"`)
 
 	deep := strings.Repeat("[", 100) + strings.Repeat("1,", 50_000) + "1" + strings.Repeat("]", 100)
