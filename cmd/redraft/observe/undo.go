@@ -9,6 +9,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
+// flushDBPrefix is followed by the number of the database, in the Command of a FLUSHDB.
+const flushDBPrefix = "FLUSHDB of database "
+
 // undoView lists the flushes that can be undone. Its Details give the steps for the flush that q names. Without q.HasFlush, they are for the
 // newest flush.
 func undoView(c *Conn, q Query) (Table, error) {
@@ -63,7 +66,7 @@ func undoNote(u overview.Undo) string {
 	if len(u.Nodes) == 0 {
 		return "This node cannot list the flushes, because it is starting or runs an older version. Run " + list + " on its host."
 	}
-	note := "A node deletes its undo files earlier if its disk runs low on space."
+	note := "If a node runs low on disk space, it deletes its undo files before the time shown."
 	if len(u.Flushes) == 0 {
 		note = "There is no FLUSHALL, FLUSHDB or SWAPDB to undo."
 	}
@@ -87,8 +90,9 @@ func undoSteps(f *overview.Flush, u overview.Undo) Table {
 	step := func(where, line string) { t.add(Cell{fmt.Sprint(len(t.Rows) + 1), Faint}, plain(where), plain(line)) }
 	if strings.HasPrefix(f.Command, "SWAPDB") {
 		step("in any client", Printable(f.Command))
-		t.Note = fmt.Sprintf("Swapping the databases again puts their keys back. Only if applications have overwritten or deleted keys "+
-			"since then, export the earlier data with `redraft export --dir DIR --before-flush %s before.rdb`.", f.Entries[0].Name)
+		t.Note = fmt.Sprintf("Swapping the databases again puts their keys back. That is not enough if applications have overwritten or "+
+			"deleted keys since then, or if the timeline shows several flushes in entry %s. In those cases, export the earlier data with "+
+			"`redraft export --dir DIR --before-flush %[1]s before.rdb`.", f.Entries[0].Name)
 		return t
 	}
 	exports := f.Exports(u.Nodes)
@@ -103,7 +107,11 @@ func undoSteps(f *overview.Flush, u overview.Undo) Table {
 	}
 	t.Note = fmt.Sprintf("Keys deleted: %s. The cluster keeps running, and a key that was written after the flush keeps its new value. "+
 		"The export needs read access to the directory, and as much free memory as the data used. The import takes the same password "+
-		"and TLS flags as redis-cli. On Kubernetes, write `kubectl exec POD -- /redraft` for `redraft`, and put the file in /tmp.", formatCount(f.Keys))
+		"and TLS flags as redis-cli. On Kubernetes, replace `redraft` with `kubectl exec POD -- /redraft`, and put the file in /tmp.",
+		formatCount(f.Keys))
+	if strings.HasPrefix(f.Command, flushDBPrefix) { // a node records only the first flush of an entry
+		t.Note += " If the timeline shows several flushes in the same entry, leave out `--db`, because they may have emptied other databases."
+	}
 	if len(exports) > 1 {
 		t.Note += " No node has the files of all groups, so each export exits with status 2."
 	}
@@ -122,7 +130,7 @@ func importFlags(f *overview.Flush, n *overview.UndoNode) (flags string) {
 	if host, port, err := net.SplitHostPort(n.Name); err == nil {
 		flags = " -h " + shellWord(host) + " -p " + shellWord(port)
 	}
-	if db, ok := strings.CutPrefix(f.Command, "FLUSHDB of database "); ok {
+	if db, ok := strings.CutPrefix(f.Command, flushDBPrefix); ok {
 		flags += " --db " + shellWord(db)
 	}
 	return flags

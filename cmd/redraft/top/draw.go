@@ -2,6 +2,7 @@ package top
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -159,11 +160,31 @@ func drawSteps(t observe.Table, width int) []string {
 	lines := drawTable(observe.Table{Title: t.Title, Note: t.Note}, -1, width, 0)
 	for _, row := range t.Rows {
 		lines = append(lines, styled(faint, row.Cells[0].Text+". "+row.Cells[1].Text))
-		// The shell removes a backslash with the line break after it, except within quotes.
-		wrapped := ansi.Hardwrap(row.Cells[2].Text, max(1, width-1), true)
-		lines = append(lines, strings.Split(strings.ReplaceAll(wrapped, "\n", "\\\n"), "\n")...)
+		lines = append(lines, wrapCommand(row.Cells[2].Text, width)...)
 	}
 	return lines
+}
+
+// wrapCommand breaks a shell command into lines. It breaks only between words, because a copy includes the screen's left margin. Each
+// backslash is in the last column, so that no padding follows it.
+func wrapCommand(command string, width int) (lines []string) {
+	const continuation = ` \`
+	room := width - len(continuation)
+	line := ""
+	for _, word := range regexp.MustCompile(`(?:'[^']*'|\\.|\S)+`).FindAllString(command, -1) {
+		switch {
+		case ansi.StringWidth(word) > room:
+			return append(strings.Split(ansi.Hardwrap(command, width, true), "\n"), styled(faint, "Widen the window to copy this command."))
+		case line == "":
+			line = word
+		case ansi.StringWidth(line+" "+word) <= room:
+			line += " " + word
+		default:
+			lines = append(lines, fit(line, room)+continuation)
+			line = word
+		}
+	}
+	return append(lines, line)
 }
 
 // drawProblems returns the most severe problems. They are wrapped rather than truncated, because each ends with advice.

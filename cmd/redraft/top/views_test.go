@@ -126,7 +126,21 @@ func TestFlushLeadsToUndo(t *testing.T) {
 		"INFO undo": "undo_node0:id=a,addr=h:1,known=1,keep_hours=24,dir=/" + strings.Repeat("d", 60) + "\r\n" +
 			"undo_flush0:node=a,group=0,index=7,command=FLUSHALL,keys=3\r\n"})
 	expectScreen(t, m, "2", "only the events that this node has seen", "enter undo")
-	expectScreen(t, m, "\r", "9 Undo", "How to undo the FLUSHALL", "ddd\\\nddddd --before-flush 7 before.rdb")
+	expectScreen(t, m, "\r", "9 Undo", "How to undo the FLUSHALL", "ddd --before-flush \\\n7 before.rdb")
+}
+
+// TestStepsCanBeCopied: each line of the screen begins with a margin, so a command may only be broken where a shell expects a space.
+func TestStepsCanBeCopied(t *testing.T) {
+	t.Parallel()
+	const command = `redraft export --dir '/my data/it'\''s here' --before-flush 7 before.rdb`
+	steps := observe.Table{Rows: []observe.Row{{Cells: []observe.Cell{{}, {}, {Text: command}}}}}
+	want := []string{`redraft export --dir         \`, `'/my data/it'\''s here'      \`, "--before-flush 7 before.rdb"}
+	if got := drawSteps(steps, 30)[2:]; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := strings.Join(drawSteps(steps, 20), ""); !strings.Contains(got, command) || !strings.Contains(got, "Widen") {
+		t.Errorf("a window that is narrower than a word shows %q", got)
+	}
 }
 
 func TestChartHasTimesAndElections(t *testing.T) {

@@ -105,7 +105,7 @@ func testConsoleUndo(t *harness.T) {
 	p, v := nodes[0], viewerOf(nodes[2], "")
 	v.expect("undo", nil, 200, "There is no FLUSHALL")
 	p.MustAll("FLUSHALL", "MSET a 1 b 2", "SELECT 3", "SET c 3", "FLUSHDB", "SELECT 0", "DEL b", "SWAPDB 0 1")
-	harness.ExpectConsolePage(t, v.home+"undo", 200, "How to undo the SWAPDB 0 1", ">SWAPDB 0 1</td>")
+	harness.ExpectConsolePage(t, v.home+"undo", 200, "How to undo the SWAPDB 0 1", ">SWAPDB 0 1</td>", "several flushes in entry")
 	link := func(event string) string {
 		page := harness.ExpectConsolePage(t, v.home+"timeline", 200, event)
 		return regexp.MustCompile(regexp.QuoteMeta(event) + `[^<]*<a class="undo" href="([^"]*)"|$`).FindStringSubmatch(page)[1]
@@ -120,7 +120,7 @@ func testConsoleUndo(t *harness.T) {
 	nodes[2].Must("CONFIG", "SET", "undo-keep", "0")
 	nodes[1].Kill()
 	page := harness.ExpectConsolePage(t, v.home+flushDB, 200, "How to undo the FLUSHDB of database 3", "on the host of "+p.Addr,
-		"undo-keep is 0", nodes[1].Addr+" is down")
+		"undo-keep is 0", nodes[1].Addr+" is down", "leave out <code>--db</code>")
 	followUndoSteps(t, page)
 	got := fmt.Sprint(p.Must("INFO", "keyspace"))
 	if harness.ContainsEach(got, "db1:keys=1,", "db3:keys=1,") != nil || strings.Contains(got, "db0") {
