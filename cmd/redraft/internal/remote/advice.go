@@ -40,7 +40,7 @@ type firstContact struct {
 // An advisedError says what the user should do about its cause.
 type advisedError struct {
 	text  string
-	cause error // nil if callers must not act on the cause, and would replace the text if they did
+	cause error // nil for a hang-up, because callers that recognise io.EOF would replace the advice with their own text
 }
 
 func (e *advisedError) Error() string { return e.text }
@@ -66,7 +66,7 @@ func (f *firstContact) explain(err error) error {
 	case isHangUp(err):
 		return advised(nil, "%s has closed the connection; %s", f.addr, hangUpAdvice(f.addr, f.secure))
 	case isPlaintext && string(plaintext.RecordHeader[:]) == httpPrefix:
-		return f.httpError()
+		return f.httpError(false)
 	case isPlaintext:
 		return advised(err, "%s does not use TLS; leave out --tls, or use the node's tls-port", f.addr)
 	case unknownCA:
@@ -91,9 +91,14 @@ func (f *firstContact) explainDial(err error) error {
 	return f.explain(err)
 }
 
-func (f *firstContact) httpError() error {
-	return advised(client.ErrProtocol, "%s is an HTTP port; open http://%[1]s/ in a browser, or use the node's client port, as "+
-		"redis-cli does", f.addr)
+// httpError returns the error for an HTTP response. secure says whether the response came over TLS.
+func (f *firstContact) httpError(secure bool) error {
+	scheme := "http"
+	if secure {
+		scheme = "https"
+	}
+	return advised(client.ErrProtocol, "%s is an HTTP port; open %s://%[1]s/ in a browser, or use the node's client port, as "+
+		"redis-cli does", f.addr, scheme)
 }
 
 // hangUpAdvice lists the reasons for which a node closes a connection without a reply. The client cannot tell them apart.
@@ -146,7 +151,7 @@ func (c firstConn) Read(p []byte) (int, error) {
 	case n == 0:
 		return 0, c.contact.explain(err)
 	case !c.contact.answered.Load() && bytes.HasPrefix(p[:n], []byte(httpPrefix)):
-		return 0, c.contact.httpError()
+		return 0, c.contact.httpError(c.contact.secure)
 	}
 	c.contact.answered.Store(true)
 	return n, err

@@ -58,6 +58,15 @@ func TestAdviceEndsWithFirstReply(t *testing.T) {
 	}
 }
 
+func TestAdviceForHTTPSPort(t *testing.T) {
+	near, far := net.Pipe()
+	go func() { _, _ = io.WriteString(far, httpPrefix) }()
+	_, err := io.ReadAll(firstConn{near, &firstContact{addr: "h:7", secure: true}})
+	if err == nil || !strings.Contains(err.Error(), "open https://h:7/") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestMalformedCAWarning(t *testing.T) {
 	bundle := authority.New(t).File
 	intact, err := os.ReadFile(bundle)
