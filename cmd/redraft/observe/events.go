@@ -29,8 +29,8 @@ func parseEvents(info string) (events []event) {
 	return events
 }
 
-// elections returns the events that stand for an election. A node also records the first leader that it finds in each group, who may have
-// been elected long before. Such events are left out.
+// elections returns the events that report an election. It leaves out the first leader that the node found in each group, because that
+// leader may have been elected long before.
 func elections(events []event) (found []event) {
 	leaderOf := regexp.MustCompile(`is the leader(.*?) in term`)
 	isComplete := len(events) > 0 && events[0].number == 0

@@ -34,7 +34,7 @@ func (l *Line) OpenLog(out io.Writer) error {
 
 // NewLog returns a log in the default format of a node's log. It drops the lines below level.
 func NewLog(out io.Writer, level slog.Leveler) *slog.Logger {
-	return NewLogStyle(config.New()).Logger(out, level)
+	return newLogStyle(config.New()).Logger(out, level)
 }
 
 // ErrorStyle returns the style for the errors of a command line that Parse has rejected without returning a Line. Only the flags count.
@@ -48,7 +48,7 @@ func ErrorStyle(args []string) *LogStyle {
 // Style returns the style of the node's log. The first call takes it from the configuration. From then on, it follows CONFIG SET.
 func (l *Line) Style() *LogStyle {
 	if l.style == nil {
-		l.style = NewLogStyle(l.Node.Config)
+		l.style = newLogStyle(l.Node.Config)
 	}
 	return l.style
 }

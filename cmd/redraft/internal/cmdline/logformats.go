@@ -109,7 +109,7 @@ func quoteIfNeeded(text string) string {
 }
 
 // asJSON returns an object with the five fields that Valkey writes, followed by the attributes. Many parsers reject or drop a repeated key,
-// so an attribute whose key is taken gets an underscore after it, unless it also repeats the value.
+// so a repeated key gets an underscore after it. An attribute that repeats both a key and its value is left out.
 func (m *message) asJSON(timestampFormat string) []byte {
 	role := "replica"
 	if m.leader {

@@ -22,8 +22,8 @@ type LogStyle struct {
 // formats holds the values of log-format and log-timestamp-format.
 type formats struct{ line, timestamp string }
 
-// NewLogStyle returns the style that c chooses.
-func NewLogStyle(c *config.Config) *LogStyle {
+// newLogStyle returns the style that c chooses.
+func newLogStyle(c *config.Config) *LogStyle {
 	s := new(LogStyle)
 	s.formats.Store(&formats{c.Get("log-format"), c.Get("log-timestamp-format")})
 	return s

@@ -20,7 +20,7 @@ import (
 func logged(t *testing.T, line, timestamp, text string, args ...any) string {
 	t.Helper()
 	var out strings.Builder
-	h := NewLogStyle(config.New()).Logger(&out, slog.LevelInfo).Handler()
+	h := newLogStyle(config.New()).Logger(&out, slog.LevelInfo).Handler()
 	h.(logHandler).SetFormats(line, timestamp)
 	r := slog.NewRecord(time.Date(2027, 1, 2, 3, 4, 5, 6e6, time.UTC), slog.LevelWarn, text, 0)
 	r.Add(args...)
@@ -83,7 +83,7 @@ func FuzzLogLine(f *testing.F) {
 // TestPlainFollowsStyle: text beside the log must stay as it is until the log becomes JSON.
 func TestPlainFollowsStyle(t *testing.T) {
 	var out strings.Builder
-	style := NewLogStyle(config.New())
+	style := newLogStyle(config.New())
 	w := style.Plain(&out, slog.LevelError)
 	fmt.Fprint(w, "redraft: one\n")
 	logHandler{style: style}.SetFormats("json", "iso8601")

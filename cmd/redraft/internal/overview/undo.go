@@ -3,21 +3,19 @@ package overview
 import (
 	"cmp"
 	"fmt"
-	"math/big"
-	"math/bits"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// These limits say which log entries belong to one flush. `redraft export` uses the same rules.
+// These limits say which log entries belong to one flush. They and Flush.isContinuedBy must agree with the rules of `redraft export`,
+// in cmd/redraft/backup/flushes.go.
 const (
 	maxEntryGap          = 30 * time.Second
 	maxConcurrentFlushes = 8
 )
-
-const slotCount = 16384
 
 // Undo is the content of INFO undo: the flushes that the nodes can undo.
 type Undo struct {
@@ -42,7 +40,7 @@ type Flush struct {
 	Entries []*FlushEntry // the oldest first
 
 	isSharded bool
-	slots     big.Int // a bit for each slot of the entries
+	slots     slots.Set // the slots that the entries have emptied
 }
 
 // A FlushEntry is a log entry of a Flush.
@@ -112,10 +110,10 @@ func flushesOf(entries []*FlushEntry) (all []*Flush) {
 		return cmp.Or(by("time"), by("group"), by("index"))
 	})
 	for _, e := range entries {
-		slots := slotBits(e.record["slots"])
+		emptied, _ := slots.Parse(e.record["slots"]) // after an error, the slots count as missing
 		recent := all[max(0, len(all)-maxConcurrentFlushes):]
 		var f *Flush
-		if i := slices.IndexFunc(recent, func(f *Flush) bool { return f.isContinuedBy(e, slots) }); i >= 0 {
+		if i := slices.IndexFunc(recent, func(f *Flush) bool { return f.isContinuedBy(e, emptied) }); i >= 0 {
 			f = recent[i]
 		} else {
 			f = &Flush{Command: e.record["command"], Time: e.time(), isSharded: e.record.is("part")}
@@ -123,7 +121,7 @@ func flushesOf(entries []*FlushEntry) (all []*Flush) {
 		}
 		f.Entries = append(f.Entries, e)
 		f.Keys += e.record.number("keys")
-		f.slots.Or(&f.slots, slots)
+		f.slots = f.slots.Union(emptied)
 	}
 	return all
 }
@@ -133,9 +131,9 @@ func (e *FlushEntry) time() time.Time { return time.UnixMilli(e.record.number("t
 func (e *FlushEntry) isInRoot() bool { return e.record.number("group") == 0 }
 
 // isContinuedBy reports whether e, which has emptied the given slots, is another entry of f. A flush empties each slot exactly once.
-func (f *Flush) isContinuedBy(e *FlushEntry, slots *big.Int) bool {
+func (f *Flush) isContinuedBy(e *FlushEntry, emptied slots.Set) bool {
 	isSoon := e.time().Sub(f.Entries[len(f.Entries)-1].time()) <= maxEntryGap
-	overlaps := new(big.Int).And(&f.slots, slots).Sign() != 0
+	overlaps := !f.slots.Intersect(emptied).IsEmpty()
 	if !f.isSharded || !e.record.is("part") || !isSoon || overlaps {
 		return false
 	}
@@ -145,31 +143,13 @@ func (f *Flush) isContinuedBy(e *FlushEntry, slots *big.Int) bool {
 	return e.record["command"] == f.Command
 }
 
-// slotBits returns a bit for each slot in a list such as "0-99,200".
-func slotBits(ranges string) *big.Int {
-	all := new(big.Int)
-	for text := range strings.SplitSeq(ranges, ",") {
-		firstText, lastText, _ := strings.Cut(text, "-")
-		first, err := strconv.Atoi(firstText)
-		last, _ := strconv.Atoi(cmp.Or(lastText, firstText))
-		for slot := first; err == nil && slot <= min(last, slotCount-1); slot++ {
-			all.SetBit(all, slot, 1)
-		}
-	}
-	return all
-}
-
 // MissingSlots returns the number of slots for which no node has reported an entry of f. Either the flush has not reached these slots, or
 // their undo files are not available.
 func (f *Flush) MissingSlots() int {
 	if !f.isSharded {
 		return 0
 	}
-	missing := slotCount
-	for _, word := range f.slots.Bits() {
-		missing -= bits.OnesCount(uint(word))
-	}
-	return missing
+	return slots.Count - f.slots.Len()
 }
 
 // Exports returns exports that together cover all entries of f. It uses few nodes, and prefers those that come first in nodes.
@@ -194,7 +174,7 @@ func (f *Flush) Exports(nodes []*UndoNode) (exports []Export) {
 
 func (n *UndoNode) keeps(e *FlushEntry) bool { return slices.Contains(e.Keepers, n) }
 
-// Expires returns when undo-keep runs out for the first entry of f that then has no undo files left.
+// Expires returns the time until which every entry of f is kept by at least one node, according to undo-keep.
 func (f *Flush) Expires() (first time.Time) {
 	for _, e := range f.Entries {
 		longest := slices.MaxFunc(e.Keepers, func(a, b *UndoNode) int { return cmp.Compare(a.Keep, b.Keep) })
