@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -34,15 +35,16 @@ var errInterrupted = errors.New("interrupted before the end")
 // transferFlags are the flags that migrate, import and compare have in common.
 type transferFlags struct {
 	env                *cli.Env
+	set                *pflag.FlagSet
 	sourceFlag, source string
 	target             *remote.Flags
 	skip               bool
 }
 
 func newTransferFlags(env *cli.Env, flags *pflag.FlagSet, sourceFlag string) *transferFlags {
-	f := &transferFlags{env: env, sourceFlag: sourceFlag, target: remote.AddFlags(env, flags)}
-	flags.StringVar(&f.source, sourceFlag, "", "`URL` of the other server, or of any node of a Redis Cluster: "+
-		"redis://user:password@host:port, or rediss:// for TLS; the password can also be set in "+sourcePasswordVariable)
+	f := &transferFlags{env: env, set: flags, sourceFlag: sourceFlag, target: remote.AddFlags(env, flags)}
+	flags.StringVar(&f.source, sourceFlag, "", "`address` of the other server, or of any node of a Redis Cluster: "+
+		"host:port, redis://user:password@host:port, or rediss:// for TLS; the password can also be set in "+sourcePasswordVariable)
 	f.target.AddAddress("to", "redis://127.0.0.1:6379")
 	flags.BoolVar(&f.skip, "skip-unsupported", false, "skip and count keys whose type redraft does not support")
 	return f
@@ -50,11 +52,35 @@ func newTransferFlags(env *cli.Env, flags *pflag.FlagSet, sourceFlag string) *tr
 
 // options returns the options for a source that is a server.
 func (f *transferFlags) options() (transfer.Options, error) {
-	source, err := transfer.ParseURL(f.source)
+	if f.hasTLSFlag() && !f.sourceIsURL() { // a wrong guess would send the password in the clear
+		return transfer.Options{}, fmt.Errorf("--tls does not say which side uses TLS, so write --%s as rediss://host:port or redis://host:port",
+			f.sourceFlag)
+	}
+	source, err := f.parseSource()
 	if err != nil {
-		return transfer.Options{}, fmt.Errorf("--%s: %w", f.sourceFlag, err)
+		return transfer.Options{}, err
 	}
 	return f.optionsWith(source)
+}
+
+func (f *transferFlags) hasTLSFlag() bool {
+	on, _ := f.set.GetBool("tls")
+	return on
+}
+
+func (f *transferFlags) sourceIsURL() bool { return strings.Contains(f.source, "://") }
+
+// parseSource reads the address of the other server, which is a URL or host:port.
+func (f *transferFlags) parseSource() (transfer.Endpoint, error) {
+	text := f.source
+	if _, port, _ := net.SplitHostPort(text); port != "" && !strings.ContainsAny(text, "/@") {
+		text = "redis://" + text
+	}
+	source, err := transfer.ParseURL(text)
+	if err != nil {
+		return source, fmt.Errorf("--%s: %w", f.sourceFlag, err)
+	}
+	return source, nil
 }
 
 // optionsWith returns the options for a source. For an import from files, source is the zero Endpoint.

@@ -19,9 +19,9 @@ func (p *Program) migrateCommand() cli.Command {
 		Details: "It checks both sides, offers to copy users and settings, replicates the data, compares it, and asks before it cuts over. " +
 			"The old server then becomes a replica of the cluster. You can interrupt the command and run it again. " + targetHelp,
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			f := &migrateFlags{transferFlags: newTransferFlags(p.Env, flags, "from"), set: flags}
-			flags.Lookup("from").Usage = "`URL` of the old server, at an address that the nodes can reach too: " +
-				"redis://user:password@host:port, or rediss:// for TLS; the password can also be set in " + sourcePasswordVariable
+			f := &migrateFlags{transferFlags: newTransferFlags(p.Env, flags, "from")}
+			flags.Lookup("from").Usage = "`address` of the old server, which the nodes must be able to reach too: " +
+				"host:port, redis://user:password@host:port, or rediss:// for TLS; the password can also be set in " + sourcePasswordVariable
 			flags.Lookup("skip-unsupported").Usage += ". The cut-over deletes them from the old server too"
 			flags.BoolVar(&f.DryRun, "dry-run", false, "run the checks and show what would be copied, but change nothing")
 			flags.BoolVarP(&f.Yes, "yes", "y", false, "copy users and settings, and cut over, without asking")
@@ -40,30 +40,38 @@ func (p *Program) migrateCommand() cli.Command {
 type migrateFlags struct {
 	*transferFlags
 	migrate.Options
-	set    *pflag.FlagSet
 	cancel bool
 }
 
 func (f *migrateFlags) run([]string) (err error) {
+	var source transfer.Endpoint
 	switch {
 	case f.cancel && (f.DryRun || f.Overwrite):
 		return errors.New("--cancel cannot be combined with --dry-run or --overwrite")
 	case f.source != "":
-		f.Sides, err = f.options()
-	case f.cancel:
-		f.Sides, err = f.optionsWith(transfer.Endpoint{Secure: f.set.Changed("tls")})
-	default:
+		source, err = f.parseSource()
+	case !f.cancel:
 		return errors.New("name the old server with --from redis://host:port")
 	}
 	if err != nil {
 		return err
 	}
-	// In a node's container, nobody passes -h or -p, and REDISCLI_AUTH is that node's password. Unlike for an import, --tls cannot be meant
-	// for the old server alone, because both sides must use TLS or neither.
+	// Both sides must use TLS or neither. So unlike for an import, --tls applies to the cluster, and a source without a scheme is treated
+	// like the cluster.
+	if !f.sourceIsURL() {
+		source.Secure = f.hasTLSFlag()
+	}
+	f.Sides, err = f.optionsWith(source)
+	if err != nil {
+		return err
+	}
 	target := &f.Sides.Target
+	target.Secure = target.Secure || f.hasTLSFlag()
+	if !f.sourceIsURL() {
+		f.Sides.Source.Secure = target.Secure
+	}
+	// In a node's container, nobody passes -h or -p, and REDISCLI_AUTH is that node's password.
 	target.Password = cmp.Or(target.Password, f.env.Getenv(remote.PasswordVariable))
-	secure, _ := f.set.GetBool("tls")
-	target.Secure = target.Secure || secure
 	if f.cancel {
 		return migrate.Cancel(f.env, f.Options)
 	}

@@ -125,6 +125,13 @@ func (o *operator) expectExit(status int, text string) {
 	}
 }
 
+func (o *operator) signal(s os.Signal) {
+	o.t.Helper()
+	if err := o.cmd.Process.Signal(s); err != nil {
+		o.t.Fatal(err)
+	}
+}
+
 func (o *operator) kill() {
 	_ = o.cmd.Process.Kill() // it may have exited
 	_ = o.cmd.Wait()
@@ -139,6 +146,7 @@ const (
 	swallow          // keep the connection open, and pass nothing on
 	loseReply        // pass the request on, and close the connection when the reply arrives
 	refuse           // answer as a managed service does
+	hold             // pass the request on when the proxy gets another mishap
 )
 
 // A faultyProxy passes connections on to a server, except for the requests that contain a trigger.
@@ -151,7 +159,10 @@ type faultyProxy struct {
 func startFaultyProxy(t *harness.T, l net.Listener, to, trigger string, m mishap) *faultyProxy {
 	p := &faultyProxy{trigger: trigger}
 	p.mishap.Store(int32(m))
-	t.Cleanup(func() { _ = l.Close() })
+	t.Cleanup(func() {
+		p.mishap.Store(int32(noMishap))
+		_ = l.Close()
+	})
 	go func() {
 		for {
 			from, err := l.Accept()
@@ -162,6 +173,12 @@ func startFaultyProxy(t *harness.T, l net.Listener, to, trigger string, m mishap
 		}
 	}()
 	return p
+}
+
+// awaitHits waits until n requests have met the mishap.
+func (p *faultyProxy) awaitHits(t *harness.T, n int32) {
+	t.Helper()
+	redistest.Eventually(t, "a request with "+p.trigger, func() bool { return p.hits.Load() >= n })
 }
 
 func (p *faultyProxy) serve(from net.Conn, addr string) {
@@ -190,6 +207,11 @@ func (p *faultyProxy) serve(from net.Conn, addr string) {
 		}
 		p.hits.Add(1)
 		switch m {
+		case hold:
+			for mishap(p.mishap.Load()) == hold {
+				time.Sleep(time.Millisecond)
+			}
+			_, _ = to.Write(data)
 		case loseReply:
 			losing.Store(true)
 			_, _ = to.Write(data)

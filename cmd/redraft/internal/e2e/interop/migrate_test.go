@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -124,7 +125,7 @@ func testMigrateResumes(t *harness.T) {
 	o := startOperator(t, line)
 	o.answer("Copy 1 setting?", "y")
 	o.await("Copy 1 user?")
-	_ = o.cmd.Process.Signal(syscall.SIGINT)
+	o.signal(syscall.SIGINT)
 	o.expectExit(1, "Nothing was changed")
 	if after := stateOf(nodes[0]); after != before {
 		t.Fatalf("the cluster has changed from\n%s\nto\n%s", before, after)
@@ -219,7 +220,16 @@ func testMigrateWithTLS(t *harness.T) {
 	node := t.NewSecureNode("node", config, harness.AvoidElections(harness.SecureFlags(ca, ca, "node")...)...).Start().Ready()
 	flags := " --yes --tls --cacert " + ca.File + " --cert " + cert + " --key " + key
 	t.ExpectRun(1, migrateLine(old, node, flags), "name the old server's TLS port with rediss://")
-	t.ExpectRun(0, "migrate --from rediss://127.0.0.1:"+port+" --to "+node.Addr+flags, "The cluster has taken over")
+	t.ExpectRun(0, "migrate --dry-run --from rediss://127.0.0.1:"+port+" --to "+node.Addr+flags, "The checks have passed")
+	t.ExpectRun(1, "compare --with 127.0.0.1:"+port+" --to "+node.Addr+strings.TrimPrefix(flags, " --yes"), "rediss://host:port")
+	dir := t.TempDir()
+	for name, file := range map[string]string{"ca.crt": ca.File, "tls.crt": cert, "tls.key": key} {
+		if err := os.Symlink(file, filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("REDRAFT_TLS_DIR", dir)
+	t.ExpectRun(0, "migrate --yes --from 127.0.0.1:"+port+" --to "+node.Addr, "The cluster has taken over")
 	expectTakenOver(t, old, node)
 }
 
