@@ -10,11 +10,13 @@ import (
 	"strings"
 )
 
-// This file runs the checks, and has those about the roles of the two sides. The others are in access.go, memory.go, modules.go and
+// This file runs the checks, and contains the checks of roles and contents. The others are in access.go, memory.go, modules.go and
 // network.go. No check changes anything on either side.
 
 // importAdvice names the alternative to replication.
 const importAdvice = "use redraft import, which needs only ordinary commands"
+
+var errRestarted = errors.New("the old server has restarted since the checks, so make sure that it still has its data")
 
 // A survey is what the checks know about both sides.
 type survey struct {
@@ -32,6 +34,12 @@ type survey struct {
 func (s *survey) clusterIsOpen() bool {
 	u, _ := findUser(s.users, defaultUser)
 	return u.has("on") && u.has("nopass")
+}
+
+// hasTakenOver reports whether an earlier run has cut over to the cluster. Every other way to end a migration deletes replicaUser.
+func (s *survey) hasTakenOver() bool {
+	_, exists := findUser(s.users, replicaUser)
+	return exists && s.info["migration_stage"] == stageNone
 }
 
 // A checker prints the results of the checks, and counts the failures.
@@ -78,6 +86,43 @@ func (m *migration) check(ctx context.Context) (*survey, error) {
 	return s, nil
 }
 
+// recheck returns an error if a side has changed since the checks, as it may while a question is open. If the old server has become the
+// cluster's replica meanwhile, --overwrite would delete the data on both sides.
+func (m *migration) recheck(ctx context.Context, s *survey) error {
+	if err := m.checkStillMaster(ctx, s); err != nil {
+		return err
+	}
+	info, err := m.cluster.info(ctx, "keyspace")
+	if err != nil {
+		return err
+	}
+	if info["migration_source"] != s.info["migration_source"] {
+		return errors.New("someone else has started or ended a migration since the checks")
+	}
+	if s.resumes || s.contents != "" {
+		return nil
+	}
+	contents, err := m.describeContents(ctx, info)
+	if contents != "" {
+		return errors.New("the cluster was empty, but now " + contents)
+	}
+	return err
+}
+
+// checkStillMaster returns an error unless the old server is a master, and is the process that was checked.
+func (m *migration) checkStillMaster(ctx context.Context, s *survey) error {
+	old, err := m.readOld(ctx)
+	switch {
+	case err != nil:
+		return err
+	case masterOf(old) != "":
+		return fmt.Errorf("the old server has become a replica of %s", masterOf(old))
+	case hasRestarted(s.oldInfo, old):
+		return errRestarted
+	}
+	return nil
+}
+
 // survey reads the state of both sides.
 func (m *migration) survey(ctx context.Context) (s *survey, err error) {
 	s = new(survey)
@@ -86,7 +131,7 @@ func (m *migration) survey(ctx context.Context) (s *survey, err error) {
 		return nil, err
 	}
 	s.release = releaseOf(s.oldInfo)
-	s.oldConfig, err = readConfig(ctx, m.old)
+	s.oldConfig, err = readOldConfig(ctx, m.old)
 	if err != nil && !isReply(err) {
 		return nil, err
 	}
@@ -106,9 +151,6 @@ func (m *migration) survey(ctx context.Context) (s *survey, err error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if _, isValkey := s.oldConfig["primaryauth"]; isValkey { // Valkey may hide the older names
-		s.oldConfig["masteruser"], s.oldConfig["masterauth"] = s.oldConfig["primaryuser"], s.oldConfig["primaryauth"]
 	}
 	sameSource := strings.EqualFold(s.info["migration_source"], m.old.addr) || s.info["migration_replid"] == s.oldInfo["master_replid"]
 	s.resumes = s.info["migration_stage"] != stageNone && sameSource
@@ -156,12 +198,16 @@ func (c *checker) checkEmpty(ctx context.Context) (err error) {
 		return nil
 	}
 	c.resumes = false
-	c.contents, err = c.describeContents(ctx)
+	c.contents, err = c.describeContents(ctx, c.info)
 	switch {
 	case err != nil:
 		return err
 	case c.contents == "":
 		c.pass("the cluster is empty")
+	case c.hasTakenOver() && (!c.Overwrite || c.Yes):
+		c.fail("the cluster has already taken over and %s, but the old server is a master, so both sides accept writes. "+
+			"If your applications use the cluster, stop the old server or attach it as a replica. "+
+			"If they have never written to the cluster, start over with --overwrite and without --yes", c.contents)
 	case c.Overwrite:
 		c.warn("the cluster %s, which --overwrite discards", c.contents)
 	default:
@@ -170,21 +216,25 @@ func (c *checker) checkEmpty(ctx context.Context) (err error) {
 	return nil
 }
 
-// describeContents returns the value of survey.contents.
-func (c *checker) describeContents(ctx context.Context) (string, error) {
-	if c.info["migration_stage"] != stageNone {
-		return "has a migration from " + c.info["migration_source"], nil
+// describeContents returns the value of survey.contents. info is the cluster's INFO.
+func (m *migration) describeContents(ctx context.Context, info fields) (string, error) {
+	if info["migration_stage"] != stageNone {
+		return "has a migration from " + info["migration_source"], nil
 	}
-	if keys, _ := c.info.keys(); keys > 0 {
+	if keys, _ := info.keys(); keys > 0 {
 		return "has " + plural(keys, "key"), nil
 	}
-	for _, list := range [][]string{{"function libraries", "FUNCTION", "LIST"}, {"search indexes", "FT._LIST"}} {
-		reply, err := c.cluster.do(ctx, list[1:]...)
+	lists := []struct {
+		name    string
+		command []string
+	}{{"function libraries", []string{"FUNCTION", "LIST"}}, {"search indexes", []string{"FT._LIST"}}}
+	for _, list := range lists {
+		reply, err := m.cluster.do(ctx, list.command...)
 		if err != nil && !isUnknown(err) {
-			return "", fmt.Errorf("asking the cluster for its %s: %w", list[0], err)
+			return "", fmt.Errorf("asking the cluster for its %s: %w", list.name, err)
 		}
 		if len(elements(reply)) > 0 {
-			return "has " + list[0], nil
+			return "has " + list.name, nil
 		}
 	}
 	return "", nil

@@ -16,7 +16,6 @@ var errDifferent = errors.New("the data differs, so the cluster has not taken ov
 
 // compare compares the data of both sides. The result is nil with SkipCompare.
 func (m *migration) compare(ctx context.Context) (*transfer.LiveComparison, error) {
-	m.say("  the cluster has caught up")
 	if m.SkipCompare {
 		return nil, nil
 	}

@@ -21,8 +21,8 @@ import (
 //
 //  1. Pause the old server, and wait until the cluster has every write.
 //  2. Send FAILOVER. Abort it if it takes too long. The pause makes that safe.
-//  3. If the old server is a master again and the cluster has taken over, make the old server a replica with REPLICAOF. Its offset shows
-//     whether it has accepted a write since the FAILOVER.
+//  3. If the old server is a master again and the cluster has taken over, make the old server a replica with REPLICAOF, unless it may
+//     have accepted a write since the FAILOVER.
 //  4. If it is a master again and the cluster still replicates it, wait until the cluster has its current replication ID. An aborted
 //     FAILOVER changes that ID, so from then on the cluster refuses a PSYNC … FAILOVER that was delayed.
 //  5. End the pause. It also expires by itself, in case this process is killed.
@@ -39,6 +39,8 @@ var (
 	errNotTakenOver = errors.New("the cut-over has failed, and the old server is still the master")
 	errDiverged     = errors.New("the cut-over was interrupted, and now both sides accept writes. Keep your applications on the old server. " +
 		"If none of them has written to the cluster, run the command again with --overwrite")
+	errRestartedAsMaster = errors.New("the cluster has taken over with all the data, but the old server has restarted as a master, so both " +
+		"sides accept writes. Point your applications at the cluster now. Then stop the old server, or attach it as a replica")
 )
 
 // confirmCutOver says what the cut-over does, and returns an error unless the user agrees.
@@ -77,27 +79,28 @@ func (m *migration) cutOver(ctx context.Context, s *survey, comparison *transfer
 	if n, _ := countSentinels(ctx, m.old); n > 0 { // checkSentinels has warned if the command fails
 		return fmt.Errorf("the old server is still monitored by %s. %s", plural(n, "Sentinel"), sentinelAdvice)
 	}
-	old, err := m.readOld(ctx)
-	if err != nil {
+	if err := m.checkStillMaster(ctx, s); err != nil {
 		return err
 	}
-	if master := masterOf(old); master != "" {
-		return fmt.Errorf("the old server has become a replica of %s", master)
+	err := m.prepareWayBack(ctx, s)
+	if err == nil {
+		err = m.retryCutOver(ctx, s, comparison)
 	}
-	err = m.prepareWayBack(ctx, s)
-	for attempt := 1; err == nil; attempt++ {
-		var again bool
-		again, err = m.tryCutOver(ctx, s, comparison)
-		if err == nil {
-			return nil
-		}
-		if again && attempt < cutOverAttempts {
-			m.say("  trying again: %v", err)
-			err = nil
-		}
+	if err != nil {
+		m.abandonWayBack(s)
 	}
-	m.abandonWayBack(s)
 	return err
+}
+
+// retryCutOver makes up to cutOverAttempts attempts.
+func (m *migration) retryCutOver(ctx context.Context, s *survey, comparison *transfer.LiveComparison) error {
+	for attempt := 1; ; attempt++ {
+		again, err := m.tryCutOver(ctx, s, comparison)
+		if !again || attempt == cutOverAttempts {
+			return err
+		}
+		m.say("  trying again: %v", err)
+	}
 }
 
 // tryCutOver makes one attempt. again reports whether another attempt may succeed.
@@ -110,9 +113,9 @@ func (m *migration) tryCutOver(ctx context.Context, s *survey, comparison *trans
 	if _, problem := m.probeWayBack(ctx, s, leader); problem != "" {
 		err = errors.New(problem)
 	} else {
-		err = m.failOver(ctx, leader, comparison)
+		err = m.failOver(ctx, s, leader, comparison)
 	}
-	if err == nil || errors.Is(err, errDifferent) || errors.Is(err, errDiverged) {
+	if err == nil || errors.Is(err, errDifferent) || errors.Is(err, errDiverged) || errors.Is(err, errRestartedAsMaster) {
 		return false, err
 	}
 	after, stateErr := m.cluster.state(ctx)
@@ -146,7 +149,7 @@ func (m *migration) awaitLeaderOnline(ctx context.Context) (fields, error) {
 }
 
 // failOver carries out the steps at the top of this file. Once it has sent FAILOVER, signals no longer interrupt it.
-func (m *migration) failOver(ctx context.Context, leader string, comparison *transfer.LiveComparison) error {
+func (m *migration) failOver(ctx context.Context, s *survey, leader string, comparison *transfer.LiveComparison) error {
 	began := time.Now()
 	defer m.unpause()
 	if err := m.pause(ctx); err != nil {
@@ -158,17 +161,20 @@ func (m *migration) failOver(ctx context.Context, leader string, comparison *tra
 	if err := m.compareChanging(ctx, comparison); err != nil {
 		return err
 	}
-	old, err := readInfo(ctx, m.old, "replication")
+	old, err := readInfo(ctx, m.old)
 	if err != nil {
 		return err
 	}
-	if !isOnline(old, leader) { // it is reconnecting
+	if hasRestarted(s.oldInfo, old) {
+		return errRestarted
+	}
+	if !isOnline(old, leader) { // the leader is reconnecting
 		return errBehind
 	}
 	host, port, _ := net.SplitHostPort(leader)
 	_, err = m.old.do(m.env.Context, "FAILOVER", "TO", host, port, "TIMEOUT", strconv.FormatInt(failoverTimeout.Milliseconds(), 10))
 	refusal := replyText(err) // whatever the reply was, only the state of both sides tells the outcome
-	err = m.awaitOutcome(old["master_replid"])
+	err = m.awaitOutcome(old)
 	switch {
 	case errors.Is(err, errNotTakenOver) && refusal != "":
 		return fmt.Errorf("%w: %s", err, refusal)
@@ -196,30 +202,30 @@ func (m *migration) unpause() {
 	}
 }
 
-// awaitOutcome keeps the old server paused until exactly one side is the master. It returns nil if that is the cluster. replID is the
-// replication ID that the old server had when it got FAILOVER.
-func (m *migration) awaitOutcome(replID string) error {
+// awaitOutcome keeps the old server paused until exactly one side is the master. It returns nil if that is the cluster. before is the
+// old server's INFO from when it got FAILOVER.
+func (m *migration) awaitOutcome(before fields) error {
 	ctx := m.env.Context
 	began := time.Now()
-	for pause := time.Millisecond; time.Since(began) < outcomeLimit; pause = min(2*pause, retryPause) {
-		if err := sleep(ctx, pause); err != nil {
+	for delay := time.Millisecond; time.Since(began) < outcomeLimit; delay = min(2*delay, retryPause) {
+		if err := sleep(ctx, delay); err != nil {
 			return err
 		}
 		if err := m.pause(ctx); err != nil {
 			continue
 		}
-		old, err := readInfo(ctx, m.old, "replication")
+		old, err := readInfo(ctx, m.old)
 		switch {
-		case err != nil:
+		case err != nil: // ask again
 		case isFailingOver(old) && time.Since(began) > failoverTimeout:
 			_, _ = m.old.do(ctx, "FAILOVER", "ABORT") // the next round shows the result
-		case isFailingOver(old):
+		case isFailingOver(old): // keep waiting
 		case m.isMember(masterOf(old)):
 			return nil
 		case masterOf(old) != "":
 			return fmt.Errorf("someone has made the old server a replica of %s", masterOf(old))
 		default:
-			if err := m.resolveAbort(ctx, old, replID); err != nil {
+			if err := m.resolveAbort(ctx, before, old); err != nil {
 				return err
 			}
 		}
@@ -227,52 +233,24 @@ func (m *migration) awaitOutcome(replID string) error {
 	return errors.New("the outcome of the cut-over is unknown, because one side does not answer. Do not move your applications yet")
 }
 
-// resolveAbort handles an old server that is a master again after FAILOVER. old is its INFO. resolveAbort returns nil if the outcome
-// is still open.
-func (m *migration) resolveAbort(ctx context.Context, old fields, replID string) error {
+// resolveAbort handles an old server that is a master again after FAILOVER. before and old are its INFO from then and now.
+// resolveAbort returns nil if the outcome is still open.
+func (m *migration) resolveAbort(ctx context.Context, before, old fields) error {
 	limited, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	state, err := m.cluster.state(limited)
 	if err != nil {
 		return nil
 	}
-	// When a server becomes a master again, it keeps its former ID, and the offset of the first byte that it writes afterwards.
-	unwritten := old["master_replid2"] == replID && old.number("master_repl_offset")+1 == old.number("second_repl_offset")
 	switch stage := state["migration_stage"]; {
-	case stage == stageNone && unwritten:
-		_ = m.attach(ctx, state["raft_leader_addr"]) // the next round shows the result
-	case stage == stageNone:
+	case stage == stageNone && hasRestarted(before, old):
+		return errRestartedAsMaster
+	case stage == stageNone && mayHaveWritten(before, old):
 		return errDiverged
+	case stage == stageNone:
+		_ = m.attach(ctx, state["raft_leader_addr"]) // the next round shows the result
 	case stage != stageStreaming, state["migration_replid"] == old["master_replid"]:
 		return errNotTakenOver
 	}
 	return nil
-}
-
-// resumeCutOver handles an old server that already has a node as its master. old is its INFO. done is false if the old server has turned
-// out to be the master after all, so that the migration must continue.
-func (m *migration) resumeCutOver(ctx context.Context, old fields) (done bool, err error) {
-	if m.DryRun {
-		m.say("The cut-over has already begun: the old server's master is %s. Run the command without --dry-run to finish it.", masterOf(old))
-		return true, nil
-	}
-	if isFailingOver(old) {
-		m.say("Waiting for the cut-over that an earlier run has begun")
-		err := m.awaitOutcome(old["master_replid"])
-		m.unpause()
-		if errors.Is(err, errNotTakenOver) {
-			return false, nil
-		} else if err != nil {
-			return false, err
-		}
-	}
-	state, err := m.cluster.state(ctx)
-	if err != nil {
-		return false, err
-	}
-	if state["migration_stage"] != stageNone {
-		return false, fmt.Errorf("the old server is a replica of the cluster, which is itself migrating from %s. "+
-			"Send REPLICAOF NO ONE to the side that should accept writes", state["migration_source"])
-	}
-	return true, m.finish(ctx)
 }

@@ -9,7 +9,8 @@
 //  4. It compares the data while clients keep writing (compare.go).
 //  5. It sends FAILOVER to the old server, which then becomes a replica of the cluster (cutover.go, wayback.go).
 //
-// The package stores nothing. A run finds out from the two sides how far an earlier run has come, and every step can be repeated.
+// The package stores nothing. A run finds out from the two sides how far an earlier run has come, and every step can be repeated. Only
+// one run at a time may work on an old server (lock.go).
 //
 // No message contains a password, or the hash of one.
 package migrate

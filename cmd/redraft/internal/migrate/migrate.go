@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
@@ -71,7 +73,14 @@ func (m *migration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if m.isMember(masterOf(info)) {
+	if !m.DryRun {
+		unlock, err := m.lock(ctx)
+		if err != nil {
+			return fmt.Errorf("%w. Nothing was changed", err)
+		}
+		defer unlock()
+	}
+	if masterOf(info) != "" {
 		done, err := m.resumeCutOver(ctx, info)
 		if done || err != nil {
 			return err
@@ -89,16 +98,31 @@ func (m *migration) run(ctx context.Context) error {
 		m.heading("The checks have passed. This was a dry run, so nothing was changed.")
 		return nil
 	}
+	if err := m.recheck(ctx, s); err != nil {
+		return fmt.Errorf("%w. Nothing was changed", err)
+	}
 	if err := m.start(ctx, s, p); err != nil {
 		return err
 	}
-	err = m.complete(ctx, s, p)
-	if errors.Is(err, errDiverged) {
+	comparison, err := m.prepareCutOver(ctx, s, p)
+	if err != nil {
+		return fmt.Errorf("%w. %s", err, resumeAdvice)
+	}
+	defer m.ignoreLostTerminal()()
+	err = m.cutOver(ctx, s, comparison)
+	switch {
+	case errors.Is(err, errDiverged), errors.Is(err, errRestartedAsMaster):
 		return err
-	} else if err != nil {
+	case err != nil:
 		return fmt.Errorf("%w. %s", err, resumeAdvice)
 	}
 	return m.finish(ctx)
+}
+
+// ignoreLostTerminal keeps the process alive if its terminal or its output is closed, until restore is called. Otherwise a dropped SSH
+// session could leave the old server paused, or both sides accepting writes.
+func (m *migration) ignoreLostTerminal() (restore func()) {
+	return m.env.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE)
 }
 
 // readOld returns the old server's INFO. If a FAILOVER there is still waiting for its target, readOld first waits for the outcome.
@@ -150,6 +174,9 @@ func (m *migration) plan(ctx context.Context, s *survey) (p plan, err error) {
 		return p, err
 	}
 	m.heading("The cluster %s, which --overwrite discards.", s.contents)
+	if s.hasTakenOver() {
+		m.say("It has already taken over, so it may have writes that the old server lacks.")
+	}
 	agreed, err := m.confirm(ctx, "Delete all data in the cluster?")
 	if err == nil && !agreed {
 		err = errors.New("the cluster is not empty")
@@ -171,22 +198,21 @@ func (m *migration) offer(ctx context.Context, count int, skipped bool, noun str
 	return m.confirm(ctx, "Copy "+plural(count, noun)+"?")
 }
 
-// complete takes a migration that has started through the cut-over.
-func (m *migration) complete(ctx context.Context, s *survey, p plan) error {
+// prepareCutOver takes a migration that has started to the point where the user has agreed to cut over. The comparison is nil with
+// SkipCompare.
+func (m *migration) prepareCutOver(ctx context.Context, s *survey, p plan) (*transfer.LiveComparison, error) {
 	if err := m.copyUsers(ctx, p.users); err != nil {
-		return err
+		return nil, err
 	}
 	if err := m.awaitCaughtUp(ctx); err != nil {
-		return err
+		return nil, err
 	}
+	m.say("  the cluster has caught up")
 	comparison, err := m.compare(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := m.confirmCutOver(ctx, s); err != nil {
-		return err
-	}
-	return m.cutOver(ctx, s, comparison)
+	return comparison, m.confirmCutOver(ctx, s)
 }
 
 // Cancel ends a migration that has not cut over. It only connects to the cluster.

@@ -53,8 +53,8 @@ func (c *checker) checkAddresses(context.Context) error {
 
 // checkWayBack checks that the old server can connect to the leader, as it must for the cut-over.
 func (c *checker) checkWayBack(ctx context.Context) error {
-	refusesRestore := c.resumes || !c.clusterIsOpen()
-	if !refusesRestore { // the same probe runs before the cut-over
+	rejectsKey := c.resumes || !c.clusterIsOpen()
+	if !rejectsKey { // the probe would write to the cluster, so it waits until the cut-over
 		return nil
 	}
 	leader := c.info["raft_leader_addr"]

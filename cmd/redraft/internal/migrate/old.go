@@ -58,6 +58,15 @@ func (r release) dialect() string {
 	return "7.0"
 }
 
+// readOldConfig returns the old server's parameters. Its login for replication has the names that Redis uses, which Valkey may hide.
+func readOldConfig(ctx context.Context, old *conn) (fields, error) {
+	config, err := readConfig(ctx, old)
+	if _, isValkey := config["primaryauth"]; isValkey {
+		config["masteruser"], config["masterauth"] = config["primaryuser"], config["primaryauth"]
+	}
+	return config, err
+}
+
 // masterOf returns the address of a server's master from its INFO, or an empty string if the server is a master.
 func masterOf(info fields) string {
 	if info["role"] == "master" || info["master_host"] == "" {
@@ -70,6 +79,24 @@ func masterOf(info fields) string {
 func isFailingOver(info fields) bool {
 	state := info["master_failover_state"]
 	return state == failoverWaiting || state == failoverInProgress
+}
+
+// hasRestarted reports whether two replies to INFO are from different processes.
+func hasRestarted(before, after fields) bool { return before["run_id"] != after["run_id"] }
+
+// mayHaveWritten reports whether a server may have accepted a write since it got FAILOVER. before is its INFO from that time, and after is
+// its INFO now that it is a master again.
+func mayHaveWritten(before, after fields) bool {
+	// When a server becomes a master again, it keeps its former ID, and the offset of the first byte that it writes afterwards.
+	if after["master_replid2"] != before["master_replid"] {
+		return true
+	}
+	if after.number("master_repl_offset")+1 == after.number("second_repl_offset") {
+		return false
+	}
+	// The offset also grows when a paused server pings its replicas. The number of changes does not, but a save resets it.
+	const changes, saved = "rdb_changes_since_last_save", "rdb_last_save_time"
+	return after[changes] == "" || after[changes] != before[changes] || after[saved] != before[saved]
 }
 
 // replicasOf returns the state of each replica in a server's INFO, by address.
@@ -94,7 +121,11 @@ func modeOf(info fields) string { return cmp.Or(info["redis_mode"], info["server
 
 // countSentinels returns how many Sentinels monitor a server. Each of them subscribes to the same channel there.
 func countSentinels(ctx context.Context, old *conn) (int64, error) {
-	reply, err := old.do(ctx, "PUBSUB", "NUMSUB", "__sentinel__:hello")
+	return countSubscribers(ctx, old, "__sentinel__:hello")
+}
+
+func countSubscribers(ctx context.Context, old *conn, channel string) (int64, error) {
+	reply, err := old.do(ctx, "PUBSUB", "NUMSUB", channel)
 	if list := elements(reply); len(list) == 2 {
 		n, _ := list[1].(int64)
 		return n, nil

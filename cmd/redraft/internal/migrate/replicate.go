@@ -84,10 +84,13 @@ func (m *migration) follow(ctx context.Context, s *survey) error {
 	return nil
 }
 
-// stopFollowing ends the migration, if there is one.
+// stopFollowing ends the migration, if there is one, and removes the logins that this or an earlier migration has left.
 func (c *cluster) stopFollowing(ctx context.Context) error {
 	if _, err := c.do(ctx, "REPLICAOF", "NO", "ONE"); err != nil {
 		return fmt.Errorf("ending the migration: %w", err)
+	}
+	if _, err := c.do(ctx, "ACL", "DELUSER", replicaUser); err != nil && !isReply(err) {
+		return fmt.Errorf("deleting the user %s: %w", replicaUser, err)
 	}
 	return c.forgetSource(ctx)
 }

@@ -19,6 +19,9 @@ const replicaUser = "redraft-migrate"
 // reattachAfter is how long the old server may fail to reach its node before it is pointed at the leader.
 const reattachAfter = 3 * time.Second
 
+// finishGrace is how long finish continues after a signal.
+const finishGrace = 3 * time.Second
+
 func (r release) formats() migrator.Formats { return migrator.FormatsOf(r.product, r.version) }
 
 // needsFormats reports whether the cluster's formats for replicas differ from those that suit the old server.
@@ -57,8 +60,8 @@ func (m *migration) prepareWayBack(ctx context.Context, s *survey) error {
 	return nil
 }
 
-// abandonWayBack restores the old server's parameters after a failed cut-over, unless it replicates the cluster. It may need them to
-// replicate one of its own replicas later.
+// abandonWayBack undoes prepareWayBack after a failed cut-over, unless the old server replicates the cluster. The old server needs its
+// earlier login if one of its own replicas is promoted later.
 func (m *migration) abandonWayBack(s *survey) {
 	ctx := m.env.Context
 	old, err := readInfo(ctx, m.old, "replication")
@@ -72,7 +75,11 @@ func (m *migration) abandonWayBack(s *survey) {
 	}
 	limited, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	_, _ = m.cluster.do(limited, "ACL", "DELUSER", replicaUser) // if the user stays, nobody knows its password
+	// If the cluster has taken over, the user stays and tells later runs so. Nobody knows its password.
+	state, err := m.cluster.state(limited)
+	if err == nil && state["migration_stage"] != stageNone {
+		_, _ = m.cluster.do(limited, "ACL", "DELUSER", replicaUser)
+	}
 }
 
 // attach makes the old server a replica of the node at addr.
@@ -84,8 +91,16 @@ func (m *migration) attach(ctx context.Context, addr string) error {
 	return err
 }
 
-// finish cleans up after the cut-over, and waits until the old server has the cluster's data.
-func (m *migration) finish(ctx context.Context) error {
+// finish cleans up after the cut-over, and waits until the old server has the cluster's data. After a signal it continues for
+// finishGrace, so that the old server still saves its role, and the cluster forgets the old server's password.
+func (m *migration) finish(interruptible context.Context) error {
+	ctx, cancel := context.WithCancelCause(m.env.Context)
+	defer cancel(nil)
+	stop := context.AfterFunc(interruptible, func() {
+		_ = sleep(ctx, finishGrace) // fails if finish has returned
+		cancel(context.Cause(interruptible))
+	})
+	defer stop()
 	m.heading("The cluster has taken over. Point your applications at it now.")
 	old, err := m.awaitReplica(ctx)
 	if err != nil {
@@ -110,19 +125,21 @@ func (m *migration) awaitReplica(ctx context.Context) (fields, error) {
 		if err != nil {
 			return nil, err
 		}
-		if master := masterOf(old); master != saved && m.isMember(master) && old["loading"] != "1" {
+		master := masterOf(old)
+		canSave := old["loading"] != "1" || releaseOf(old).atLeast(7, 0)
+		if master != saved && m.isMember(master) && canSave {
 			m.saveRole(ctx, old)
 			saved = master
 		}
 		switch {
-		case !m.isMember(masterOf(old)):
+		case !m.isMember(master):
 			return nil, fmt.Errorf("%s has changed its role; check whether it has restarted, or Sentinel monitors it", m.old.addr)
 		case old["master_link_status"] == "up" && saved != "":
 			return old, nil
 		case old["master_sync_in_progress"] == "1":
 			active = time.Now()
 		case time.Since(active) > stallLimit:
-			return nil, fmt.Errorf("it cannot replicate %s, and its log has the reason", masterOf(old))
+			return nil, fmt.Errorf("it cannot replicate %s, and its log has the reason", master)
 		case time.Since(active) > reattachAfter:
 			if err := m.attachToLeader(ctx); err != nil {
 				return nil, err

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // startBehindProxy starts a node that announces the address of a proxy. The mishap befalls the old server's PSYNC … FAILOVER.
@@ -55,7 +58,7 @@ func testMigrateSurvivesStuckFailover(t *harness.T) {
 	}
 
 	o := startOperator(t, line) // this run is killed in the middle of the cut-over
-	redistest.Eventually(t, "the second FAILOVER", func() bool { return proxy.hits.Load() == 2 })
+	proxy.awaitHits(t, 2)
 	o.kill()
 	proxy.mishap.Store(int32(noMishap))
 	t.ExpectRun(0, line, "an earlier run has begun", "The cluster has taken over")
@@ -120,4 +123,65 @@ func TestMigrateAfterOldServerIsDemoted(t *testing.T) {
 			t.Error("the old server's masterauth has changed")
 		}
 	})
+}
+
+// TestMigrateSignalDuringCutOver: after Ctrl-C or a lost terminal, the old server must still save its role, and the cluster must forget
+// the old server's password.
+func TestMigrateSignalDuringCutOver(t *testing.T) {
+	t.Parallel()
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGHUP} {
+		t.Run(signal.String(), func(t *testing.T) {
+			harness.Loopback(t, func(t *harness.T) { testMigrateSignalDuringCutOver(t, signal) })
+		})
+	}
+}
+
+func testMigrateSignalDuringCutOver(t *harness.T, signal syscall.Signal) {
+	harness.RequirePrograms(t, "redis-server")
+	old := t.NewRedis()
+	old.Auth = "old-secret"
+	file := t.WriteFile("redis.conf", "requirepass "+old.Auth+"\n")
+	old.Args = slices.Insert(old.Args, 0, file)
+	old.Start().Loaded()
+	node, proxy := startBehindProxy(t, hold)
+	t.Setenv("REDRAFT_SOURCE_PASSWORD", old.Auth)
+	o := startOperator(t, migrateLine(old, node, "--yes"))
+	proxy.awaitHits(t, 1)
+	o.signal(signal)
+	proxy.mishap.Store(int32(noMishap))
+	o.await("The cluster has taken over")
+	_ = o.cmd.Wait() // the status depends on how fast the old server reloads its data
+	if saved, _ := os.ReadFile(file); !strings.Contains(string(saved), "replicaof 127.0.0.2") {
+		t.Errorf("the old server has not saved its role:\n%s", saved)
+	}
+	if configOf(node, "masterauth") != "" {
+		t.Error("the cluster still has the old server's password")
+	}
+}
+
+// TestMigrateWhenOldServerRestarts: a restart may lose data, so an earlier comparison no longer counts. If the cluster has taken over
+// meanwhile, it has the only copy, and the command must not suggest --overwrite.
+func TestMigrateWhenOldServerRestarts(t *testing.T) {
+	harness.Loopback(t, testMigrateWhenOldServerRestarts)
+}
+
+func testMigrateWhenOldServerRestarts(t *harness.T) {
+	old := startOld(t)
+	node, proxy := startBehindProxy(t, swallow)
+	o := startOperator(t, migrateLine(old, node, ""))
+	o.await("Cut over now?")
+	old.Kill()
+	old.Start().Loaded().Must("SET", "greeting", "hello")
+	o.say("y")
+	o.expectExit(1, "the old server has restarted")
+
+	o = startOperator(t, migrateLine(old, node, "--yes"))
+	proxy.awaitHits(t, 1)
+	o.signal(syscall.SIGSTOP)
+	node.Must("REPLICAOF", "NO", "ONE") // as if the request had arrived
+	old.Kill()
+	old.Start().Loaded()
+	o.signal(syscall.SIGCONT)
+	o.expectExit(1, "Point your applications at the cluster")
+	expectUnchanged(t, old, node, 1, migrateLine(old, node, "--yes --overwrite"), "has already taken over")
 }
