@@ -41,6 +41,8 @@ func backupCommand(env *cli.Env) cli.Command {
 // toStdout is the target that stands for the standard output.
 const toStdout = "-"
 
+var errStdoutIsTerminal = errors.New("the standard output is a terminal: redirect it, or name a file")
+
 // takeBackup fetches a backup from a node, and writes it to the target in args.
 func takeBackup(d *download, connFlags *remote.Flags, args []string) error {
 	switch {
@@ -51,7 +53,7 @@ func takeBackup(d *download, connFlags *remote.Flags, args []string) error {
 	case d.retries < 0:
 		return errors.New("--retries must not be negative")
 	case args[0] == toStdout && isTerminal(d.env.Stdout):
-		return errors.New("the standard output is a terminal: redirect it, or name a file")
+		return errStdoutIsTerminal
 	}
 	from, err := connFlags.Server()
 	if err != nil {

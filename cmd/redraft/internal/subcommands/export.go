@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -35,11 +37,11 @@ type export struct {
 
 func (p *Program) exportCommand() cli.Command {
 	return cli.Command{
-		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE|URL", MaxArgs: 1, Files: true,
+		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE|URL|-", MaxArgs: 1, Files: true,
 		Summary: "write an earlier state to an RDB file, for example to undo a FLUSHALL",
 		Details: "It reads a node's files, even while the node is running, and needs as much memory as the data did. You can then bring back " +
 			"the missing keys with `redraft import --keep-existing FILE`. The exit status is 2 if the file lacks some groups of a " +
-			"sharded cluster.",
+			"sharded cluster. The file - is the standard output.",
 		Define: (&export{program: p}).define,
 	}
 }
@@ -68,8 +70,10 @@ func (e *export) check(args []string) error {
 		return errors.New("--list writes no file")
 	case e.list:
 		return nil
-	case len(args) == 0 || args[0] == "" || args[0] == "-":
+	case len(args) == 0 || args[0] == "":
 		return errors.New("name the file to write" + example)
+	case args[0] == toStdout && isTerminal(e.program.Stdout):
+		return errStdoutIsTerminal
 	}
 	target, err := e.point.target()
 	if err != nil {
@@ -77,6 +81,9 @@ func (e *export) check(args []string) error {
 	}
 	if target.Time.After(time.Now()) {
 		return fmt.Errorf("--to-time %s is in the future: check its zone, or use --to-latest", e.point.time)
+	}
+	if args[0] == toStdout {
+		return e.access.Check("")
 	}
 	return e.access.CheckTarget(e.program.Context, args[0])
 }
@@ -143,11 +150,19 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	if err != nil {
 		return err
 	}
-	info, err := e.access.Export(ctx, state, path)
+	file, report := path, e.program.Printf
+	if path == toStdout {
+		file, report = filepath.Join(dir, "stdout.rdb"), e.program.Notef
+	}
+	info, err := e.access.Export(ctx, state, file)
+	if err == nil && path == toStdout {
+		path = "standard output"
+		err = e.print(file)
+	}
 	if err != nil {
 		return err
 	}
-	e.program.Printf("%s: %d bytes, checked. It has cluster %s %s", path, info.Size, catalog.Cluster, description)
+	report("%s: %d bytes, checked. It has cluster %s %s", path, info.Size, catalog.Cluster, description)
 	if err := state.Check(); err != nil {
 		return &cli.ExitError{Status: exitIncomplete, Err: fmt.Errorf("export: %s is incomplete: %w. "+
 			"Export on the other nodes too and import all files, or name their directories with --dir", path, err)}
@@ -155,10 +170,22 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	return nil
 }
 
+// print copies a file to the standard output. If the reader goes away, SIGPIPE must not kill the process, which has files to remove.
+func (e *export) print(path string) error {
+	stop := e.program.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	defer stop()
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(e.program.Stdout, file)
+	return errors.Join(err, file.Close())
+}
+
 // makeTemporaryDir creates a directory for the snapshots of the groups, which are not encrypted. It is next to the target if that is
 // an unencrypted file. Other targets may be in a place that must not get such data.
 func (e *export) makeTemporaryDir(target string) (string, error) {
-	if objects.IsURL(target) || e.access.Recipients != "" {
+	if objects.IsURL(target) || target == toStdout || e.access.Recipients != "" {
 		return temporaryDir(e.program.Env, "export")
 	}
 	return os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".*.tmp")

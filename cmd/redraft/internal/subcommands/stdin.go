@@ -31,7 +31,7 @@ func (p *Program) spoolStdin(paths []string) (replaced []string, remove func(), 
 	case isFile && isTerminal(terminal):
 		return nil, nil, errors.New("the standard input is a terminal: redirect a file to it. With kubectl exec or docker exec, leave out -t")
 	}
-	dir, err := os.MkdirTemp(p.Getenv("TMPDIR"), "redraft-")
+	dir, err := temporaryDir(p.Env, "stdin")
 	if err != nil {
 		return nil, nil, fmt.Errorf("no room for a copy of the standard input; set TMPDIR: %w", err)
 	}

@@ -8,6 +8,9 @@
 {{- range .Values.extraVolumeMounts -}}
   {{- $ownTemp = or $ownTemp (eq (clean .mountPath) "/tmp") -}}
 {{- end -}}
+{{- range .Values.extraEnv -}}
+  {{- $ownTemp = or $ownTemp (eq .name "TMPDIR") -}}
+{{- end -}}
 {{- $settings := list $expect .Values.auth.existingSecret (omit .Values "replicas" "bootstrapExpect" "auth") | toJson | sha256sum | trunc 16 -}}
 {{- if ne $tls.enabled (not (empty $tls.existingSecret)) -}}
   {{- fail "TLS needs both tls.enabled and tls.existingSecret" -}}
@@ -94,6 +97,11 @@ spec:
                   fieldPath: metadata.annotations['redraft/maintenance']
             # For subcommands that run in the pod.
             {{- include "redraft.clientEnv" . | nindent 12 }}
+            {{- if not $ownTemp }}
+            # An emptyDir for their temporary files would hinder "kubectl drain" and the cluster autoscaler.
+            - name: TMPDIR
+              value: /data
+            {{- end }}
             {{- with $backup.endpoint }}
             - name: AWS_ENDPOINT_URL_S3
               value: {{ quote . }}
@@ -172,11 +180,6 @@ spec:
               mountPath: /identity
               readOnly: true
             {{- end }}
-            {{- if not $ownTemp }}
-            # For the files of subcommands, such as export.
-            - name: redraft-tmp
-              mountPath: /tmp
-            {{- end }}
             {{- with .Values.extraVolumeMounts }}
               {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -197,10 +200,6 @@ spec:
             secretName: {{ quote . }}
             defaultMode: 0440
             optional: true
-        {{- end }}
-        {{- if not $ownTemp }}
-        - name: redraft-tmp
-          emptyDir: {}
         {{- end }}
         {{- with .Values.extraVolumes }}
           {{- toYaml . | nindent 8 }}

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestBackupFromStdin: import and restore read a file from a pipe, verify it first, and leave no copy behind.
+// TestBackupFromStdin: import and restore read a file from a pipe, verify it first, and leave no copy behind. backup and export write to one.
 func TestBackupFromStdin(t *testing.T) { harness.AlwaysSimulated(t, testBackupFromStdin) }
 
 func testBackupFromStdin(t *harness.T) {
@@ -35,6 +35,10 @@ func testBackupFromStdin(t *harness.T) {
 	pipe(backup, 1, "only once", "import", "-p", p.Port(), "-", "-")
 	pipe(backup[:len(backup)-4], 1, "stdin", "import", "-p", p.Port(), "-")
 	pipe(backup, 0, "1 keys restored", "import", "-p", p.Port(), "-")
+
+	p.Must("FLUSHALL")
+	exported := t.MustRun("export", "--dir", p.Dir(), "--before-flush", "last", "-")
+	pipe(exported, 0, "1 keys restored", "import", "-p", p.Port(), "-")
 
 	restored := t.NewNode("restored")
 	pipe(backup, 0, "Restored cluster", restored.RestoreArgs("--from", "-")...)

@@ -107,8 +107,8 @@ func testUndo(t *harness.T) {
 	r.quickStep("undo a flush", func() {
 		r.redraft("redraft-0", "cli -n 1 SET greeting hello")
 		r.redraft("redraft-0", "cli -n 1 FLUSHDB")
-		r.redraft("redraft-0", "export --dir /data --before-flush last /tmp/before.rdb")
-		r.redraft("redraft-0", "import -p 6379 --keep-existing --db 1 /tmp/before.rdb")
+		before := r.redraft("redraft-0", "export --dir /data --before-flush last -")
+		r.pipe(before, "redraft-0", "import -p 6379 --keep-existing --db 1 -")
 	})
 	check(t, harness.ContainsEach(r.redraft("redraft-2", "cli -n 1 GET greeting"), "hello"))
 	r.stopWriters()

@@ -112,7 +112,7 @@ func (r *release) evict() {
 	if leader == other {
 		other = "redraft-1"
 	}
-	const flags = " --pod-selector app.kubernetes.io/name=redraft --delete-emptydir-data"
+	const flags = " --pod-selector app.kubernetes.io/name=redraft"
 	machine, second := r.field("pod/"+leader, ".spec.nodeName"), r.field("pod/"+other, ".spec.nodeName")
 	uncordon, uncordonSecond := cordon(r.t, machine), cordon(r.t, second)
 	r.kubectl("drain " + machine + flags)
