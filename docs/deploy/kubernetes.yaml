@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: 78a87b6029f6c603
+# "make manifest" generates this file from the chart. Checksum of both: c8f436112340e553
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1
@@ -179,6 +179,9 @@ spec:
                   name: "redraft"
                   key: password
                   optional: true
+            # An emptyDir for their temporary files would hinder "kubectl drain" and the cluster autoscaler.
+            - name: TMPDIR
+              value: /data
           ports:
             - name: redis
               containerPort: 6379
@@ -217,16 +220,11 @@ spec:
             - name: secret
               mountPath: /etc/redraft
               readOnly: true
-            # For the files of subcommands, such as export.
-            - name: redraft-tmp
-              mountPath: /tmp
       volumes:
         - name: secret
           secret:
             secretName: "redraft"
             defaultMode: 0440
-        - name: redraft-tmp
-          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -8,15 +8,9 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/flushes"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/slots"
-)
-
-const (
-	// maxStepGap is the longest time between two steps of one flush. It leaves time for an election, and for a slot move.
-	maxStepGap = 30 * time.Second
-	// maxConcurrent is how many flushes may run at the same time, and still be told apart.
-	maxConcurrent = 8
 )
 
 // A Flush is a FLUSHALL, FLUSHDB or SWAPDB that can be undone with the files of a Catalog.
@@ -41,20 +35,17 @@ func (s *flushStep) isInRoot() bool { return s.group == 0 }
 
 // Flushes returns the flushes that have affected keys, or may have affected keys in groups whose files are missing. The oldest comes first.
 func (c *Catalog) Flushes() (all []*Flush) {
-	for _, s := range c.flushSteps() {
-		recent := all[max(0, len(all)-maxConcurrent):]
-		if i := slices.IndexFunc(recent, s.continues); i >= 0 {
-			recent[i].add(s)
-			continue
+	for _, steps := range flushes.Collect(c.flushSteps(), (*flushStep).step) {
+		f := &Flush{Command: steps[0].Command, Time: time.UnixMilli(steps[0].Time).UTC()}
+		for _, s := range steps {
+			f.add(s)
 		}
-		f := &Flush{Command: s.Command, Time: time.UnixMilli(s.Time).UTC()}
-		f.add(s)
 		all = append(all, f)
 	}
 	return slices.DeleteFunc(all, func(f *Flush) bool { return f.Keys == 0 && f.slots == slots.All() })
 }
 
-// flushSteps returns the steps in all histories, once each, the oldest first.
+// flushSteps returns the steps in all histories, once each.
 func (c *Catalog) flushSteps() (steps []*flushStep) {
 	for group, files := range c.groups {
 		seen := map[uint64]bool{}
@@ -71,24 +62,11 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 			}
 		}
 	}
-	slices.SortFunc(steps, func(a, b *flushStep) int {
-		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.group, b.group), cmp.Compare(a.Index, b.Index))
-	})
 	return steps
 }
 
-// continues reports whether s is another step of the earlier flush f. The logs do not record that. But a flush empties each slot exactly
-// once, so a step that empties a slot again belongs to another flush.
-func (s *flushStep) continues(f *Flush) bool {
-	previous := f.steps[len(f.steps)-1]
-	if !s.Part || !previous.Part || s.Time-previous.Time > maxStepGap.Milliseconds() || !s.Slots.Intersect(f.slots).IsEmpty() {
-		return false
-	}
-	if s.isInRoot() && slices.ContainsFunc(f.steps, (*flushStep).isInRoot) {
-		// Only the first step in group 0 empties the other databases, so a second FLUSHALL there belongs to another flush.
-		return s.Command != fsm.CommandFlushAll
-	}
-	return s.Command == f.Command
+func (s *flushStep) step() flushes.Step {
+	return flushes.Step{Group: s.group, Index: s.Index, Time: time.UnixMilli(s.Time), Command: s.Command, Part: s.Part, Slots: s.Slots}
 }
 
 func (f *Flush) add(s *flushStep) {
@@ -121,7 +99,7 @@ func (f *Flush) Caveats(all []*Flush) (caveats []string) {
 
 // mayBeMistakenFor reports whether other came before f and affected more keys, or was so close in time that their steps may be mixed up.
 func (f *Flush) mayBeMistakenFor(other *Flush) bool {
-	isClose := f.steps[0].Part && other.steps[0].Part && f.Time.Sub(other.Time).Abs() <= maxStepGap
+	isClose := f.steps[0].Part && other.steps[0].Part && f.Time.Sub(other.Time).Abs() <= flushes.MaxGap
 	isEarlierAndLarger := other.Keys > f.Keys && !other.Time.After(f.Time)
 	return other != f && other.Keys > 0 && (isClose || isEarlierAndLarger)
 }

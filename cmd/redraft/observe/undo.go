@@ -107,7 +107,7 @@ func undoSteps(f *overview.Flush, u overview.Undo) Table {
 	}
 	t.Note = fmt.Sprintf("Keys deleted: %s. The cluster keeps running, and a key that was written after the flush keeps its new value. "+
 		"The export needs read access to the directory, and as much free memory as the data used. The import takes the same password "+
-		"and TLS flags as redis-cli. On Kubernetes, replace `redraft` with `kubectl exec POD -- /redraft`, and put the file in /tmp.",
+		"and TLS flags as redis-cli. For Kubernetes, see docs/kubernetes-backups.md.",
 		formatCount(f.Keys))
 	if strings.HasPrefix(f.Command, flushDBPrefix) { // a node records only the first flush of an entry
 		t.Note += " If the timeline shows several flushes in the same entry, leave out `--db`, because they may have emptied other databases."

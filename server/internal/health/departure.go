@@ -154,14 +154,18 @@ func (d *Departure) askAll(ctx context.Context, c core.Cluster, members []core.M
 	return intents
 }
 
-// askIntent returns the intent of a member. An earlier version rejects the request, and is staying if it answers another one.
+// askIntent returns the intent of a member. An earlier version rejects the request, which looks like a failed connection. So a member
+// counts as staying if it fails to answer this request both before and after it has answered another one.
 func askIntent(ctx context.Context, c core.Cluster, id string) intent {
 	answer, err := c.Ask(ctx, core.RootGroup, id, []byte{AskIntent})
-	if err == nil && len(answer) > 0 {
-		return intent(answer[0])
+	if err != nil {
+		if _, err := c.Ask(ctx, core.RootGroup, id, []byte{groups.AskUnready}); err != nil {
+			return silent
+		}
+		answer, err = c.Ask(ctx, core.RootGroup, id, []byte{AskIntent})
 	}
-	if _, err := c.Ask(ctx, core.RootGroup, id, []byte{groups.AskUnready}); err == nil {
+	if err != nil || len(answer) == 0 {
 		return staying
 	}
-	return silent
+	return intent(answer[0])
 }

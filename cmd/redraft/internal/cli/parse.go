@@ -21,7 +21,7 @@ func (c Command) parse(flags *pflag.FlagSet, args []string) ([]string, error) {
 	if err := flags.Parse(args); err != nil {
 		return nil, Explain(err, flags, args, c.seeHelp())
 	}
-	if c.MaxArgs == 0 && flags.NArg() == 1 && offerArgument(flags, flags.Arg(0)) {
+	if c.MaxArgs == 0 && flags.NArg() == 1 && OfferArgument(flags, flags.Arg(0)) {
 		return passed, nil
 	}
 	if c.MaxArgs != AnyArgs && flags.NArg() > c.MaxArgs {
@@ -36,8 +36,8 @@ type ArgumentValue interface {
 	SetArgument(arg string) bool
 }
 
-// offerArgument reports whether an ArgumentValue among flags has taken arg.
-func offerArgument(flags *pflag.FlagSet, arg string) (taken bool) {
+// OfferArgument reports whether an ArgumentValue among flags has taken arg.
+func OfferArgument(flags *pflag.FlagSet, arg string) (taken bool) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if value, ok := f.Value.(ArgumentValue); ok && !taken {
 			taken = value.SetArgument(arg)

@@ -107,6 +107,9 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 	if err := cmp.Or(l.Directives.Err(), contradiction); err != nil {
 		return l, err
 	}
+	if err := l.readMaintenance(getenv); err != nil {
+		return nil, err
+	}
 	l.readEnvironment(getenv)
 	l.Node.Process.Reload = func() (*config.Config, error) {
 		again, err := Parse(args, getenv)

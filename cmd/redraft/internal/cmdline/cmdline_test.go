@@ -165,3 +165,16 @@ func TestSecretFromEnvironment(t *testing.T) {
 		}
 	}
 }
+
+func TestMaintenanceVariable(t *testing.T) {
+	for value, want := range map[string]string{"on": "yes", "True": "yes", "": "no", "off": "no", "false": "no", "later": "error"} {
+		line, err := Parse(nil, func(name string) string { return map[string]string{maintenanceVariable: value}[name] })
+		got := "error"
+		if err == nil {
+			got = line.Node.Config.Get("maintenance")
+		}
+		if got != want {
+			t.Errorf("%q gives %s, want %s", value, got, want)
+		}
+	}
+}

@@ -2,8 +2,8 @@ package cmdline
 
 import (
 	"cmp"
+	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,12 +22,21 @@ const (
 // maintenanceVariable turns on the parameter maintenance. Unlike a flag it may be empty, so it can come from an annotation of a pod.
 const maintenanceVariable = "REDRAFT_MAINTENANCE"
 
-// readEnvironment reads the settings for tests, maintenanceVariable, and the cluster secret unless a parameter sets it. The node reads the
-// AWS variables itself.
-func (l *Line) readEnvironment(getenv func(string) string) {
-	if !slices.Contains([]string{"", "no", "false", "0"}, strings.ToLower(getenv(maintenanceVariable))) {
+// readMaintenance applies maintenanceVariable.
+func (l *Line) readMaintenance(getenv func(string) string) error {
+	switch value := getenv(maintenanceVariable); strings.ToLower(value) {
+	case "on", "yes", "true", "1":
 		l.Node.Config.Adjust("maintenance", "yes")
+	case "", "off", "no", "false", "0":
+	default:
+		return fmt.Errorf("%s must be on or off, not %q", maintenanceVariable, value)
 	}
+	return nil
+}
+
+// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it. The node reads the AWS
+// variables itself.
+func (l *Line) readEnvironment(getenv func(string) string) {
 	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
 		c.Adjust("cluster-secret", getenv(config.SecretVariable))
 	}

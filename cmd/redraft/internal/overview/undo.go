@@ -7,14 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/flushes"
 	"github.com/redraftdb/redraft/fsm/slots"
-)
-
-// These limits say which log entries belong to one flush. They and Flush.isContinuedBy must agree with the rules of `redraft export`,
-// in cmd/redraft/backup/flushes.go.
-const (
-	maxEntryGap          = 30 * time.Second
-	maxConcurrentFlushes = 8
 )
 
 // Undo is the content of INFO undo: the flushes that the nodes can undo.
@@ -48,7 +42,8 @@ type FlushEntry struct {
 	Name    string      // INDEX or GROUP/INDEX, as for `redraft export --before-flush`
 	Keepers []*UndoNode // the nodes that have its undo files
 
-	record record
+	step flushes.Step
+	keys int64
 }
 
 // An Export is one run of `redraft export`.
@@ -73,7 +68,7 @@ func ParseUndo(info string) (u Undo) {
 		for _, k := range kept.where("node", r["id"]) {
 			name := EntryName(k.number("group"), k.number("index"))
 			if byName[name] == nil {
-				byName[name] = &FlushEntry{Name: name, record: k}
+				byName[name] = &FlushEntry{Name: name, step: stepOf(k), keys: k.number("keys")}
 				entries = append(entries, byName[name])
 			}
 			byName[name].Keepers = append(byName[name].Keepers, n)
@@ -103,44 +98,25 @@ func recordsNamed(info, prefix string) (list records) {
 	return list
 }
 
-// flushesOf sorts entries into the flushes that caused them, the oldest first.
-func flushesOf(entries []*FlushEntry) (all []*Flush) {
-	slices.SortFunc(entries, func(a, b *FlushEntry) int {
-		by := func(field string) int { return cmp.Compare(a.record.number(field), b.record.number(field)) }
-		return cmp.Or(by("time"), by("group"), by("index"))
-	})
-	for _, e := range entries {
-		emptied, _ := slots.Parse(e.record["slots"]) // after an error, the slots count as missing
-		recent := all[max(0, len(all)-maxConcurrentFlushes):]
-		var f *Flush
-		if i := slices.IndexFunc(recent, func(f *Flush) bool { return f.isContinuedBy(e, emptied) }); i >= 0 {
-			f = recent[i]
-		} else {
-			f = &Flush{Command: e.record["command"], Time: e.time(), isSharded: e.record.is("part")}
-			all = append(all, f)
-		}
-		f.Entries = append(f.Entries, e)
-		f.Keys += e.record.number("keys")
-		f.slots = f.slots.Union(emptied)
-	}
-	return all
+// stepOf reads a record named undo_flush.
+func stepOf(r record) flushes.Step {
+	emptied, _ := slots.Parse(r["slots"]) // after an error, the slots count as missing
+	return flushes.Step{Group: int(r.number("group")), Index: uint64(r.number("index")), Time: time.UnixMilli(r.number("time")),
+		Command: r["command"], Part: r.is("part"), Slots: emptied}
 }
 
-func (e *FlushEntry) time() time.Time { return time.UnixMilli(e.record.number("time")) }
-
-func (e *FlushEntry) isInRoot() bool { return e.record.number("group") == 0 }
-
-// isContinuedBy reports whether e, which has emptied the given slots, is another entry of f. A flush empties each slot exactly once.
-func (f *Flush) isContinuedBy(e *FlushEntry, emptied slots.Set) bool {
-	isSoon := e.time().Sub(f.Entries[len(f.Entries)-1].time()) <= maxEntryGap
-	overlaps := !f.slots.Intersect(emptied).IsEmpty()
-	if !f.isSharded || !e.record.is("part") || !isSoon || overlaps {
-		return false
+// flushesOf sorts entries into the flushes that caused them, the oldest first.
+func flushesOf(entries []*FlushEntry) (all []*Flush) {
+	for _, own := range flushes.Collect(entries, func(e *FlushEntry) flushes.Step { return e.step }) {
+		first := own[0].step
+		f := &Flush{Command: first.Command, Time: first.Time, Entries: own, isSharded: first.Part}
+		for _, e := range own {
+			f.Keys += e.keys
+			f.slots = f.slots.Union(e.step.Slots)
+		}
+		all = append(all, f)
 	}
-	if e.isInRoot() && slices.ContainsFunc(f.Entries, (*FlushEntry).isInRoot) { // only the first entry in group 0 empties all databases
-		return e.record["command"] != "FLUSHALL"
-	}
-	return e.record["command"] == f.Command
+	return all
 }
 
 // MissingSlots returns the number of slots for which no node has reported an entry of f. Either the flush has not reached these slots, or
@@ -178,7 +154,7 @@ func (n *UndoNode) keeps(e *FlushEntry) bool { return slices.Contains(e.Keepers,
 func (f *Flush) Expires() (first time.Time) {
 	for _, e := range f.Entries {
 		longest := slices.MaxFunc(e.Keepers, func(a, b *UndoNode) int { return cmp.Compare(a.Keep, b.Keep) })
-		if end := e.time().Add(longest.Keep); first.IsZero() || end.Before(first) {
+		if end := e.step.Time.Add(longest.Keep); first.IsZero() || end.Before(first) {
 			first = end
 		}
 	}

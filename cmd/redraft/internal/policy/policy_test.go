@@ -153,7 +153,8 @@ func programImports() map[string][]string {
 			"server/resp/client", "snapshot/meter"},
 		"cmd/redraft/metrics": {"cluster", "server"},
 		"cmd/redraft/daemon":  nil,
-		"cmd/redraft/backup": {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*",
+		"cmd/redraft/backup": {"cmd/redraft/internal/flushes",
+			"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*",
 			"snapshot/meter", "cmd/redraft/internal/bucket", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects",
 			"cmd/redraft/internal/uploader"},
 		"cmd/redraft/internal/bucket": {"cluster/archive", "cmd/redraft/internal/encryption", "cmd/redraft/internal/objects"},
@@ -317,6 +318,7 @@ func nodeImports() map[string][]string {
 		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
 		"cmd/redraft/internal/changes": {"cluster/fileutil", "fsm/command", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/remote", "server/resp/client"},
+		"cmd/redraft/internal/flushes": {"fsm/slots"},
 		"cmd/redraft/internal/rollout": {"cmd/redraft/internal/cli"},
 		"cmd/redraft/internal/migrate": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/rdbkeys", "cmd/redraft/transfer", "fsm/parameter", "server/config", "server/migrator", "server/resp",
@@ -328,7 +330,7 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/remote": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/transfer", "server/identity",
 			"server/resp/client"},
 
-		"cmd/redraft/internal/overview": {"fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
+		"cmd/redraft/internal/overview": {"cmd/redraft/internal/flushes", "fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
 		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
 
 		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},

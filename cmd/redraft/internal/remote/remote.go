@@ -143,3 +143,18 @@ func hasPrefix(err error, prefix string) bool {
 	reply, _ := errors.AsType[client.Error](err)
 	return strings.HasPrefix(string(reply), prefix)
 }
+
+// Reach is like Connect, but succeeds only once the server has answered something. After that, a broken connection means that the node has
+// stopped, and not that the port is wrong.
+func (s Server) Reach(ctx context.Context) (*client.Conn, error) {
+	conn, err := s.Connect(ctx)
+	if err != nil || s.Password != "" { // the login was answered, and the user may not be allowed to send PING
+		return conn, err
+	}
+	_, err = conn.Do("PING")
+	if _, isReply := errors.AsType[client.Error](err); err != nil && !isReply {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}

@@ -59,7 +59,7 @@ func takeBackup(d *download, connFlags *remote.Flags, args []string) error {
 	if err != nil {
 		return err
 	}
-	d.connect = from.Connect
+	d.connect = from.Reach
 	if args[0] == toStdout {
 		if err := d.access.Check(""); err != nil {
 			return err

@@ -18,8 +18,8 @@ type guess struct {
 
 func guesses() []guess {
 	return []guess{
-		{"undo unflush rollback revert", "to undo a FLUSHALL, run `redraft export --before-flush last`, and then `redraft import " +
-			"--keep-existing`. See docs/undo.md"},
+		{"undo unflush rollback revert", "to undo a FLUSHALL, run `redraft export --dir DIR --before-flush last before.rdb`, and then " +
+			"`redraft import --keep-existing before.rdb`. See docs/undo.md"},
 		{"shard shards sharding reshard rebalance balance", "`redraft spread` shards a cluster, or rebalances its slots. See docs/sharding.md"},
 		{"unshard unspread merge", "`redraft gather` moves all slots back into one group"},
 		{"add add-node join meet scale", member.HowToAdd},
@@ -36,7 +36,7 @@ func guesses() []guess {
 		{"dump save snapshot bgsave", "`redraft backup` writes the data to an RDB file"},
 		{"load", "`redraft import` copies an RDB file into a running cluster, and `redraft --restore FILE` creates a cluster from the file"},
 		{"abandon salvage repair", "if a cluster or a group has lost its majority, see docs/recovery.md"},
-		{"cli shell connect get set", "send commands with redis-cli, or with any other Redis client"},
+		{"shell connect exec get set", "`redraft cli COMMAND` sends one command. For a prompt, use redis-cli"},
 		{"console ui web dashboard", "a node with --http-port serves the web console, and `redraft top` shows the same in a terminal"},
 		{"config configure", "`redraft help parameters` lists the parameters, and `redraft FILE --check-config` checks a configuration file"},
 		{"log logs", "a node logs to its standard output, or to its logfile. `redraft top` shows the recent events of a cluster"},

@@ -18,7 +18,7 @@ import (
 
 func sendCommand(env *cli.Env) cli.Command {
 	return cli.Command{
-		Name: "cli", Usage: "[-h HOST] [-p PORT] [-n DB] COMMAND [ARGUMENT]…", MaxArgs: cli.AnyArgs,
+		Name: "cli", Usage: "[-n DB] [HOST:PORT] COMMAND [ARGUMENT]…", MaxArgs: cli.AnyArgs,
 		Summary: "send one command to a node and print the reply, where there is no redis-cli",
 		Details: "Flags come before the command. Each value of the reply is printed on a line of its own, as by redis-cli --raw. " +
 			"An error reply gives exit status 1.",
@@ -26,7 +26,13 @@ func sendCommand(env *cli.Env) cli.Command {
 			flags.SetInterspersed(false) // an argument such as -1 belongs to the command
 			connFlags := remote.AddFlags(env, flags)
 			db := flags.UintP("db", "n", 0, "`number` of the database")
-			return func(words []string) error { return send(env, connFlags, *db, words) }
+			return func(words []string) error {
+				hasAddress := len(words) > 0 && cli.OfferArgument(flags, words[0])
+				if hasAddress {
+					words = words[1:]
+				}
+				return send(env, connFlags, *db, words)
+			}
 		},
 	}
 }
@@ -69,7 +75,7 @@ func send(env *cli.Env, connFlags *remote.Flags, db uint, words []string) error 
 func connectPatiently(env *cli.Env, server remote.Server) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(env.Context, 10*time.Second)
 	defer cancel()
-	conn, err := server.Connect(ctx)
+	conn, err := server.Reach(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,8 @@
 package program
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
@@ -32,4 +34,14 @@ func testCLISubcommand(t *harness.T) {
 	t.ExpectRun(1, command+" GET list", "WRONGTYPE")
 	t.ExpectRun(1, command+" -n 99 GET list", "out of range")
 	t.ExpectRun(1, command, "no command given")
+	t.ExpectRun(0, "cli "+p.Addr+" LLEN list", "2")
+
+	open := t.NewNode("open").Start().Ready()
+	t.Setenv("REDISCLI_AUTH", "")
+	clusterPort := open.Args[slices.Index(open.Args, "--raft-port")+1]
+	if out := t.ExpectRun(1, "backup -p "+clusterPort+" -", "has closed the connection"); strings.Contains(out, "starting over") {
+		t.Errorf("backup has retried at a wrong port:\n%s", out)
+	}
+	t.ExpectRun(0, "cli "+open.Addr+" SHUTDOWN")
+	open.Wait()
 }
