@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: c8f436112340e553
+# "make manifest" generates this file from the chart. Checksum of both: bb7caa7f184daf6c
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1
@@ -83,7 +83,8 @@ spec:
   replicas: 3
   # No pod gets ready alone, so none may wait for another.
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # From Kubernetes 1.37 on, a rollout replaces all pods at once that have been ready for less than this time.
+  minReadySeconds: 0
   selector:
     matchLabels:
       app.kubernetes.io/name: redraft
@@ -125,6 +126,7 @@ spec:
         - name: redraft
           image: "redraft:latest"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

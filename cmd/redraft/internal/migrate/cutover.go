@@ -59,7 +59,7 @@ func (m *migration) confirmCutOver(ctx context.Context, s *survey) error {
 		m.say("  To keep that copy complete, the cluster gets rdb-version %s and repl-redis-version %s.", formats.RDBVersion, formats.ReplRedisVersion)
 	}
 	if s.configurable && s.oldInfo["config_file"] != "" {
-		m.say("  The new role will be saved in the old server's %s.", s.oldInfo["config_file"])
+		m.say("  The old server will try to save its new role in %s.", s.oldInfo["config_file"])
 	}
 	if skipped := state.number("migration_skipped_keys"); skipped > 0 {
 		m.item("warning", "the old server will lose %s that redraft cannot store, so keep a copy of its dump.rdb", plural(skipped, "key"))

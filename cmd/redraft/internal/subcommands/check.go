@@ -18,7 +18,8 @@ func (p *Program) checkCommand() cli.Command {
 	return cli.Command{
 		Name: "check", Usage: "FILE|URL…", MaxArgs: cli.AnyArgs, Files: true,
 		Summary: "check that backups, snapshots or other RDB files are complete and undamaged",
-		Details: "A file may be an object in a bucket, named s3://bucket/key. The backup-url of a cluster is checked by " +
+		Details: "A file may be an object in a bucket, named s3://bucket/key, or - for the standard input. " +
+			"The backup-url of a cluster is checked by " +
 			"restoring it into a temporary directory, to the latest state unless you give a target. Encrypted data needs --backup-identity.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			access := addAccessFlags(p.Env, flags)
@@ -36,7 +37,12 @@ func (p *Program) check(access *backup.Access, point *pointFlags, paths []string
 	if err := access.Check(""); err != nil {
 		return err
 	}
-	for _, path := range paths {
+	files, remove, err := p.spoolStdin(paths)
+	if err != nil {
+		return err
+	}
+	defer remove()
+	for i, path := range files {
 		if backup.IsArchiveFile(path) {
 			return fmt.Errorf("%s has entries of an archive, and is no RDB file: to check an archive, "+
 				"try `redraft restore --to-latest` with an empty --dir", path)
@@ -54,7 +60,7 @@ func (p *Program) check(access *backup.Access, point *pointFlags, paths []string
 		if err != nil {
 			return err
 		}
-		p.Printf("%s: OK\n", path)
+		p.Printf("%s: OK\n", paths[i])
 	}
 	return nil
 }

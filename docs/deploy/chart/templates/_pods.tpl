@@ -32,6 +32,7 @@ securityContext:
 {{- define "redraft.containerBasics" -}}
 image: {{ include "redraft.image" . }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

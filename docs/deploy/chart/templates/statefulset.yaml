@@ -42,7 +42,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # No pod gets ready alone, so none may wait for another.
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # From Kubernetes 1.37 on, a rollout replaces all pods at once that have been ready for less than this time.
+  minReadySeconds: 0
   selector:
     matchLabels:
       {{- include "redraft.selector" . | nindent 6 }}

@@ -35,8 +35,8 @@ func bucketSettings(c *config.Config) string {
 func (f *Loader) ChooseWithBucket(ctx context.Context, s cluster.Start) (*cluster.FirstData, error) {
 	c := f.options.Config
 	if s.Member && c.Get("backup-restore-time")+c.Get("backup-restore-branch") != "" {
-		f.log.Warn("this node has a cluster, so remove backup-restore-time and backup-restore-branch from its configuration. " +
-			"Otherwise the next restore would go back to the same point")
+		f.log.Warn("this node has a cluster, so nothing is restored now. Remove backup-restore-time and backup-restore-branch from its " +
+			"configuration. Otherwise the next restore would go back to the same point")
 	}
 	if !s.Member {
 		if err := backup.DiscardRestore(f.options.Disk, c.Get("dir")); err != nil {

@@ -31,6 +31,7 @@ func testBackupFromStdin(t *harness.T) {
 	backup := t.MustRun("backup", "-p", p.Port(), "-")
 	p.Must("FLUSHALL")
 
+	pipe(backup, 0, "-: OK", "check", "-")
 	pipe("", 1, "add -i", "import", "-p", p.Port(), "-")
 	pipe(backup, 1, "only once", "import", "-p", p.Port(), "-", "-")
 	pipe(backup[:len(backup)-4], 1, "stdin", "import", "-p", p.Port(), "-")

@@ -47,6 +47,20 @@ func testRolloutWithPodDown(t *harness.T) {
 	}
 }
 
+// TestRolloutRightAfterStart: a mistake breaks only one pod, even if the others have only just become ready.
+func TestRolloutRightAfterStart(t *testing.T) { onCluster(t, testRolloutRightAfterStart) }
+
+func testRolloutRightAfterStart(t *harness.T) {
+	r := newRelease(t)
+	r.begin()
+	r.kubectl("rollout status statefulset redraft --timeout " + patience.String())
+	r.begin("config.no-such-parameter=1")
+	time.Sleep(25 * time.Second)
+	if pods := r.kubectl("get pods"); strings.Count(pods, "1/1     Running") != 2 {
+		t.Errorf("two pods should be ready:\n%s", pods)
+	}
+}
+
 // TestRolloutAfterMistake: a corrected upgrade must finish by itself, whether the mistake has broken one pod or all of them.
 func TestRolloutAfterMistake(t *testing.T) { onCluster(t, testRolloutAfterMistake) }
 
