@@ -65,7 +65,7 @@ func newFlags(l *Line) *pflag.FlagSet {
 	flags.BoolVarP(&l.Help, "help", "h", false, "print help and exit")
 	flags.BoolVarP(&l.Version, "version", "v", false, "print the version and exit")
 	flags.BoolVar(&l.Check, "check-config", false,
-		"report whether each line of the file and each flag takes effect, is ignored or is rejected, then exit")
+		"report the effect of each line and each flag, then exit")
 	flags.StringSliceVar(&l.Node.SkipEntries, "skip-entry", nil,
 		"skip a log `entry` that makes every node stop; a majority of the nodes must have this flag; the node's log names the entry")
 	flags.StringVar(&l.Node.Restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file or its s3:// URL, "+

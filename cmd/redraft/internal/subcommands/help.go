@@ -14,8 +14,8 @@ const (
 	programSummary  = "a replicated database that speaks the Redis protocol"
 	nodeUsage       = "[file] [flags]"
 	subcommandUsage = "SUBCOMMAND [flags]"
-	nodeHelp        = "Without a subcommand, redraft runs a node. The file uses the syntax of redis.conf, and flags override it. The first " +
-		"node creates the cluster. Start each additional node with --join HOST:PORT, giving the address of any member."
+	nodeHelp        = "Without a subcommand, redraft runs a node. The file is like a redis.conf, and flags override it. The first " +
+		"node creates the cluster. Start the others with --join and the address of any member."
 	parametersHelp = "Set each parameter with a flag, or with a line in the configuration file (without the dashes)."
 )
 

@@ -136,7 +136,7 @@ func testModulesInConsole(t *harness.T) {
 	keys := "http://" + p.MonitoredAt() + "/keys"
 	fillModules(p.Start().Ready()).Must("JSON.SET", "large", "$", `"`+strings.Repeat("x", 2<<20)+`"`)
 	harness.ExpectConsolePage(t, keys, 200, "ReJSON-RL", "MBbloom--")
-	harness.ExpectConsolePage(t, keys+"?key=doc:1", 200, `"tag": "red"`)
+	harness.ExpectConsolePage(t, keys+"?key=doc:1", 200, `"tag"</span>: <span class="good">"red"`)
 	harness.ExpectConsolePage(t, keys+"?key=large", 200, "too large to show")
 	harness.ExpectConsolePage(t, keys+"?key=filter", 200, "Length in items: 3", "Expansion rate")
 }
