@@ -85,9 +85,9 @@ func TestPlainFollowsStyle(t *testing.T) {
 	var out strings.Builder
 	style := newLogStyle(config.New())
 	w := style.Plain(&out, slog.LevelError)
-	fmt.Fprint(w, "redraft: one\n")
+	_, _ = fmt.Fprint(w, "redraft: one\n")
 	logHandler{style: style}.SetFormats("json", "iso8601")
-	fmt.Fprint(w, "redraft: two\nredraft: three\n")
+	_, _ = fmt.Fprint(w, "redraft: two\nredraft: three\n")
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 4 || lines[0] != "redraft: one" || !strings.HasSuffix(lines[2], `"level":"error","message":"three"}`) {
 		t.Errorf("got %q", lines)
