@@ -205,7 +205,7 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	return nil
 }
 
-// filter returns the kind of filter that the current view selects keys by, and its current text. name is empty if there is no filter.
+// filter returns the name and the text of the current view's filter. name is empty if the view has no filter.
 func (m *model) filter() (name, text string) {
 	switch {
 	case m.query.HasIndex:

@@ -36,7 +36,7 @@ type ArgumentValue interface {
 	SetArgument(arg string) bool
 }
 
-// OfferArgument reports whether an ArgumentValue among flags has taken arg.
+// OfferArgument passes arg to the flags that are an ArgumentValue, and reports whether one of them has accepted it.
 func OfferArgument(flags *pflag.FlagSet, arg string) (taken bool) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if value, ok := f.Value.(ArgumentValue); ok && !taken {
