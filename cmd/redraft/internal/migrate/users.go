@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
 )
 
 const defaultUser = "default"
@@ -54,6 +56,39 @@ func (u user) permissions() string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(u.rules), func(rule string) bool { return slices.Contains(implied, rule) }), " ")
 }
 
+// arguments returns u.rules as arguments of ACL SETUSER. ACL LIST does not escape the patterns in a selector, where SETUSER gives quotes and
+// parentheses a meaning. So each selector becomes one argument, and such patterns are quoted. A selector always ends with a command rule.
+func (u user) arguments() (args []string) {
+	var selector []string // the words of the selector that is open
+	for _, rule := range u.rules {
+		word := rule
+		if selector == nil {
+			var opens bool
+			word, opens = strings.CutPrefix(rule, "(")
+			if !opens {
+				args = append(args, rule)
+				continue
+			}
+		}
+		closes := false
+		if strings.HasPrefix(word, "+") || strings.HasPrefix(word, "-") {
+			word, closes = strings.CutSuffix(word, ")")
+		}
+		if strings.ContainsAny(word, `"'()`) {
+			word = string(command.AppendQuoted(nil, []byte(word)))
+		}
+		selector = append(selector, word)
+		if closes {
+			args = append(args, "("+strings.Join(selector, " ")+")")
+			selector = nil
+		}
+	}
+	if selector != nil { // the cluster rejects it, and so the user is told
+		args = append(args, "("+strings.Join(selector, " "))
+	}
+	return args
+}
+
 // hashesMissingIn returns the passwords of u that other does not have.
 func (u user) hashesMissingIn(other user) []string {
 	return slices.DeleteFunc(slices.Clone(u.hashes), func(hash string) bool { return slices.Contains(other.hashes, hash) })
@@ -84,7 +119,7 @@ func changeFor(old user, users []user, login string) (c userChange, differs bool
 		passwords = "needs no password"
 	}
 	c = userChange{name: old.name, label: "add", text: old.permissions() + " (" + passwords + ")",
-		rules: slices.Concat([]string{"reset", "resetchannels"}, old.hashes, old.rules)}
+		rules: slices.Concat([]string{"reset", "resetchannels"}, old.hashes, old.arguments())}
 	if exists {
 		c.label = "replace"
 	}

@@ -208,6 +208,27 @@ func testMigrateFindsDifferences(t *harness.T) {
 	}
 }
 
+// TestMigrateCopiesSelectors: ACL LIST shows the patterns of a selector without quotes, so they cannot be passed to ACL SETUSER as they are.
+func TestMigrateCopiesSelectors(t *testing.T) {
+	harness.Loopback(t, func(t *harness.T) {
+		old, node := startOld(t), startTarget(t)
+		keys := []string{"f(x)", "(draft", "it's", `say"hi"`}
+		for i, key := range keys {
+			old.Must("ACL", "SETUSER", fmt.Sprint("user", i), "on", "nopass", "~root)", fmt.Sprintf("(%q +set)", "~"+key), "(~other +get)")
+		}
+		t.ExpectRun(0, migrateLine(old, node, "--yes"), "copied 4 users")
+		for i, key := range keys {
+			name := fmt.Sprint("user", i)
+			if got := node.Must("ACL", "DRYRUN", name, "SET", key, "1"); got != "OK" {
+				t.Errorf("%s may not write %s: %v", name, key, got)
+			}
+			if got := node.Must("ACL", "DRYRUN", name, "SET", "other", "1"); got == "OK" {
+				t.Errorf("%s may write a key of its second selector", name)
+			}
+		}
+	})
+}
+
 // TestMigrateWithTLS: the old server must also use TLS when it connects to the cluster.
 func TestMigrateWithTLS(t *testing.T) { harness.Loopback(t, testMigrateWithTLS) }
 
