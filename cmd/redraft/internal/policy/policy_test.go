@@ -321,8 +321,8 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/flushes": {"fsm/slots"},
 		"cmd/redraft/internal/rollout": {"cmd/redraft/internal/cli"},
 		"cmd/redraft/internal/migrate": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/internal/overview",
-			"cmd/redraft/internal/rdbkeys", "cmd/redraft/transfer", "fsm/parameter", "server/config", "server/migrator", "server/resp",
-			"server/resp/client", "snapshot/meter"},
+			"cmd/redraft/internal/rdbkeys", "cmd/redraft/transfer", "fsm/command", "fsm/parameter", "server/config", "server/migrator",
+			"server/resp", "server/resp/client", "snapshot/meter"},
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 
