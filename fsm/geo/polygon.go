@@ -65,20 +65,35 @@ func passesEast(a, b, p Point) bool {
 // Ranges returns the scores of the cells that may contain points of the polygon, in the order in which Valkey searches them.
 // Where Valkey's nine cells do not cover the polygon, Ranges uses larger cells.
 func (g *Polygon) Ranges() []Range {
+	c := g.valkeyCell()
+	for c.step > 1 && !c.area().tripled().covers(g.bounds) {
+		c = g.middleCell(c.step - 1)
+	}
+	return c.rangesAround(g.bounds)
+}
+
+// ValkeyRanges returns the scores of the cells that Valkey 9.1 searches. They may miss points of a polygon that spans most longitudes.
+func (g *Polygon) ValkeyRanges() []Range { return g.valkeyCell().rangesAround(g.bounds) }
+
+// valkeyCell returns the middle one of the nine cells that Valkey searches.
+func (g *Polygon) valkeyCell() cell {
 	b := g.bounds
 	circle := Shape{Center: g.center, Unit: 1}
 	for _, corner := range [...]Point{{b.west, b.south}, {b.west, b.north}, {b.east, b.south}, {b.east, b.north}} {
 		circle.Radius = max(circle.Radius, Distance(g.center, corner))
 	}
+	c := g.middleCell(circle.step())
+	if c.step > 1 && c.coversTooLittle(b) {
+		return g.middleCell(c.step - 1)
+	}
+	return c
+}
+
+// middleCell returns the cell that contains the center, in the grid with the given step.
+func (g *Polygon) middleCell(step int) cell {
 	const margin = 1e-9 // stay below the upper limits, because a point exactly at such a limit is outside the grid
 	middle := Point{clamp(g.center.Longitude, MaxLongitude-margin), clamp(g.center.Latitude, MaxLatitude-margin)}
-	c := cellAt(middle, MaxLatitude, circle.step())
-	tooSmall := c.coversTooLittle(b) // Valkey's check, which enlarges the cells at most once
-	for c.step > 1 && (tooSmall || !c.area().tripled().covers(b)) {
-		c = cellAt(middle, MaxLatitude, c.step-1)
-		tooSmall = false
-	}
-	return c.rangesAround(b)
+	return cellAt(middle, MaxLatitude, step)
 }
 
 // tripled returns the area together with the eight equal areas around it. It may reach beyond the limits of coordinates.

@@ -71,6 +71,7 @@ const (
 	//   - A write in parts also needs room for the copies that the change feed makes (package uploads).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	//   - The node table has the zone and the machine of each node, and there is the parameter preferred-leaders (package topology).
+	//   - A GEOSEARCHSTORE from another server searches a polygon as Valkey does (geo.Polygon.ValkeyRanges).
 	LevelProduction = 12
 )
 

@@ -20,15 +20,20 @@ type SourceLog struct {
 }
 
 // NewSourceLog returns a SourceLog at the newest feature level, which follows no source yet.
-func NewSourceLog(t *testing.T) *SourceLog {
+func NewSourceLog(t *testing.T) *SourceLog { return newSourceLogAt(t, fsm.NewestLevel) }
+
+func newSourceLogAt(t *testing.T, level uint64) *SourceLog {
 	l := &SourceLog{Log: NewLog(t), Restored: NewLog(t)}
-	l.Answer(fsm.SetLevel(fsm.NewestLevel), "+OK")
+	l.Answer(fsm.SetLevel(level), "+OK")
 	return l
 }
 
 // NewStreaming returns a SourceLog whose source has sent an empty snapshot, at offset 100.
-func NewStreaming(t *testing.T) *SourceLog {
-	l := NewSourceLog(t)
+func NewStreaming(t *testing.T) *SourceLog { return NewStreamingAt(t, fsm.NewestLevel) }
+
+// NewStreamingAt is like NewStreaming, at the given feature level.
+func NewStreamingAt(t *testing.T, level uint64) *SourceLog {
+	l := newSourceLogAt(t, level)
 	l.Answer(fsm.FollowSource("old:1"), "+OK")
 	l.Answer(l.Position().Load(1001, 0), ":1")
 	l.Answer(l.Position().Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: SourceID}), ":1")

@@ -266,6 +266,22 @@ func TestFollowOrSpread(t *testing.T) {
 	l.Answer(fsm.FollowSource("old:1"), "-"+errReplicaofSharded)
 }
 
+// TestForeignPolygon: Valkey does not find this point, and replicates the command instead of its result. A client's search must find it.
+func TestForeignPolygon(t *testing.T) {
+	t.Parallel()
+	const polygon = " BYPOLYGON 3 -180 51.5 179.5 51.5 179.5 38"
+	for level, want := range map[uint64]string{fsm.LevelOnce: ":1\n", fsm.LevelProduction: ":0\n"} {
+		l := machinetest.NewStreamingAt(t, level)
+		receive(l, "GEOADD places 13 51 here", "GEOSEARCHSTORE found places"+polygon)
+		if got := read(l, "ZCARD found"); got != want {
+			t.Errorf("at level %d, ZCARD returns %q, want %q", level, got, want)
+		}
+		if got := read(l, "GEOSEARCH places"+polygon); !strings.Contains(got, "here") {
+			t.Errorf("at level %d, a client gets %q", level, got)
+		}
+	}
+}
+
 // TestForeignFieldDeadlines runs forms that Redis 8.6 and Valkey 9.1 send to their replicas.
 func TestForeignFieldDeadlines(t *testing.T) {
 	t.Parallel()

@@ -36,12 +36,16 @@ func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok b
 	return 1 + 2*len(vertices), true
 }
 
-// ranges returns the ranges of scores (geohashes) to search.
-func (q *geosearch) ranges() []geo.Range {
-	if q.polygon != nil {
-		return q.polygon.Ranges()
+// ranges returns the ranges of scores (geohashes) to search. Valkey replicates GEOSEARCHSTORE unchanged, so a command from another server
+// must miss the same points of a polygon as it did there.
+func (q *geosearch) ranges(ctx *call.Context) []geo.Range {
+	switch {
+	case q.polygon == nil:
+		return q.Ranges()
+	case ctx.State.Foreign && ctx.State.Level >= call.LevelProduction:
+		return q.polygon.ValkeyRanges()
 	}
-	return q.Ranges()
+	return q.polygon.Ranges()
 }
 
 // contains reports whether a point is inside the search area, and returns its distance from the center in meters.

@@ -252,7 +252,7 @@ func searchPoints(ctx *call.Context, q *geosearch) {
 	if q.count != 0 && q.order == 0 && !q.any {
 		q.order = 1
 	}
-	found := q.points(&ctx.Meter)
+	found := q.points(ctx)
 	ctx.SpendSorting(len(found), 0)
 	wanted := len(found)
 	if q.count > 0 {
@@ -302,16 +302,16 @@ const (
 )
 
 // points returns the points in the shape, in the order of the geohash cells that contain them.
-func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
+func (q *geosearch) points(ctx *call.Context) (found []geoPoint) {
 	enough := func() bool { return q.any && int64(len(found)) >= q.count }
-	for _, scores := range q.ranges() {
+	for _, scores := range q.ranges(ctx) {
 		if enough() {
 			break
 		}
 		from, to := q.zset.Find(value.ScoreInterval{Min: float64(scores.Low), Max: float64(scores.High), MaxExclusive: true})
 		q.zset.Range(from, to, false, func(member value.Value, score float64) bool {
-			m.Visit(member)
-			m.Spend(geoVisit + q.edgeWork)
+			ctx.Visit(member)
+			ctx.Spend(geoVisit + q.edgeWork)
 			p := geo.Decode(geo.BitsOfScore(score))
 			if d, ok := q.contains(p); ok {
 				found = append(found, geoPoint{p, member.Bytes(nil), score, d})

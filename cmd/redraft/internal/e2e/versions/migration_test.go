@@ -2,7 +2,10 @@ package versions
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -88,6 +91,48 @@ func awaitMigrated(t *harness.T, old, p *harness.Node) {
 		got, _ := p.Ask("GET", "round")
 		return got == want
 	})
+}
+
+// TestMigrationOfPolygons: Valkey misses points in some wide polygons. The cluster must store what Valkey has stored, and after the cut-over
+// Valkey must store what the cluster has.
+func TestMigrationOfPolygons(t *testing.T) { harness.Loopback(t, testMigrationOfPolygons) }
+
+func testMigrationOfPolygons(t *harness.T) {
+	old, node := t.StartReference(redistest.Valkey91), t.NewNode("node").Start().Ready()
+	node.Must("REPLICAOF", "127.0.0.1", old.Port())
+	rnd := rand.New(rand.NewPCG(1, 2))
+	point := func(longitude float64) []string {
+		return []string{fmt.Sprint(longitude), fmt.Sprint(120*rnd.Float64() - 60)}
+	}
+	for i := range 200 {
+		old.Must(slices.Concat([]string{"GEOADD", "places"}, point(360*rnd.Float64()-180), []string{fmt.Sprint(i)})...)
+	}
+	awaitMigrated(t, old, node)
+	var searches [][]string
+	for i := range 300 {
+		words := []string{"GEOSEARCHSTORE", fmt.Sprint("found:", i), "places", "BYPOLYGON", "3"}
+		for range 3 {
+			fromDateLine := math.Ldexp(180, -i%8) * rnd.Float64()
+			words = append(words, point(math.Copysign(180-fromDateLine, rnd.Float64()-0.5))...)
+		}
+		old.Must(words...)
+		searches = append(searches, words)
+	}
+	awaitMigrated(t, old, node)
+	t.MustRun("migrate", "--yes", "--from", old.URL(), "--to", node.URL()) // compares both sides
+
+	missed := 0
+	for _, words := range searches {
+		if before := node.Must("ZCARD", words[1]); node.Must(words...) != before {
+			missed++
+		}
+	}
+	if missed == 0 {
+		t.Error("Valkey has found the same points as redraft in every polygon")
+	}
+	node.Must("SET", "done", "1")
+	redistest.Eventually(t, "the old server to catch up", func() bool { return old.Must("GET", "done") == "1" })
+	t.MustRun("compare", "--with", old.URL(), "--to", node.URL())
 }
 
 // TestOverflowsOfOtherServers loads commands that Redis and Valkey write only because their numbers overflow.
