@@ -20,7 +20,7 @@ func testRolloutWithPodDown(t *harness.T) {
 	r := newRelease(t)
 	r.deploy()
 	r.startWriters()
-	r.step("roll out with one pod down", func() {
+	r.quickStep("roll out with one pod down", func() {
 		uncordon := cordon(t, r.field("pod/redraft-0", ".spec.nodeName"))
 		r.kubectl("delete pod redraft-0")
 		r.awaitPods(1, "Pending")
@@ -80,7 +80,7 @@ func testRolloutAfterMistake(t *harness.T) {
 		r.begin("image.tag=missing", "image.pullPolicy=Never")
 		r.awaitPods(1, "ErrImageNeverPull")
 	}
-	r.step("recover from a bad image in one pod", func() {
+	r.quickStep("recover from a bad image in one pod", func() {
 		breakImage()
 		r.deploy()
 	})
