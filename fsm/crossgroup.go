@@ -5,7 +5,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
@@ -76,12 +75,6 @@ func ClosePart(id TransactionID, absent int) []byte { return crossgroup.Closing(
 
 // CancelPop returns the item that keeps a transaction with PartHead.Pops from popping anything, unless its part has begun to run.
 func CancelPop(id TransactionID) []byte { return crossgroup.Cancel(id) }
-
-// RecoverPart returns the recent outcome of a part with PartHead.Pops, as far as this node knows it, and whether the part is still pending.
-// If it has run, RecoverPart writes its reply to out.
-func (m *Machine) RecoverPart(id TransactionID, out reply.Sink) (_ PartOutcome, pending bool) {
-	return crossgroup.Of(m.core()).Recover(id, out)
-}
 
 // AwaitPart registers a waiter. It must be called before the part is proposed, and the caller must call LeavePart afterwards.
 func (m *Machine) AwaitPart(w *PartWaiter) { crossgroup.Of(m.core()).Await(w) }

@@ -4,7 +4,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // The modes of Unblock, which say what reply the waiting command gets.
@@ -17,6 +16,9 @@ const (
 // Blocking returns the item of a command that may wait, such as BLPOP. The origin o identifies the command on all nodes, and the reply goes
 // to the Waiter that is registered for o.
 func Blocking(o logitem.Origin, db int, args [][]byte) []byte { return waiting.Blocking(o, db, args) }
+
+// BlockingItem is like Blocking, but takes the command's item.
+func BlockingItem(o logitem.Origin, item []byte) []byte { return waiting.BlockingItem(o, item) }
 
 // Unblock returns the item that ends the wait of the command that o identifies. mode is UnblockTimeout, UnblockError or UnblockRefusal.
 func Unblock(o logitem.Origin, mode string) []byte { return waiting.Unblock(o, mode) }
@@ -51,21 +53,6 @@ func (m *Machine) Waits(node string, keepIncarnation uint64) bool {
 
 // Deadlines returns how many commands of a node's clients are waiting with a timeout.
 func (m *Machine) Deadlines(node string) int { return waiting.Deadlines(m.core(), node) }
-
-// A Ticket identifies one attempt to run a relayed blocking command, from LevelProduction on. If it is the Request of the command's origin, every
-// member keeps the reply for a while.
-type Ticket = waiting.Ticket
-
-// NewTicket returns a ticket that is made from a random number. resp3 says whether the client uses RESP3.
-func NewTicket(random uint64, resp3 bool) Ticket { return waiting.NewTicket(random, resp3) }
-
-// EndTicket returns the item that ends the wait of the command with a ticket.
-func EndTicket(ticket Ticket) []byte { return waiting.EndTicket(ticket) }
-
-// RecoverReply writes the reply that this node has kept for a ticket to out, and reports whether there is one.
-func (m *Machine) RecoverReply(ticket Ticket, out reply.Sink) (found bool) {
-	return waiting.Of(m.core()).Recover(ticket, out)
-}
 
 // A Waiter is a client of this node that waits for the reply to a blocking command.
 type Waiter = waiting.Waiter

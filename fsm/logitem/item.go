@@ -8,9 +8,11 @@
 //	              1<<36: further items of the same pipeline follow (feature level 7)
 //	              1<<37: the client imports data from another server (feature level 9)
 //	              1<<38: the user follows (feature level 10)
+//	              1<<39: the ticket follows (feature level 12)
 //	origin        the author, only with 1<<32
 //	number        how many items follow, only with 1<<36
 //	byte string   the name of the user, only with 1<<38
+//	ticket        only with 1<<39
 //	number        how many arguments follow, including the command's name: at least 1
 //	byte strings  the arguments
 //
@@ -34,7 +36,8 @@ const (
 	flagFollowing = 1 << 36
 	flagImports   = 1 << 37
 	flagUser      = 1 << 38
-	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser
+	flagTicket    = 1 << 39
+	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser | flagTicket
 
 	maxDatabase  = 1 << 31
 	maxFollowing = 1 << 30
@@ -65,6 +68,8 @@ type Header struct {
 	// User is the client's ACL user, for a command on a search index. It is in the item because only the state machine knows which keys
 	// the index covers.
 	User string
+	// Ticket is set for a command that another node has relayed, from feature level 12 on.
+	Ticket Ticket
 }
 
 // Append appends the item of a command to dst.
@@ -108,6 +113,9 @@ func (h Header) appendHeader(dst []byte, numArgs uint64) []byte {
 	if h.User != "" {
 		dbAndFlags |= flagUser
 	}
+	if h.Ticket.IsSet() {
+		dbAndFlags |= flagTicket
+	}
 	if h.Author != nil {
 		dst = h.Author.Append(binary.AppendUvarint(dst, dbAndFlags|flagAuthor))
 	} else {
@@ -118,6 +126,9 @@ func (h Header) appendHeader(dst []byte, numArgs uint64) []byte {
 	}
 	if h.User != "" {
 		dst = wire.AppendBytes(dst, h.User)
+	}
+	if h.Ticket.IsSet() {
+		dst = h.Ticket.Append(dst)
 	}
 	return binary.AppendUvarint(dst, numArgs)
 }
@@ -168,6 +179,12 @@ func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
 	}
 	if dbAndFlags&flagUser != 0 {
 		h.User = string(r.Bytes())
+	}
+	if dbAndFlags&flagTicket != 0 {
+		h.Ticket = ReadTicket(r)
+		if !h.Ticket.IsSet() {
+			return h, 0
+		}
 	}
 	dbAndFlags &^= flags
 	if dbAndFlags > maxDatabase {

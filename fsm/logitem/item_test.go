@@ -20,6 +20,8 @@ func TestItemBytes(t *testing.T) {
 		{"tracked for an author", Header{DB: 3, Author: author, Tracked: true}.Append(nil, get), "\x83\x80\x80\x80\x30\x02n1\x07\xac\x02\x00\x02\x03get\x01k"},
 		{"in a transaction, tracked", Header{Tracked: true}.Append(nil, get), "\x80\x80\x80\x80\x20\x02\x03get\x01k"},
 		{"partial", Header{Partial: true}.Append(nil, get), "\x80\x80\x80\x80\x40\x02\x03get\x01k"},
+		{"with a ticket", AppendTicketed(nil, Append(nil, 0, get), Ticket{Number: 0x0201, Since: 100, RESP3: true}),
+			"\x80\x80\x80\x80\x80\x10\x01\x02\x00\x00\x00\x00\x00\x00\xc9\x01\x02\x03get\x01k"},
 		{"in a high database", Append(nil, 1<<14, get), "\x80\x80\x01\x02\x03get\x01k"},
 	} {
 		if string(c.item) != c.want {

@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/replicas"
 	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
 	"github.com/redraftdb/redraft/fsm/internal/components/source"
+	"github.com/redraftdb/redraft/fsm/internal/components/tickets"
 	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
 	"github.com/redraftdb/redraft/fsm/internal/components/topology"
 	"github.com/redraftdb/redraft/fsm/internal/components/tracking"
@@ -72,6 +73,7 @@ func All() []machine.Component {
 		search.Component(),
 		tracking.Component(),
 		crossgroup.Component(),
+		tickets.Component(),
 	}
 }
 

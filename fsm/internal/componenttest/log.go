@@ -100,6 +100,14 @@ func (l *Log) Apply(items ...[]byte) (lastReply string) {
 	return lastReply
 }
 
+// WantError applies one entry with an item that must answer with the given error.
+func (l *Log) WantError(item []byte, problem string) {
+	l.suite.t.Helper()
+	if answer := l.apply(item)[0]; answer != "-"+problem {
+		l.suite.t.Fatalf("%s answers %s, want -%s", describe(item), answer, problem)
+	}
+}
+
 // Set changes a replicated parameter.
 func (l *Log) Set(name, value string) {
 	l.suite.t.Helper()

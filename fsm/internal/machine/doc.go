@@ -27,6 +27,7 @@
 //	expiry.go                   deletes what has expired
 //	guard.go, ownership.go      refuse commands on slots that the group does not own, and on held keys
 //	pending.go                  runs items that have waited, and commands on copies of keys
+//	tickets.go                  runs the items of relayed commands
 //	reading.go, reader.go       reads, which need no entry
 //	snapshot.go                 takes and restores snapshots
 //	published.go                the copies of the state that can be read without the lock

@@ -200,7 +200,7 @@ func (f *Footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byt
 }
 
 // refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
-func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byte) bool {
+func (m *Machine) refusesItem(spec *command.Spec, h *logitem.Header, args [][]byte) bool {
 	e := &m.entry
 	f := &e.footprint
 	*f = Footprint{State: m.state, Writing: true, Partial: h.Partial, earlier: &e.refusals}

@@ -51,6 +51,9 @@ type Hooks struct {
 	// KeysRead is called after a command of an entry has read keys for a client that caches them; see Entry.Author.
 	KeysRead func(spec *command.Spec, args [][]byte)
 
+	// Tickets handles the items that have a ticket. Only one component may set it.
+	Tickets TicketKeeper
+
 	// DatabasesChanged is called for changes that concern many keys at once.
 	DatabasesChanged func(c DatabaseChange)
 	// Sweep deletes some of what the component has stored for slots that have left the group. Keeps reports whether anything is left

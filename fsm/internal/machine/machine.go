@@ -25,6 +25,7 @@ type Machine struct {
 	instances    []Instance
 	hooks        []Hooks                              // of the instances
 	prefetchKeys []func(item, firstArg []byte) []byte // their PrefetchKey hooks
+	tickets      TicketKeeper                         // see Hooks.Tickets; may be nil
 
 	mu         sync.RWMutex
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
@@ -70,6 +71,9 @@ func (m *Machine) attach(instance Instance) {
 	m.hooks = append(m.hooks, hooks)
 	if hooks.PrefetchKey != nil {
 		m.prefetchKeys = append(m.prefetchKeys, hooks.PrefetchKey)
+	}
+	if hooks.Tickets != nil {
+		m.tickets = hooks.Tickets
 	}
 	if hooks.Writes != nil {
 		m.writeHooks.all = append(m.writeHooks.all, hooks.Writes)

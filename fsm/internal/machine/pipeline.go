@@ -66,7 +66,7 @@ func (ctx *Context) runTravelling(handler call.Handler, size int) (completed boo
 	ctx.Again = false
 	if p.stopped {
 		RefuseSlot(ctx.Out)
-	} else if ctx.Out != reply.Discard {
+	} else if ClientOf(ctx.Out) != reply.Discard {
 		m.counters.addLookups(&ctx.Result)
 	}
 	return completed

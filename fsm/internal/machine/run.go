@@ -15,15 +15,33 @@ import (
 // stopped. Apply panics if this version cannot run the item.
 func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (completed bool) {
 	m := ctx.Machine
-	e := &m.entry
-	spec, args, h, err := m.ReadItem(item, ctx.Args[:0])
+	decoded := decodedItem{bytes: item}
+	var err error
+	decoded.spec, decoded.args, decoded.header, err = m.ReadItem(item, ctx.Args[:0])
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.Index, err))
 	}
-	topLevel := ctx == e.writer
-	if h.Following > 0 && topLevel {
-		e.pipeline.left = h.Following
+	if following := decoded.header.Following; following > 0 && ctx == m.entry.writer {
+		m.entry.pipeline.left = following
 	}
+	if decoded.header.Ticket.IsSet() {
+		return ctx.applyTicketed(&decoded, seed, out)
+	}
+	return ctx.applyDecoded(&decoded, seed, out)
+}
+
+// A decodedItem is an item, with the results of Machine.ReadItem.
+type decodedItem struct {
+	bytes  []byte
+	spec   *command.Spec
+	args   [][]byte
+	header logitem.Header
+}
+
+func (ctx *Context) applyDecoded(decoded *decodedItem, seed uint64, out reply.Sink) (completed bool) {
+	m := ctx.Machine
+	e := &m.entry
+	item, spec, args, h := decoded.bytes, decoded.spec, decoded.args, &decoded.header
 	// A blocked command that is resumed is not checked again: freezing its slot would have completed the wait.
 	guarded := (m.state.MayRefuse() || e.refusals.any) && ctx.Waiting.Ready == nil
 	if guarded {
@@ -44,7 +62,7 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (completed b
 	m.reportAdded()
 	handler := handlerOf(m.state, spec)
 	switch {
-	case h.Travels && topLevel:
+	case h.Travels && ctx == e.writer:
 		completed = ctx.runTravelling(handler, len(item))
 	case spec.Is(command.Internal) && ItemHooksOf(spec).Unlimited:
 		completed = ctx.runUnlimited(handler, len(item))

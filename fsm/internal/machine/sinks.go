@@ -26,10 +26,20 @@ type Keeper interface {
 	Client() reply.Sink
 }
 
+// A Tap is a sink that records a reply for this node only, and passes it on.
+type Tap interface {
+	reply.Sink
+	// Passes returns the sink to which the reply is passed on.
+	Passes() reply.Sink
+}
+
 // ClientOf returns the client's sink for what is written to out. It is reply.Discard on a node where nobody waits for the reply.
 func ClientOf(out reply.Sink) reply.Sink {
 	if k, ok := out.(Keeper); ok {
-		return k.Client()
+		out = k.Client()
+	}
+	if t, ok := out.(Tap); ok {
+		out = t.Passes()
 	}
 	return out
 }

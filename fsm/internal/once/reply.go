@@ -60,6 +60,9 @@ func (r *Recorder) Encoded() []byte {
 	return r.encoded
 }
 
+// IsTooLarge reports whether the encoding exceeds MaxReply.
+func (r *Recorder) IsTooLarge() bool { return !r.fits(0) }
+
 // ErrorText returns the text of an error reply, or nil if the reply is not an error.
 func (r *Recorder) ErrorText() []byte {
 	if in := wire.NewReader(r.encoded); in.Byte() == tagError {

@@ -61,9 +61,15 @@ func (s *Set) tellGroups(numbers []int, item []byte) {
 	}
 }
 
+// RunsLocally reports whether this node runs the commands for a group in its own copy at the moment.
+func (s *Set) RunsLocally(number int) bool {
+	g := s.Hosted(number)
+	return g != nil && !g.Use.Closed.Load()
+}
+
 // Committed returns an index that a group has committed, as far as this node knows without asking.
 func (s *Set) Committed(number int) uint64 {
-	if g := s.Hosted(number); g != nil {
+	if g := s.Hosted(number); g != nil && !g.Use.Closed.Load() {
 		index, _ := g.Machine.Applied()
 		return index
 	}

@@ -3,7 +3,6 @@ package relayhost
 import (
 	"bytes"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/commandinfo"
@@ -60,15 +59,13 @@ type transaction struct {
 	open   bool
 	broken bool // a command was rejected, so EXEC fails
 	queue  []router.Call
-	part   []byte // the argument of router.RelayedPart, or nil
+	part   []byte // see router.Preamble.Part
 }
 
 // addCommands adds the commands of a relayed request to the router's request. It returns false if they are malformed.
 func (s *stream) addCommands(request *relay.Request) bool {
 	t := transaction{open: request.Multi}
-	var token *fsm.Token // token of the next command
-	var part []byte      // describes the part that the next command ends
-	var errand []byte    // describes the errand that the next command stands for
+	var p router.Preamble
 	for rest := request.Commands; len(rest) > 0; {
 		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
 			rest = after
@@ -80,39 +77,28 @@ func (s *stream) addCommands(request *relay.Request) bool {
 			return false
 		}
 		rest = after
-		switch string(args[0]) {
-		case router.RelayedPart:
-			part = args[len(args)-1]
-			continue
-		case router.RelayedErrand:
-			errand = args[len(args)-1]
-			continue
-		case router.RelayedToken:
-			parsed, ok := fsm.ParseToken(args[len(args)-1])
-			if !ok {
-				return false
-			}
-			token = &parsed
-			continue
+		belongs, valid := p.Read(args)
+		if valid && !belongs {
+			t.part = p.Part
+			valid = s.addCommand(&t, &request.Header, args)
 		}
-		t.part, part = part, nil
-		if !s.addCommand(&t, &request.Header, args) {
+		if valid && !belongs && !t.open {
+			valid = p.Complete(s.request.Last())
+		}
+		if !valid {
 			return false
 		}
-		last := s.request.Last()
-		if token != nil && last != nil {
-			last.SetToken(*token)
-		}
-		if errand != nil && last != nil && last.Info != nil && !last.SetErrand(errand) {
-			return false
-		}
-		token, errand = nil, nil
 	}
 	return true
 }
 
-// addCommand returns false if the command ends a part that is malformed.
+// addCommand returns false if the command is a malformed inquiry, or ends a malformed part.
 func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) (ok bool) {
+	if string(args[0]) == router.RelayedInquiry {
+		inquiry, ok := router.NewInquiry(args[len(args)-1])
+		s.request.Add(inquiry)
+		return ok
+	}
 	e, problem := s.check(h.DB, args)
 	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
 		return s.addTransaction(t, e, args, problem)
@@ -212,7 +198,7 @@ func (s *stream) Answered(calls []router.Call) {
 		if call.Refused {
 			s.client.Out.RefuseSlot()
 		}
-		if call.Refused && call.Route == commands.AsBlockingRead {
+		if call.Refused && call.Info != nil && call.Route == commands.AsBlockingRead {
 			s.result.RepeatWith = resp.AppendCommand(nil, call.Args)
 		}
 		if call.UsesWatchedKeys() {

@@ -133,6 +133,9 @@ func (x *crossing) loggedParts() []*part {
 	for i, p := range x.plan.Parts {
 		own := head
 		own.Steps = p.Steps
+		if own.Pops || !c.router.groups.RunsLocally(p.Group) {
+			own.Ticket = c.newTicket(p.Group, 1)
+		}
 		if call.token != nil && p.Group == x.plan.Home {
 			own.Once.Layout = x.plan.Layout()
 		}

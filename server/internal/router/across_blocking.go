@@ -200,9 +200,6 @@ func (x *crossing) pops() bool {
 	return x.call.kind == taskKind && x.call.has(writes) && !readsStreams(x.call)
 }
 
-// recoverPause is the time between two requests for the reply of a part.
-const recoverPause = 20 * time.Millisecond
-
 // recoverPops asks the groups for the replies that have not arrived, and puts them into results. It waits as long as the parts are pending
 // and the client is there. If it gives up, it cancels the transaction.
 func (x *crossing) recoverPops(head *fsm.PartHead, results []*Call) {
@@ -211,26 +208,20 @@ func (x *crossing) recoverPops(head *fsm.PartHead, results []*Call) {
 	hasNoEffect := func(r *Call) bool { return r.Refused || (r.Failure != "" && !r.Failure.IsUncertain()) }
 	giveUpAt := time.Now().Add(c.node.Settings.RequestTimeout())
 	for slices.ContainsFunc(results, isUncertain) && !slices.ContainsFunc(results, hasNoEffect) {
-		if time.Now().After(giveUpAt) || c.conn.HasLeft() || c.conn.Closed() || c.node.Stopping.Load() {
+		if !c.awaitsOutcome(giveUpAt) || c.conn.HasLeft() {
 			c.router.groups.CancelPop(head.ID, head.Groups)
 			return
 		}
-		c.conn.HandOff()
-		groups.Sleep(c.node.Ctx, recoverPause)
-		for i, part := range x.plan.Parts {
-			if !isUncertain(results[i]) {
+		c.pauseInquiries()
+		for _, r := range results {
+			if !isUncertain(r) {
 				continue
 			}
-			answer := c.do(rules{whole: true, noRetry: true}, recoverCall(x.call.Info, part.Pieces[0].Args, part.Group, head.ID)).Reply
-			switch {
-			case output.IsArray(answer):
-				results[i].answer(answer)
-			case string(answer) == "+"+recoveredAborted+"\r\n":
-				results[i].Refused = true
-				results[i].Failure = errs.KeysHeld
-			case string(answer) == "+"+recoveredPending+"\r\n":
+			r.state = lost
+			if c.inquire([]*Call{r}) == outcomesPending {
 				giveUpAt = time.Now().Add(c.node.Settings.RequestTimeout())
 			}
+			c.concludeLost(r)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -90,19 +91,13 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		c.conn.HangUp()
 		return
 	}
-	if call.mayHavePopped() && c.recoverPop(g, call, out) {
-		return
-	}
-	request := c.nextSerial()
-	if call.tickets != nil && call.tickets.current != 0 {
-		request = uint64(call.tickets.current)
-	}
 	m := g.Machine
 	done := make(chan struct{})
 	began := time.Now()
-	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, request), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
+	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, c.nextSerial()), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
 	m.Await(w)
-	item := itemCall(call.Info, call.Args, fsm.Blocking(w.Origin, call.DB, call.Args))
+	pop := logitem.Header{DB: call.DB, Ticket: call.ticket}.Append(nil, call.Args)
+	item := itemCall(call.Info, call.Args, fsm.BlockingItem(w.Origin, pop))
 	item.traits |= call.traits & queues
 	proposal := c.do(rules{in: g}, item)
 	if proposal.Failure == "" {

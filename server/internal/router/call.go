@@ -37,11 +37,11 @@ type Call struct {
 	token  *token // nil without RAFT ONCE
 	task   Task   // set for taskKind
 	part   *part  // set for one group's share of a transaction that spans groups
-	errand []byte // see SetErrand
+	alarm  []byte // see setAlarm
 
-	tickets      *tickets   // set once a blocking command that writes has been relayed
-	gathering    *gathering // set once a call on all keys has been split
-	waitingSince time.Time  // when a blocking command on several groups began
+	ticket       logitem.Ticket // of the latest attempt to relay the call, if it has one; see tickets.go
+	gathering    *gathering     // set once a call on all keys has been split
+	waitingSince time.Time      // when a blocking command on several groups began
 }
 
 // A Task runs a call in this node's copy of the call's group. It writes one reply to out, or calls out.RefuseSlot. If it changes call.Args
@@ -64,6 +64,7 @@ type state uint8
 const (
 	waiting  state = iota // the call has not run
 	sent                  // the call has been sent to its target
+	lost                  // its member has failed, and another one must tell what has become of it
 	retrying              // the call had no effect, and waits for the next round. Failure is set if that round needs a pause first
 	answered              // the call has its result
 )
@@ -96,6 +97,9 @@ func (c *Call) Writes() bool { return c.has(writes) }
 // Waits reports whether the call may take a long time, for example because it waits for data. No later command should be authorized until
 // the call has been answered.
 func (c *Call) Waits() bool { return c.kind == taskKind || c.size > core.SmallItem }
+
+// isBlocking reports whether the call may wait for data.
+func (c *Call) isBlocking() bool { return c.kind == taskKind && c.is(command.Blocking) }
 
 // Rejected reports whether the call has not run because the cluster is short of memory, disk space or replicas.
 func (c *Call) Rejected() bool { return c.Failure.IsShortage() }

@@ -9,7 +9,8 @@
 //     Such reads are said to travel with the writes.
 //  4. receive waits for the outcomes.
 //  5. advance passes the replies on in the order of the request. Along the way it runs the reads that come after the last write.
-//  6. If the next call was refused, because its slot is moving or its group has no leader, pauseIfRefused waits for a change.
+//  6. If a member has failed, recoverLost asks another one what has become of its calls.
+//  7. If the next call was refused, because its slot is moving or its group has no leader, pauseIfRefused waits for a change.
 //
 // Most requests take one round. A command that spans several groups, such as MGET or DBSIZE, gets a round of its own, in which it is split
 // into pieces that run as a nested request (fanout.go).

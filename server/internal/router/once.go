@@ -29,9 +29,6 @@ type token struct {
 // tokenBytes is an upper bound on the bytes that a token adds to an item.
 const tokenBytes = 64
 
-// RelayedToken is the name of a relayed command whose argument is the fsm.Token of the next command. It gets no reply.
-const RelayedToken = "redraft-once"
-
 // TokenRefusal returns the error for a command that cannot have a token outside a transaction, or "".
 func TokenRefusal(e *commands.Info, db int, args [][]byte) string {
 	switch {
@@ -70,16 +67,16 @@ func (c *Call) UseToken(recallBy *commands.Info, name []byte, rights *Rights) {
 		t.Add(c.Queue[i].Spec, c.Queue[i].DB, c.Queue[i].Args)
 	}
 	t.Add(c.Spec, c.DB, c.Args)
-	c.SetToken(t)
+	c.setToken(t)
 	if c.token != nil {
 		c.token.recallBy = recallBy
 		c.token.isOwn = true
 	}
 }
 
-// SetToken gives a call the token that another node has relayed. It ignores a call that has no write left to apply, because of invalid
+// setToken gives a call the token that another node has relayed. It ignores a call that has no write left to apply, because of invalid
 // arguments or a change in the user's permissions.
-func (c *Call) SetToken(t fsm.Token) {
+func (c *Call) setToken(t fsm.Token) {
 	if !c.has(writes) {
 		return
 	}

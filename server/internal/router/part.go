@@ -33,10 +33,7 @@ type part struct {
 	since   uint64 // for such a part, if its level is linearizable: its keys must be unchanged since the entry at this index
 }
 
-// RelayedPart is the name of a relayed command whose argument describes the part that the next command, an EXEC, ends. It gets no reply.
-const RelayedPart = "redraft-part"
-
-// append appends the argument of RelayedPart to dst.
+// append appends the argument of relayedPart to dst.
 func (p *part) append(dst []byte) []byte {
 	flags := byte(0)
 	if p.watches {
@@ -45,7 +42,7 @@ func (p *part) append(dst []byte) []byte {
 	return append(binary.AppendUvarint(append(dst, flags), p.since), p.encoded...)
 }
 
-// SetPart makes a relayed transaction the part that the argument of RelayedPart describes. It returns false if that is invalid.
+// SetPart makes a relayed transaction the part that the argument of relayedPart describes. It returns false if that is invalid.
 func (c *Call) SetPart(described []byte) (ok bool) {
 	r := wire.NewReader(described)
 	p := &part{watches: r.Byte() == 1, since: r.Uvarint()}
@@ -68,6 +65,7 @@ func (c *Call) UsesWatchedKeys() bool {
 
 func (c *Call) setPart(p *part) {
 	c.part = p
+	c.ticket = p.head.Ticket
 	if p.encoded != nil {
 		c.traits |= writes | logged
 		c.size += len(p.encoded)
@@ -128,6 +126,8 @@ func (t *copyTarget) mayBeHeld(call *Call) bool {
 		return false
 	case call.kind == writeKind && call.item != nil && !m.MayQueue(call.item):
 		return false
+	case call.ticket.IsSet() && m.RefusesTicket(call.ticket):
+		return false
 	case call.kind == readKind && !call.hasKeys(), t.client.ignoresHolds(call):
 		return false
 	}
@@ -158,6 +158,7 @@ func (t *copyTarget) draftTurn(calls []*Call) ([]*Call, logitem.Draft) {
 	size := 0
 	for i, call := range calls {
 		item := call.withToken(c, t.draft(call))
+		item.Header.Ticket = call.ticket
 		size += item.Len()
 		if i > 0 && (size > proposalBytes || call.state == answered) {
 			break

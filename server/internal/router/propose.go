@@ -171,6 +171,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 		if nested || node.NeedsParts(call.size) {
 			bare = t.draft(call)
 			whole = call.withToken(t.client, bare)
+			whole.Header.Ticket = call.ticket
 			call.size = whole.Len()
 		}
 		size += call.size
@@ -263,7 +264,13 @@ func (t *copyTarget) fillProposal() {
 		if canCount && needsCount {
 			following = len(t.sent) - 1 - i
 		}
-		p.Frame.Items = append(p.Frame.Items, t.encode(call, following))
+		item := t.encode(call, following)
+		if call.ticket.IsSet() && logitem.TicketOf(item) != call.ticket {
+			start := len(t.items)
+			t.items = logitem.AppendTicketed(t.items, item, call.ticket)
+			item = slices.Clip(t.items[start:])
+		}
+		p.Frame.Items = append(p.Frame.Items, item)
 		call.state = sent
 	}
 }
@@ -285,6 +292,7 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 		h := t.client.itemHeader(call)
 		h.Travels = call.kind == readKind
 		h.Following = following
+		h.Ticket = call.ticket
 		t.items = h.Append(t.items, call.Args)
 	case following > 0:
 		t.items = logitem.AppendFollowed(t.items, call.item, following)

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
@@ -33,15 +33,12 @@ func (t *relayTarget) prepare() {
 		failAll(calls, failure)
 		return
 	}
-	blocking := calls[0].kind == taskKind && calls[0].is(command.Blocking) && !calls[0].recovers()
+	blocking := calls[0].isBlocking()
 	if blocking && calls[0].has(writes) && c.mayNotBlock() {
 		c.conn.HangUp()
 		return
 	}
-	if blocking && calls[0].has(writes) {
-		c.drawTicket(calls[0])
-	}
-	commands := relayedCommands(calls)
+	commands := relayedCommands(calls, c.issueTickets(t.batch.number, calls))
 	if size := commands.Size(); size > relay.MaxCommands {
 		failAll(calls, errs.Failure(errs.RelayTooLong(size, relay.MaxCommands)))
 		return
@@ -78,39 +75,6 @@ func (t *relayTarget) send() {
 	t.commands = nil
 }
 
-// relayedCommands returns the commands to send to a member for the given calls.
-func relayedCommands(calls []*Call) relay.Commands {
-	commands := make(relay.Commands, 0, len(calls))
-	for i, call := range calls {
-		if call.kind == transactionKind && i > 0 {
-			commands = append(commands, beginTransaction)
-		}
-		commands = slices.Grow(commands, len(call.Queue)+1)
-		for j := range call.Queue {
-			commands = append(commands, call.Queue[j].Args)
-		}
-		if call.token != nil {
-			commands = append(commands, [][]byte{[]byte(RelayedToken), call.token.Token[:]})
-		}
-		if call.errand != nil {
-			commands = append(commands, [][]byte{[]byte(RelayedErrand), call.errand})
-		}
-		if call.tickets != nil {
-			commands = append(commands, [][]byte{[]byte(RelayedErrand), call.tickets.errand()})
-		}
-		if call.part != nil {
-			commands = append(commands, [][]byte{[]byte(RelayedPart), call.part.append(nil)})
-		}
-		commands = append(commands, call.Args)
-	}
-	return commands
-}
-
-// BeginTransaction precedes the commands of a relayed transaction, unless the transaction is the first call. It gets no reply.
-const BeginTransaction = "*1\r\n$5\r\nMULTI\r\n"
-
-var beginTransaction = resp.DecodeCommand([]byte(BeginTransaction))
-
 // receive takes the replies up to the last write, unless they are large. advance takes the remaining replies one at a time, in the order of
 // the request.
 func (t *relayTarget) receive() {
@@ -139,6 +103,7 @@ func (t *relayTarget) release() {
 		}
 	}
 	refuseAll(t.sent[t.taken:], "")
+	takeBackTickets(t.batch.calls)
 	if t.exchange != nil {
 		t.exchange.close()
 	}
@@ -161,7 +126,7 @@ func (t *relayTarget) takeNext() *Call {
 		call.refuse(errs.SlotMoving)
 	case reply == nil:
 		t.withoutReply(call)
-		if !t.closed && !call.Failure.IsUncertain() {
+		if !t.closed && call.state != lost && !call.Failure.IsUncertain() {
 			t.client.closePart(call, t.batch.number)
 		}
 	case notQueued != "" && call.part != nil:
@@ -169,6 +134,8 @@ func (t *relayTarget) takeNext() *Call {
 		t.client.closePart(call, t.batch.number)
 	case notQueued != "" && output.ErrorText(reply) == errs.ExecAbort:
 		call.fail(errs.Failure(errs.ExecRefused(notQueued)))
+	case call.ticket.IsSet() && output.ErrorText(reply) == errs.Uncertain && time.Now().Before(t.timeLimit()): // it may have been cut off
+		call.state = lost
 	case output.IsMarkedScriptError(reply):
 		call.answer(output.UnmarkScriptError(reply))
 	default:
@@ -187,6 +154,7 @@ func (t *relayTarget) takeNext() *Call {
 }
 
 // withoutReply sets the result of a call after the member has failed. A read is retried, unless it could then see a write that follows it.
+// If the call has a ticket, recoverLost decides.
 func (t *relayTarget) withoutReply(call *Call) {
 	switch err := t.exchange.err; {
 	case errors.Is(err, core.ErrNotReady):
@@ -197,21 +165,19 @@ func (t *relayTarget) withoutReply(call *Call) {
 		call.failOverLimit()
 	case errors.Is(err, relay.ErrNotRun), t.taken > t.writes:
 		call.refuse(errs.SlotMoving)
+	case call.ticket.IsSet():
+		call.state = lost
 	default:
 		call.fail(errs.Uncertain)
 	}
 }
 
 // endBlocking ends a blocking command. If the wait ended without a reply and cannot be retried, it closes the connection, as blockingWrite does.
-func (t *relayTarget) endBlocking(call *Call, lost bool) {
+func (t *relayTarget) endBlocking(call *Call, unanswered bool) {
 	x := t.exchange
-	replyLost := lost && (x.blocked != nil || call.state != retrying)
+	replyLost := unanswered && call.state != lost && (x.blocked != nil || call.state != retrying)
 	endedByShutdown := x.leaving && output.ErrorText(call.Reply) == errs.Unblocked
-	retries := replyLost && t.client.retriesLostPop(call)
-	if call.tickets != nil {
-		call.tickets.current = 0
-	}
-	if (replyLost && !retries) || endedByShutdown {
+	if replyLost || endedByShutdown {
 		t.client.conn.HangUp()
 		return
 	}

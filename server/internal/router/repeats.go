@@ -48,6 +48,6 @@ func (r *Request) guardRepetition(index int) {
 
 func (c *Call) mayHaveWritten() bool {
 	mayHaveRun := c.Failure == "" || c.Failure.IsUncertain() || c.has(ambiguous)
-	mayBeApplied := c.state == sent || (c.state == answered && mayHaveRun)
+	mayBeApplied := c.state == sent || c.state == lost || (c.state == answered && mayHaveRun)
 	return c.has(writes) && mayBeApplied
 }

@@ -148,6 +148,7 @@ func (r *Request) run(mayReturn bool) (done bool) {
 			b.target.release()
 		}
 		if r.next < len(r.calls) {
+			r.recoverLost()
 			r.recallRefused()
 			r.pauseIfRefused(&r.calls[r.next])
 			r.endRound()
@@ -199,7 +200,7 @@ func (r *Request) advance() (mustSend bool) {
 			return false
 		case call.state == answered:
 			r.passOn()
-		case call.state == retrying || call.batch == nil:
+		case call.state == retrying || call.state == lost || call.batch == nil:
 			return false
 		case call.state == waiting && (r.client.refusal != refusal || r.client.Delays.Abandoned()): // the plan is out of date
 			return false

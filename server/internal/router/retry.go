@@ -97,9 +97,6 @@ func (r *Request) giveUp(group int) {
 		} else {
 			call.fail(call.Failure)
 		}
-		if call.mayHavePopped() {
-			r.client.conn.HangUp()
-		}
 	}
 }
 
@@ -116,7 +113,7 @@ func (r *Request) refuseRest() {
 
 // restartAfterWait restarts the time limit of a blocking command that was refused after a long wait.
 func (r *Request) restartAfterWait(call *Call, waited time.Duration) {
-	if call.kind == taskKind && call.is(command.Blocking) && waited > r.client.node.Settings.RequestTimeout()/2 {
+	if call.isBlocking() && waited > r.client.node.Settings.RequestTimeout()/2 {
 		r.retries.restart()
 	}
 }

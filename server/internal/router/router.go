@@ -26,6 +26,7 @@ type Router struct {
 	cursors cursors.Store
 	lines   lines
 	ids     *coordinator.IDs
+	tickets ticketNumbers
 	exec    *commands.Info // EXEC, which ends each part of a transaction that spans groups
 }
 
@@ -35,6 +36,7 @@ type Router struct {
 func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*commands.Info]Task, patience time.Duration,
 	wallClock func() time.Time) *Router {
 	r := &Router{node: node, groups: set, leaders: view, tasks: tasks, ids: coordinator.NewIDs(wallClock)}
+	r.tickets.start()
 	exec, _ := node.Commands.Specs.Lookup(execArgs)
 	r.exec = node.Commands.Of(exec)
 	r.pool = relay.NewPool(patience, r.dialMember)

@@ -1,84 +1,61 @@
 package router
 
 import (
-	"encoding/binary"
 	"math/rand/v2"
+	"slices"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/wire"
-	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/internal/groups"
-	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// This file lets a relayed blocking command survive the member at which it waits, without losing an element (fsm.Ticket).
+// This file gives relayed calls their tickets. With them, recover.go finds the replies if the member fails.
 
-// maxLostTickets is how many members may fail during one command before its connection is closed.
-const maxLostTickets = 8
+// ticketBytes is an upper bound on the bytes that a ticket adds to an item.
+const ticketBytes = 24
 
-// tickets are those of a blocking command that writes.
-type tickets struct {
-	current fsm.Ticket   // of the attempt that is being relayed, or 0
-	lost    []fsm.Ticket // of the attempts whose members have failed
+// ticketNumbers hands out the numbers of a node's tickets. Any goroutine may use it.
+type ticketNumbers struct{ last atomic.Uint64 }
+
+// start picks the first number. It leaves enough room that the numbers never wrap around to 0.
+func (n *ticketNumbers) start() { n.last.Store(rand.Uint64N(0xff << 56)) }
+
+// newTicket returns the first of count tickets with consecutive numbers. They are for calls that are about to be sent to a group.
+func (c *Client) newTicket(group, count int) logitem.Ticket {
+	last := c.router.tickets.last.Add(uint64(count))
+	return logitem.Ticket{Number: last - uint64(count) + 1, Since: c.router.groups.Committed(group), RESP3: c.Out.RESP3()}
 }
 
-// drawTicket must be called before each attempt to relay a blocking command that writes.
-func (c *Client) drawTicket(call *Call) {
-	if !c.node.Machine.HasLevel(fsm.LevelProduction) {
-		return
+// issueTickets must be called before each attempt to relay calls to a group. It gives tickets to all of them, or to none. It returns the
+// first one, unless the member needs no relayedTickets.
+func (c *Client) issueTickets(group int, calls []*Call) (first logitem.Ticket) {
+	if calls[0].part != nil { // its head has the ticket
+		return first
 	}
-	if call.tickets == nil {
-		call.tickets = new(tickets)
+	isUseful := slices.ContainsFunc(calls, (*Call).Writes) && !slices.ContainsFunc(calls, (*Call).proposesOwnItems)
+	if !isUseful || !c.node.Machine.HasLevel(fsm.LevelProduction) {
+		return first
 	}
-	call.tickets.current = fsm.NewTicket(rand.Uint64(), c.Out.RESP3())
+	first = c.newTicket(group, len(calls))
+	for i, call := range calls {
+		call.ticket = first
+		call.ticket.Number += uint64(i)
+	}
+	return first
 }
 
-// errand returns the argument of RelayedErrand that passes the tickets on.
-func (t *tickets) errand() []byte {
-	b := binary.AppendUvarint([]byte{errandTickets}, uint64(t.current))
-	for _, ticket := range t.lost {
-		b = binary.AppendUvarint(b, uint64(ticket))
-	}
-	return b
+// proposesOwnItems reports whether a call may write in a way that its ticket would not cover, as MIGRATE does.
+func (c *Call) proposesOwnItems() bool {
+	return c.kind == taskKind && c.has(writes) && !c.is(command.Blocking)
 }
 
-func readTickets(r *wire.Reader) *tickets {
-	t := &tickets{current: fsm.Ticket(r.Uvarint())}
-	for r.Len() > 0 && len(t.lost) < maxLostTickets {
-		t.lost = append(t.lost, fsm.Ticket(r.Uvarint()))
-	}
-	return t
-}
-
-// retriesLostPop is called when a relayed blocking command has ended without a reply. It reports whether the command is retried.
-func (c *Client) retriesLostPop(call *Call) bool {
-	t := call.tickets
-	if t == nil || len(t.lost) == maxLostTickets || call.Failure != errs.Uncertain || call.Overflowed() || c.conn.Closed() {
-		return false
-	}
-	t.lost = append(t.lost, t.current)
-	call.Reply = nil
-	call.refuse(errs.SlotMoving)
-	return true
-}
-
-// mayHavePopped reports whether an earlier attempt of the call has an unknown outcome. An error would then wrongly say that it has not run.
-func (c *Call) mayHavePopped() bool { return c.tickets != nil && len(c.tickets.lost) > 0 }
-
-// recoverPop ends the earlier attempts of a blocking command, and looks for their reply. It returns true if the command must not run again.
-func (c *Client) recoverPop(g *groups.Copy, call *Call, out *output.Buffer) (done bool) {
-	for _, ticket := range call.tickets.lost {
-		ended := c.do(rules{in: g, idempotent: true}, itemCall(nil, nil, fsm.EndTicket(ticket)))
-		switch {
-		case ended.Refused:
-			out.RefuseSlot()
-			return true
-		case ended.Failure != "" || c.AwaitOwnWrites(g) != "":
-			c.conn.HangUp()
-			return true
-		case g.Machine.RecoverReply(ticket, out):
-			return true
+// takeBackTickets must be called after an attempt to relay calls. The next attempt may be in this node's copy, which would refuse a ticket
+// that has become void.
+func takeBackTickets(calls []*Call) {
+	for _, call := range calls {
+		if call.state != lost && call.part == nil {
+			call.ticket = logitem.Ticket{}
 		}
 	}
-	return false
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/tickets"
 	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
@@ -167,6 +168,10 @@ func partCommand(ctx *machine.Context) {
 	s := sectionOf(st)
 	p := &part{item: bigcopy.Clone(ctx.Waiting.Item)}
 	if st.Level < call.LevelProduction || p.parse(p.item) != nil { // a data group reaches the level later than group 0 does
+		machine.RefuseSlot(ctx.Out)
+		return
+	}
+	if p.head.Ticket.IsSet() && tickets.Of(m).IsVoid(p.head.Ticket) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
-	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -54,9 +53,8 @@ type CrossGroup struct {
 	holdsBackFlushes bool
 
 	waiters map[ID]*Waiter
-	kept    once.Recent[ID] // the replies of parts that pop; nil for one that was aborted
-	notify  func(News)      // see OnNews; may be nil
-	news    News            // of the current entry
+	notify  func(News) // see OnNews; may be nil
+	news    News       // of the current entry
 	counts  counts
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -14,9 +15,10 @@ type Head struct {
 	Groups []int  // all participants, in ascending order
 	Grace  int64  // how long the parts may take to reach their logs because of their size, in ms
 	Steps  []Step // for the commands that have keys in other groups too, in order
-	RESP3  bool   // the client's protocol, for replies that are kept
+	RESP3  bool   // the client's protocol, for the replies that a token keeps
 	Pops   bool   // the only command is a blocking pop (pops.go)
 	Once   Once
+	Ticket logitem.Ticket // set if the part is relayed, or pops (ticket.go)
 }
 
 // Once is what a part needs to know about the RAFT ONCE token of its transaction.
@@ -66,6 +68,9 @@ func (h *Head) Append(dst []byte) []byte {
 		dst = appendNumbers(dst, int64(h.Once.Home), numberOf(h.Once.Single))
 		dst = wire.AppendBytes(dst, h.Once.Layout)
 	}
+	if h.Ticket.IsSet() {
+		dst = h.Ticket.Append(dst)
+	}
 	return dst
 }
 
@@ -85,6 +90,9 @@ func ReadHead(b []byte) (h Head, err error) {
 		h.Once.Home = int(readInt(&r))
 		h.Once.Single = readInt(&r) != 0
 		h.Once.Layout = r.Bytes()
+	}
+	if r.Len() > 0 {
+		h.Ticket = logitem.ReadTicket(&r)
 	}
 	validID := h.ID.Serial != 0 && h.ID.Serial < 1<<62
 	if !r.Done() || !validID || len(h.Groups) == 0 || !isSet(h.Groups) || !slices.IsSorted(h.Groups) {

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/components/feed"
+	"github.com/redraftdb/redraft/fsm/internal/components/tickets"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
 	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
@@ -21,18 +22,18 @@ func (c *CrossGroup) advance() {
 	q := c.section().queue
 	if q.Changed() {
 		c.ran = false
-		q.Advance(host{c, feed.Of(c.machine)}, st.Clock)
+		q.Advance(host{c, feed.Of(c.machine), tickets.Of(c.machine)}, st.Clock)
 		c.section().publishHolds(st)
 		c.ctx.End()
 	}
-	c.kept.Expire(st.Clock)
 	c.news.Messages = q.TakePosted()
 }
 
 // host implements agreement.Host.
 type host struct {
 	*CrossGroup
-	feed *feed.Feed
+	feed    *feed.Feed
+	tickets *tickets.Tickets
 }
 
 // Check implements agreement.Host.
@@ -52,7 +53,7 @@ func (h host) Run(t *agreement.Transaction) agreement.Progress {
 		return agreement.Done
 	}
 	m := h.machine
-	r := runner{CrossGroup: h.CrossGroup, transaction: t, part: h.section().parts[t.ID], now: m.State().Clock}
+	r := runner{host: h, transaction: t, part: h.section().parts[t.ID], now: m.State().Clock}
 	if h.holdsBackFlushes && r.part.flushes(m) {
 		return agreement.Paused
 	}
@@ -70,7 +71,7 @@ func (h host) Run(t *agreement.Transaction) agreement.Progress {
 // End implements agreement.Host.
 func (h host) End(t *agreement.Transaction, how agreement.Ending) {
 	m, s := h.machine, h.section()
-	pops := s.parts[t.ID].head.Pops
+	p := s.parts[t.ID]
 	s.remove(t.ID)
 	outcome := Unknown
 	switch {
@@ -89,9 +90,7 @@ func (h host) End(t *agreement.Transaction, how agreement.Ending) {
 	if outcome == Ran && len(t.Groups) > 1 {
 		h.feed.PartEnded(changefeed.Transaction(t.ID), t.Groups)
 	}
-	if pops && outcome == Aborted {
-		h.kept.Add(t.ID, nil, m.State().Clock)
-	}
+	p.keepOutcome(h.tickets, outcome)
 	if outcome == Ran {
 		h.counts.finished.Add(1)
 	} else {
@@ -125,7 +124,7 @@ func (h host) signalKeys(t *agreement.Transaction) {
 
 // A runner runs the commands of a part, as far as it can in one entry.
 type runner struct {
-	*CrossGroup
+	host
 	transaction *agreement.Transaction
 	part        *part
 	now         int64 // the entry's clock
@@ -138,6 +137,7 @@ func (r *runner) run() agreement.Progress {
 	}
 	if !p.started {
 		p.started = true
+		p.beginRecording(r.tickets)
 		p.budget = m.State().LongItemWork(len(p.item))
 	}
 	for p.next < len(p.commands) {
@@ -233,13 +233,10 @@ func (r *runner) begin(s *Step) (waits bool) {
 func (r *runner) answer(out reply.Sink) {
 	p := r.part
 	r.machine.RunPending(out, func() {
-		switch {
-		case len(p.head.Once.Token) > 0:
-			r.record(out, r.complete)
-		case p.head.Pops:
-			r.keep(out, r.complete)
-		default:
-			r.complete(out)
+		if len(p.head.Once.Token) > 0 {
+			r.record(p.recording(out), r.complete)
+		} else {
+			r.complete(p.recording(out))
 		}
 	})
 	p.waiting = false

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/snapshot"
@@ -45,6 +46,8 @@ type part struct {
 	recorded  []byte // with a token: the replies so far, as once.Recorder encodes them
 	tooLong   bool   // with a token: the replies are too long to keep
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
+
+	replies machine.Tap // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
 
 func newSection() *section { return &section{queue: agreement.NewQueue(), parts: map[ID]*part{}} }

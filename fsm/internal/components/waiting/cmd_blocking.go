@@ -44,7 +44,12 @@ func blockingCommands() []*command.Spec {
 // Blocking returns the item of a command that may wait. The origin o identifies the command's client. The item answers OK, and the
 // command's own reply goes to the Waiter that is registered for o.
 func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
-	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), logitem.Append(nil, db, args)})
+	return BlockingItem(o, logitem.Append(nil, db, args))
+}
+
+// BlockingItem is like Blocking, but takes the command's item.
+func BlockingItem(o logitem.Origin, item []byte) []byte {
+	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), item})
 }
 
 // The arguments of Unblock: how the command is answered.
@@ -110,7 +115,7 @@ func blockingCommand(ctx *machine.Context) {
 	origin, _ := readOrigin(ctx.Args[1])
 	w := Of(ctx.Machine)
 	ctx.Machine.Entry().Author = &origin
-	w.answer(origin, func(out reply.Sink) { ctx.ApplyInner(ctx.Args[2], uint64(ctx.Random), out, &origin) })
+	ctx.ApplyInner(ctx.Args[2], uint64(ctx.Random), w.waiters.sink(origin), &origin)
 	if c := ctx.State.Blocked.Of(origin); c != nil {
 		w.waiters.began(c, ctx.Now)
 	} else {
@@ -121,7 +126,7 @@ func blockingCommand(ctx *machine.Context) {
 
 func unblockCommand(ctx *machine.Context) {
 	origin, _ := readOrigin(ctx.Args[1])
-	c := findBlocked(ctx, origin)
+	c := ctx.State.Blocked.Of(origin)
 	if c == nil {
 		ctx.Out.Int(0)
 		return

@@ -107,8 +107,7 @@ func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
 
 	ctx := w.ready
 	ctx.Waiting = call.Waiting{Ready: []byte(key.Name)}
-	ended := false
-	w.answer(c.Origin, func(out reply.Sink) { ended = ctx.Apply(c.Item, machine.ItemSeed(st.Seed, int(st.Index)), out) })
+	ended := ctx.Apply(c.Item, machine.ItemSeed(st.Seed, int(st.Index)), w.waiters.sink(c.Origin))
 	w.machine.EndUnit()
 	if ctx.Waiting.Served || !ended {
 		st.Blocked.Remove(c)

@@ -18,7 +18,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
-	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
@@ -67,7 +66,6 @@ type Waiting struct {
 	ready   *machine.Context // runs blocked commands again
 	waiters waiters
 	tails   tails
-	kept    once.Recent[Ticket]
 }
 
 // Of returns m's Waiting component.
@@ -112,7 +110,6 @@ func (w *Waiting) beginEntry() {
 		w.drop(c)
 	}
 	w.tails.budget = st.ReadWork()
-	w.kept.Expire(st.Clock)
 }
 
 // expire ends the commands whose timeout has passed, and retries those whose retry time has come.

@@ -275,9 +275,7 @@ func (r relayCase) memberHangs(t *harness.T) {
 	defer r.home.Signal(syscall.SIGCONT)
 	writer.Send("INCR @w")
 	reader.Run("GET @n", "3")
-	if got := writer.Reply(); got != "UNCERTAIN" && got != "1" { // 1 if this test was so slow that the origin already knew
-		t.Errorf("a write to a member that hangs: %s", got)
-	}
+	writer.Expect("1")
 	reader.Run("RPUSH @empty a", "1")
 	waiter.Expect("[@empty a]")
 	listener.Expect(invalidated("<nil>"))

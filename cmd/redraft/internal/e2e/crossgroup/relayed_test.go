@@ -1,0 +1,71 @@
+package crossgroup
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// TestRelayedWrites: the member to which writes are relayed dies, or hangs and returns. Each write is applied once, and gets its own reply.
+func TestRelayedWrites(t *testing.T) { harness.AlwaysSimulated(t, testRelayedWrites) }
+
+func testRelayedWrites(t *harness.T) {
+	c := t.StartSpread(4)
+	p := newPlace(t, c, "writes")
+	// Each writer alternates commands and their replies. N stands for the number of its round, and _ for a space within an argument.
+	writers := [][]string{
+		{"INCR #plain", "N"},
+		{"INCR #first", "N", "GET #first", "N", "INCR @near", "N", "INCR #second", "N", "GET #second", "N"},
+		{"MULTI", "OK", "INCR #multi", "QUEUED", "GET #multi", "QUEUED", "EXEC", "[N N]"},
+		{"MULTI", "OK", "INCR @across", "QUEUED", "INCR #across", "QUEUED", "SET #hot 1", "QUEUED", "EXEC", "[N N OK]"},
+		{"SET #hot 1", "OK", "INCR #behind", "N"},
+		{"EVAL return_redis.call('incr',KEYS[1]) 1 #script", "N"},
+		{"RAFT ONCE token-N INCR #once", "N"},
+		{"RPUSH #list N", "1", "LMOVE #list @list LEFT LEFT", "N", "BLPOP @list #other 0", "[@list N]"},
+	}
+	var done atomic.Bool
+	harness.RunConcurrently(t, len(writers)+1, func(i int) error {
+		if i == len(writers) {
+			defer done.Store(true)
+			p.failFarMember()
+			return nil
+		}
+		conn := p.connect(p.node)
+		for round := 1; !done.Load(); round++ {
+			conn.run(inRound(writers[i], round)...)
+			time.Sleep(time.Duration(i) * time.Millisecond)
+		}
+		return nil
+	})
+	harness.Agree(t, c.Nodes)
+}
+
+func inRound(pairs []string, round int) []string {
+	number := fmt.Sprint(round)
+	replacer := strings.NewReplacer(" N", " "+number, "[N", "["+number, "-N", "-"+number)
+	replaced := make([]string, len(pairs))
+	for i, s := range pairs {
+		replaced[i] = replacer.Replace(" " + s)[1:]
+	}
+	return replaced
+}
+
+// failFarMember kills the leader of the far group, and then lets it hang, twice each.
+func (p *place) failFarMember() {
+	for range 2 {
+		pause()
+		p.far.Kill()
+		time.Sleep(2 * time.Second)
+		p.far.Start().Ready()
+		p.cluster.Settle()
+		pause()
+		resume := p.far.Stall()
+		time.Sleep(3 * time.Second)
+		resume()
+		p.cluster.Settle()
+	}
+}

@@ -1,0 +1,110 @@
+package tickets
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/once"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A Recorder is a sink that records the reply to a command with a ticket, and passes it on.
+type Recorder struct {
+	once.Recorder
+	refused bool
+}
+
+// Passes implements machine.Tap.
+func (r *Recorder) Passes() reply.Sink { return r.Out }
+
+// RefuseSlot implements machine.SlotRefuser.
+func (r *Recorder) RefuseSlot() {
+	r.refused = true
+	machine.RefuseSlot(r.Out)
+}
+
+// maxSpareBytes is the length of the longest reply whose buffer is reused.
+const maxSpareBytes = 4 << 10
+
+// Record implements machine.TicketKeeper.
+func (ts *Tickets) Record(t logitem.Ticket, out reply.Sink) machine.Tap {
+	r := ts.spare
+	ts.spare = nil
+	if r == nil {
+		r = new(Recorder)
+	}
+	r.Reset(out, t.RESP3)
+	r.refused = false
+	return r
+}
+
+// Keep implements machine.TicketKeeper.
+func (ts *Tickets) Keep(t logitem.Ticket, recorded machine.Tap) {
+	r := recorded.(*Recorder)
+	switch encoded := r.Encoded(); {
+	case r.refused:
+	case r.IsTooLarge():
+		ts.KeepWithoutReply(t)
+		return
+	case len(encoded) > 0: // a command that is blocked has no reply yet
+		ts.add(t, encoded)
+	}
+	if len(r.Encoded()) <= maxSpareBytes {
+		r.Out = nil
+		ts.spare = r
+	}
+}
+
+// KeepWithoutReply records that the command with a ticket may have had an effect, although this node does not have its reply.
+func (ts *Tickets) KeepWithoutReply(t logitem.Ticket) { ts.add(t, nil) }
+
+func (ts *Tickets) add(t logitem.Ticket, encoded []byte) {
+	st := ts.machine.State()
+	ts.ledger.add(record{number: t.Number, index: st.Index, reply: encoded}, st.Clock)
+}
+
+// An Outcome says what has become of the command with a void ticket.
+type Outcome struct {
+	Kind    OutcomeKind
+	encoded []byte
+}
+
+// An OutcomeKind is the kind of an Outcome. The numbers are part of the format of relays.
+type OutcomeKind uint8
+
+// The kinds of outcomes.
+const (
+	NotRun       OutcomeKind = 0 // the command has had no effect, and never will
+	Ran          OutcomeKind = 1 // see Outcome.Replay
+	WithoutReply OutcomeKind = 2 // it may have had an effect, but its reply was not kept, for example because it was too long
+	Forgotten    OutcomeKind = 3 // this node has no reply, but it does not have all replies since the attempt began
+)
+
+// Replay writes the reply of a command that has run to out.
+func (o Outcome) Replay(out reply.Sink) { once.Replay(o.encoded, out) }
+
+// NeedsVoid reports whether the command with a ticket may still begin to run. The caller holds the lock.
+func (ts *Tickets) NeedsVoid(t logitem.Ticket) bool {
+	return t.Since >= sectionOf(ts.machine.State()).horizon || waiting.Of(ts.machine).HasTicket(t)
+}
+
+// Outcomes returns the outcomes of count commands, whose tickets have consecutive numbers and begin with first. They must not be able to run
+// any more. The caller holds the lock.
+func (ts *Tickets) Outcomes(first logitem.Ticket, count int) []Outcome {
+	outcomes := make([]Outcome, count)
+	if !ts.ledger.isComplete(first) {
+		for i := range outcomes {
+			outcomes[i].Kind = Forgotten
+		}
+	}
+	for r := range ts.ledger.after(first.Since) {
+		switch i := r.number - first.Number; {
+		case i >= uint64(count):
+		case len(r.reply) == 0:
+			outcomes[i] = Outcome{Kind: WithoutReply}
+		default:
+			outcomes[i] = Outcome{Kind: Ran, encoded: r.reply}
+		}
+	}
+	return outcomes
+}

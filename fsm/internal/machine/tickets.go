@@ -1,0 +1,30 @@
+package machine
+
+import (
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A TicketKeeper is the component that decides whether an item with a logitem.Ticket may run, and keeps its reply.
+type TicketKeeper interface {
+	// IsVoid reports whether items with the ticket must be refused.
+	IsVoid(t logitem.Ticket) bool
+	// Record returns the sink to use in place of out.
+	Record(t logitem.Ticket, out reply.Sink) Tap
+	// Keep is called with that sink after the item has run.
+	Keep(t logitem.Ticket, recorded Tap)
+}
+
+// applyTicketed is like applyDecoded, but for an item with a ticket.
+func (ctx *Context) applyTicketed(item *decodedItem, seed uint64, out reply.Sink) (completed bool) {
+	keeper, t := ctx.Machine.tickets, item.header.Ticket
+	isResumed := ctx.Waiting.Ready != nil // a blocked command keeps its place, whatever has become of other tickets
+	if keeper == nil || (!isResumed && keeper.IsVoid(t)) {
+		RefuseSlot(out)
+		return false
+	}
+	recorder := keeper.Record(t, out)
+	completed = ctx.applyDecoded(item, seed, recorder)
+	keeper.Keep(t, recorder)
+	return completed
+}
