@@ -17,10 +17,9 @@ import (
 // spreadSlots shards the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that the
 // load generator sends each key to its leader, as a Redis Cluster client does.
 func (c *cluster) spreadSlots(keys int) error {
-	var leaders [slots.Count]string
 	err := await(2*time.Minute, func() error {
 		time.Sleep(100 * time.Millisecond)
-		if err := c.readLeaders(&leaders); err != nil {
+		if err := c.readLeaders(); err != nil {
 			_, _ = c.nodes[0].Ask(time.Second, "RAFT", "SPREAD") // again, because an earlier attempt may not have known all nodes
 			return err
 		}
@@ -28,14 +27,14 @@ func (c *cluster) spreadSlots(keys int) error {
 	})
 	c.keysAt = map[string][]int32{}
 	for n := range keys {
-		leader := leaders[command.Slot([]byte(load.Key(n)))]
+		leader := c.leaders[command.Slot([]byte(load.Key(n)))]
 		c.keysAt[leader] = append(c.keysAt[leader], int32(n))
 	}
 	return err
 }
 
-// readLeaders fills leaders with the address of each slot's leader. It returns an error unless the groups have settled.
-func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
+// readLeaders fills c.leaders with the address of each slot's leader. It returns an error unless the groups have settled.
+func (c *cluster) readLeaders() error {
 	answer, err := c.nodes[0].Ask(time.Second, "RAFT", "GROUPS")
 	groups, _ := answer.([]any)
 	if err != nil || len(groups) != len(c.nodes)+1 {
@@ -52,7 +51,7 @@ func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
 			return fmt.Errorf("a group has not settled: %v", g)
 		}
 		for slot := range groupSlots.Slots() {
-			leaders[slot] = strings.Replace(fmt.Sprint(field("leader")), delayedHost, directHost, 1)
+			c.leaders[slot] = strings.Replace(fmt.Sprint(field("leader")), delayedHost, directHost, 1)
 		}
 	}
 	return nil

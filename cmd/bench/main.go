@@ -1,6 +1,7 @@
 // Command bench compares redraft with redis-server, or one build of redraft with another, on one machine.
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
+//	bench [flags] across SYSTEM[,…] [WORKLOAD…]
 //	bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
 //	bench [flags] json|json-memory|vectors|indexing SYSTEM
@@ -22,6 +23,7 @@ import (
 )
 
 const usage = `bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
+bench [flags] across SYSTEM[,…] [WORKLOAD…]
 bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 bench [flags] restart|failover|join|idle SYSTEM
 bench [flags] json|json-memory|vectors|indexing SYSTEM
@@ -103,7 +105,7 @@ func run(args []string) error {
 
 func defaultKeys(what string) int {
 	switch what {
-	case "throughput", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "once":
+	case "throughput", "across", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "once":
 		return 100_000
 	case "sizes":
 		return fullKeys
@@ -116,6 +118,8 @@ func dispatch(o *options, what string, systems, workloads []string) error {
 	switch what {
 	case "throughput":
 		return throughput(o, systems, workloads)
+	case "across":
+		return across(o, systems, workloads)
 	case "memory":
 		return memory(o, systems)
 	case "node-memory":

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/bench/load"
 	"github.com/redraftdb/redraft/cmd/faults/node"
+	"github.com/redraftdb/redraft/fsm/slots"
 )
 
 // A system is a kind of server, or a cluster of them, that can be measured.
@@ -49,12 +50,13 @@ func listSystems() string {
 // cluster is a running system.
 type cluster struct {
 	system
-	label  string // as the user has named it
-	binary string
-	flags  []string // more flags for redraft
-	dir    string
-	nodes  []*node.Node       // the first node is the initial leader
-	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
+	label   string // as the user has named it
+	binary  string
+	flags   []string // more flags for redraft
+	dir     string
+	nodes   []*node.Node        // the first node is the initial leader
+	keysAt  map[string][]int32  // see load.Options.KeysAt; nil unless the system is spread
+	leaders [slots.Count]string // the address of each slot's leader, if the system is spread
 
 	rtt     time.Duration  // added to each round trip between two nodes
 	proxies []net.Listener // the proxies that add rtt

@@ -69,6 +69,10 @@ func listWorkloads() string {
 	for _, w := range workloads() {
 		fmt.Fprintf(&b, "  %-4s%s\n", w.name, w.about)
 	}
+	b.WriteString("\nworkloads of across, with 50 connections to all nodes:\n")
+	for _, w := range crossWorkloads() {
+		fmt.Fprintf(&b, "  %-4s%s\n", w.name, w.about)
+	}
 	return b.String()
 }
 
@@ -85,9 +89,13 @@ type sample struct {
 
 // chooseWorkloads returns the workloads with the given names, or all workloads if chosen is empty.
 func chooseWorkloads(chosen []string) ([]workload, error) {
-	var list []workload
-	for _, w := range workloads() {
-		if len(chosen) == 0 || slices.Contains(chosen, w.name) {
+	return chooseNamed(workloads(), chosen, func(w workload) string { return w.name })
+}
+
+func chooseNamed[W any](all []W, chosen []string, nameOf func(W) string) ([]W, error) {
+	var list []W
+	for _, w := range all {
+		if len(chosen) == 0 || slices.Contains(chosen, nameOf(w)) {
 			list = append(list, w)
 		}
 	}

@@ -31,6 +31,9 @@ type Options struct {
 	// Requests holds the requests that [Prepared] picks from. Each is one command, encoded in RESP.
 	Requests [][]byte
 
+	// Exchanges holds what [Exchanged] picks from. Pipeline must then be 1, and Outstanding 0.
+	Exchanges []Exchange
+
 	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.
 	InTurn bool
 
@@ -38,6 +41,13 @@ type Options struct {
 	// replaces the commands that have just completed, and is sent in chunks of Pipeline commands. A command is complete when its reply
 	// arrives. If Replicas is set, a write is complete only when the reply to its batch's WAIT arrives.
 	Outstanding int
+}
+
+// An Exchange is a sequence of commands that counts as one, such as a transaction.
+type Exchange struct {
+	Opening  []byte // if not nil, one command in RESP, whose reply is awaited before the others are sent
+	Commands []byte // in RESP
+	Replies  int    // how many replies Commands gets
 }
 
 // Share is a command and how often it is sent, relative to the others.

@@ -41,6 +41,9 @@ type connection struct {
 	open     int            // commands that are not complete
 	answered int            // commands counted in open that have succeeded, and will complete at the end of their batch
 	failed   bool           // the current command got an error reply
+
+	opened   *Exchange // the exchange whose Opening has been sent, or nil
+	openedAt time.Time
 }
 
 // awaitedReply describes a reply that has not arrived yet.
@@ -186,6 +189,9 @@ func (l *loop) handle(c *connection, events uint32) error {
 // refill sends the next batch if the connection may have more commands in flight. It closes the connection if nothing is left to send or to
 // await.
 func (l *loop) refill(c *connection, now time.Time) error {
+	if c.opened != nil && len(c.awaited) == 0 {
+		return l.sendCommands(c, c.opened, c.openedAt)
+	}
 	size := 0
 	if l.o.Outstanding > 0 {
 		size = l.o.Outstanding - c.open
@@ -217,6 +223,9 @@ func (l *loop) sendBatch(c *connection, size int) error {
 			}
 		}
 		command := l.requests.choose()
+		if command == Exchanged {
+			return l.sendExchange(c, &l.o.Exchanges[l.requests.random.IntN(len(l.o.Exchanges))], sent)
+		}
 		needsWait := command != Get && l.o.Replicas > 0
 		waits = waits || needsWait
 		c.out = l.requests.appendCommand(c.out, command)
@@ -230,6 +239,29 @@ func (l *loop) sendBatch(c *connection, size int) error {
 	}
 	c.awaited[len(c.awaited)-1].endsBatch = true
 	c.open += size
+	return l.send(c)
+}
+
+// sendExchange begins an exchange.
+func (l *loop) sendExchange(c *connection, e *Exchange, began time.Time) error {
+	if e.Opening == nil {
+		return l.sendCommands(c, e, began)
+	}
+	c.opened = e
+	c.openedAt = began
+	c.out = append(c.out, e.Opening...)
+	c.awaited = append(c.awaited, awaitedReply{sent: began})
+	return l.send(c)
+}
+
+// sendCommands sends what follows the opening of an exchange.
+func (l *loop) sendCommands(c *connection, e *Exchange, began time.Time) error {
+	c.opened = nil
+	c.out = append(c.out, e.Commands...)
+	for left := e.Replies; left > 0; left-- {
+		c.awaited = append(c.awaited, awaitedReply{sent: began, endsCommand: left == 1, endsBatch: left == 1})
+	}
+	c.open++
 	return l.send(c)
 }
 
@@ -330,6 +362,8 @@ func (l *loop) errorIn(reply []byte, isWait bool) string {
 	switch {
 	case reply[0] == '-':
 		return string(bytes.TrimSpace(reply[1:]))
+	case bytes.HasPrefix(reply, []byte("*-1")):
+		return "EXEC: a watched key has changed"
 	case reply[0] == '*': // the reply to EXEC; its elements are integers or errors, so a line that begins with "-" is an error
 		_, rest, _ := bytes.Cut(reply, []byte("\n-"))
 		text, _, _ := bytes.Cut(rest, []byte("\r"))
@@ -354,7 +388,7 @@ func replySize(b []byte) (size int, ok bool) {
 		return end, true
 	case '*':
 		n, err := strconv.Atoi(string(bytes.TrimSpace(b[1:end])))
-		if err != nil || n < 0 {
+		if err != nil || n < -1 {
 			return 0, false
 		}
 		for range n {

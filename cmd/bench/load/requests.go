@@ -26,6 +26,7 @@ const (
 	Script      // EVALSHA of TokenBucket on one key
 	Prepared    // a random request from Options.Requests
 	SetOnce     // Set wrapped in RAFT ONCE, with a new random token of 32 bytes
+	Exchanged   // a random exchange from Options.Exchanges
 )
 
 // TokenBucket is a rate limiter in Lua. The servers must have loaded it before a run with Script. Its argument is the time in ms.
