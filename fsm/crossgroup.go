@@ -97,9 +97,10 @@ func (m *Machine) PartStatus() PartStatus { return crossgroup.Of(m.core()).Statu
 func (m *Machine) Backlogs() []Backlog { return crossgroup.Of(m.core()).Backlogs() }
 
 // Delivery returns the item that delivers messages to another group, beginning with the number from, and the number of the next message.
-// The item answers with a status for TrimBacklog.
-func (m *Machine) Delivery(to int, from uint64) (item []byte, next uint64) {
-	return crossgroup.Of(m.core()).Delivery(to, from)
+// The item answers with a status for TrimBacklog. If overlaps is set, the receiver skips the messages that it has already. That is allowed
+// only after the caller has seen a delivery without overlaps succeed.
+func (m *Machine) Delivery(to int, from uint64, overlaps bool) (item []byte, next uint64) {
+	return crossgroup.Of(m.core()).Delivery(to, from, overlaps)
 }
 
 // TrimBacklog returns the item that drops the messages below the number end, which another group has received. answer is that group's answer

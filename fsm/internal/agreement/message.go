@@ -93,6 +93,20 @@ func CheckMessages(b []byte) error {
 	return nil
 }
 
+// LastMessages returns the last n messages of a sequence that CheckMessages has accepted, or all of them if there are fewer.
+func LastMessages(b []byte, n uint64) []byte {
+	count := uint64(0)
+	for range readMessages(b) {
+		count++
+	}
+	var m message
+	r := wire.NewReader(b)
+	for ; count > n; count-- {
+		m.read(&r)
+	}
+	return r.Rest()
+}
+
 // readMessages yields the messages in b, up to the first invalid one. Each is valid until the next one is yielded.
 func readMessages(b []byte) iter.Seq[*message] {
 	return func(yield func(*message) bool) {

@@ -20,6 +20,8 @@ const (
 	// A proposal is given up after firstTimeout, because its leader may hang. The time doubles with each failure, up to longestTimeout.
 	firstTimeout   = time.Second
 	longestTimeout = 8 * time.Second
+	// maxInFlight limits the deliveries to one group that have not been answered.
+	maxInFlight = 8
 )
 
 // CourierConfig connects a Courier to its node.
@@ -42,7 +44,9 @@ type CourierConfig struct {
 // A Courier delivers the messages of one group while this node leads it. It keeps nothing that safety depends on: a new leader delivers
 // everything again that is still in the outboxes.
 //
-// It has one delivery in flight to each group, so messages arrive in order, and those that accumulate meanwhile share the next one.
+// Messages must arrive in order. But a courier that waited for each answer would just miss the receiver's next entry, so a message would take
+// three commits instead of one and a half. So deliveries overlap: each one has all messages that are not known to have arrived, and the
+// receiver skips those that it has. At first, and after any failure, the courier sends one delivery at a time.
 type Courier struct {
 	c        CourierConfig
 	wake     chan struct{}
@@ -60,7 +64,9 @@ type Courier struct {
 type link struct {
 	next     uint64 // the number of the first message that is not known to have arrived
 	trim     []byte // the item that drops the messages before next
-	busy     bool
+	sent     uint64 // the number of the first message that is not in flight
+	inFlight int
+	flows    bool // deliveries may overlap
 	failures int
 }
 
@@ -102,6 +108,10 @@ func (c *Courier) Run(ctx context.Context) {
 		backlogs := c.c.Machine.Backlogs()
 		if c.c.Leads() {
 			c.dispatch(ctx, backlogs)
+		} else {
+			for _, l := range c.links {
+				l.flows = false
+			}
 		}
 		if tick == nil && len(backlogs) > 0 { // on a follower too, which may be about to lead
 			tick = time.After(trimAfter)
@@ -129,22 +139,42 @@ func (c *Courier) warnOfBroken() {
 	}
 }
 
-// dispatch starts a delivery to each group that has new messages, and none in flight.
+// dispatch starts a delivery to each group that has new messages, and room for it.
 func (c *Courier) dispatch(ctx context.Context, backlogs []fsm.Backlog) {
 	if c.announce.Swap(false) {
 		c.c.AnnounceCommits()
 	}
+	m := c.c.Map()
 	for _, b := range backlogs {
-		r := c.links[b.Group]
-		if r == nil {
-			r = new(link)
-			c.links[b.Group] = r
+		l := c.links[b.Group]
+		if l == nil {
+			l = new(link)
+			c.links[b.Group] = l
 		}
-		if !r.busy && r.next < b.End {
-			r.busy = true
-			from, timeout := r.next, min(firstTimeout<<min(r.failures, 8), longestTimeout)
-			c.start(ctx, timeout, func(ctx context.Context) result { return c.deliver(ctx, b.Group, from) })
+		overlaps := l.inFlight > 0
+		if !overlaps {
+			l.sent = l.next
 		}
+		abandoned := m.IsAbandoned(b.Group)
+		gone := abandoned || (m.Group(b.Group) == nil && b.Group <= m.LastGroup)
+		hasRoom := !overlaps || (l.flows && !gone && l.inFlight < maxInFlight)
+		if !hasRoom || l.sent >= b.End {
+			continue
+		}
+		timeout := min(firstTimeout<<min(l.failures, 8), longestTimeout)
+		if gone {
+			l.flows = false
+			l.inFlight++
+			c.start(ctx, timeout, func(ctx context.Context) result { return c.forget(ctx, b.Group, abandoned) })
+			continue
+		}
+		item, next := c.c.Machine.Delivery(b.Group, l.next, l.flows)
+		if overlaps && next <= l.sent { // a full delivery is in flight
+			continue
+		}
+		l.sent = next
+		l.inFlight++
+		c.start(ctx, timeout, func(ctx context.Context) result { return c.deliver(ctx, b.Group, item, next) })
 	}
 }
 
@@ -171,37 +201,45 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// deliver proposes messages to a group. If that group is gone forever, it tells its own group instead.
-func (c *Courier) deliver(ctx context.Context, to int, from uint64) result {
-	m := c.c.Map()
-	if dropped := m.Group(to) == nil && to <= m.LastGroup; dropped || m.IsAbandoned(to) {
-		_, _, _ = c.c.Propose(ctx, c.c.Group, fsm.ForgetGroup(to, m.IsAbandoned(to))) // after a failure, the backlog is still there
-		return result{group: to, forgets: true}
-	}
-	item, next := c.c.Machine.Delivery(to, from)
+// deliver proposes a delivery, which ends before the message with the number next.
+func (c *Courier) deliver(ctx context.Context, to int, item []byte, next uint64) result {
 	answer, _, err := c.c.Propose(ctx, to, item)
 	if err != nil || len(answer) == 0 {
 		return result{group: to}
 	}
 	trim, err := fsm.TrimBacklog(output.FirstLine(answer), next)
-	if err != nil { // the group has not reached the feature level yet
+	if err != nil { // the group has answered with an error
 		return result{group: to}
 	}
 	return result{group: to, next: next, trim: trim}
 }
 
+// forget tells the courier's own group that another one is gone forever.
+func (c *Courier) forget(ctx context.Context, group int, abandoned bool) result {
+	_, _, _ = c.c.Propose(ctx, c.c.Group, fsm.ForgetGroup(group, abandoned)) // after a failure, the backlog is still there
+	return result{group: group, forgets: true}
+}
+
 func (c *Courier) note(r result) {
-	l := c.links[r.group]
-	switch {
-	case r.group == ownGroup:
+	if r.group == ownGroup {
 		c.trimming = false
+		return
+	}
+	l := c.links[r.group]
+	l.inFlight--
+	switch {
 	case r.forgets:
 		delete(c.links, r.group)
 	case r.trim == nil:
-		l.busy = false
+		l.flows = false
 		l.failures++
-	default:
-		*l = link{next: r.next, trim: r.trim}
+	case r.next > l.next:
+		l.next = r.next
+		l.trim = r.trim
+	}
+	if r.trim != nil && l.inFlight == 0 {
+		l.flows = true
+		l.failures = 0
 	}
 }
 

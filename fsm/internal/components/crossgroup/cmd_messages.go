@@ -25,7 +25,7 @@ func messageCommands() []*command.Spec {
 			Hooks: machine.ItemHooks{Check: check, Unlimited: true, NeverInParts: true}}
 	}
 	return []*command.Spec{
-		spec(nameDeliver, "position messages", "Receive messages from another group", deliverCommand, checkDelivery),
+		spec(nameDeliver, "position messages [end [how]]", "Receive messages from another group", deliverCommand, checkDelivery),
 		spec(nameTrim, "position end", "Drop the messages that another group has received", trimCommand, checkPosition),
 		spec(nameForget, "group how", "Stop waiting for a group that no longer exists", forgetCommand, nil),
 		spec(namePause, "owner", "Refuse the messages of other groups for a moment", pauseCommand, nil),
@@ -57,8 +57,12 @@ func checkDelivery(m *machine.Machine, args [][]byte) error {
 	return agreement.CheckMessages(args[2])
 }
 
-func delivery(from Position, messages []byte) []byte {
-	return logitem.Append(nil, 0, [][]byte{[]byte(nameDeliver), []byte(from.String()), messages})
+func delivery(from Position, messages []byte, numbering ...string) []byte {
+	args := [][]byte{[]byte(nameDeliver), []byte(from.String()), messages}
+	for _, arg := range numbering {
+		args = append(args, []byte(arg))
+	}
+	return logitem.Append(nil, 0, args)
 }
 
 // deliveryBytes is the size at which a delivery takes no more messages. It may exceed that by one message.
@@ -66,11 +70,18 @@ const deliveryBytes = 128 << 10
 
 // Delivery returns the item that delivers messages to another group, beginning with the number from, and the number of the next message.
 // The item answers with the Position of the receiver, which Trim needs.
-func (c *CrossGroup) Delivery(to int, from uint64) (item []byte, next uint64) {
+//
+// If overlaps is set, the receiver skips the messages that it has got from other deliveries. That is allowed only after the caller has seen a
+// delivery without overlaps succeed, because the numbers go back if this group is recovered from a member that was behind.
+func (c *CrossGroup) Delivery(to int, from uint64, overlaps bool) (item []byte, next uint64) {
 	c.machine.RLock()
 	defer c.machine.RUnlock()
 	messages, next := c.section().queue.Messages(to, from, deliveryBytes)
-	return delivery(positionOf(c.machine.State()), messages), next
+	numbering := []string{strconv.FormatUint(next, 10)}
+	if overlaps {
+		numbering = append(numbering, "overlaps")
+	}
+	return delivery(positionOf(c.machine.State()), messages, numbering...), next
 }
 
 // Dependency returns the item that makes another group's state depend on this group's present state.
@@ -102,8 +113,23 @@ func deliverCommand(ctx *machine.Context) {
 	}
 	ctx.Spend(int64(len(ctx.Args[2])))
 	s.depends.add(from)
-	s.queue.Receive(from.Group, ctx.Args[2], ctx.State.Clock)
+	s.queue.Receive(from.Group, s.newMessages(from.Group, ctx.Args[2], ctx.Args[3:]), ctx.State.Clock)
 	ctx.Out.Status(positionOf(ctx.State).String())
+}
+
+// newMessages records how far a group's deliveries have got, and returns the messages of a delivery that must be handled. numbering has its
+// optional arguments.
+func (s *section) newMessages(group int, messages []byte, numbering [][]byte) []byte {
+	if len(numbering) == 0 {
+		return messages
+	}
+	end, _ := strconv.ParseUint(string(numbering[0]), 10, 64)
+	if overlaps := len(numbering) > 1; overlaps {
+		end = max(end, s.received[group])
+		messages = agreement.LastMessages(messages, end-s.received[group])
+	}
+	s.received[group] = end
+	return messages
 }
 
 // Trim returns the item that drops the messages below the number end from the outbox for a group. receiver is that group's answer to their

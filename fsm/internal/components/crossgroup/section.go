@@ -2,6 +2,7 @@ package crossgroup
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
@@ -21,8 +22,9 @@ type section struct {
 	parts     map[ID]*part // of the pending transactions
 	partBytes int64        // the size of their items
 
-	draining uint64 // the number of an attempt to move slots that waits for their keys to be released, or 0
-	broken   uint64 // see Status.Broken
+	draining uint64         // the number of an attempt to move slots that waits for their keys to be released, or 0
+	broken   uint64         // see Status.Broken
+	received map[int]uint64 // by group: the number of the message after its last delivery
 	depends  dependencies
 	pause    pause
 }
@@ -50,7 +52,9 @@ type part struct {
 	replies machine.Tap // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
 
-func newSection() *section { return &section{queue: agreement.NewQueue(), parts: map[ID]*part{}} }
+func newSection() *section {
+	return &section{queue: agreement.NewQueue(), parts: map[ID]*part{}, received: map[int]uint64{}}
+}
 
 func sectionOf(st *state.State) *section { return state.Of[section](st) }
 
@@ -96,7 +100,7 @@ func (s *section) Pins(slot uint16, key []byte) bool {
 // freeze encodes everything but the items at once. Those may be large, and never change.
 func freeze(st *state.State) state.Frozen {
 	s := sectionOf(st)
-	if s.queue.IsNew() && len(s.depends) == 0 && s.pause == (pause{}) && s.broken == 0 && s.draining == 0 {
+	if s.queue.IsNew() && len(s.depends) == 0 && len(s.received) == 0 && s.pause == (pause{}) && s.broken == 0 && s.draining == 0 {
 		return state.Frozen{}
 	}
 	b := appendNumbers(nil, int64(len(s.depends)))
@@ -107,6 +111,9 @@ func freeze(st *state.State) state.Frozen {
 	b = binary.AppendUvarint(b, s.draining)
 	b = binary.AppendUvarint(b, s.broken)
 	b = wire.AppendBytes(b, s.queue.Append(nil))
+	for _, group := range slices.Sorted(maps.Keys(s.received)) {
+		b = binary.AppendUvarint(appendNumbers(b, int64(group)), s.received[group])
+	}
 	var pending []part
 	for t := range s.queue.Pending() {
 		p := *s.parts[t.ID]
@@ -165,6 +172,10 @@ func (s *section) readQueue(r *wire.Reader) error {
 	queue, err := agreement.ReadQueue(r.Bytes())
 	if err == nil {
 		s.queue = queue
+	}
+	for r.Len() > 0 && !r.Failed() {
+		group := int(readInt(r))
+		s.received[group] = r.Uvarint()
 	}
 	return err
 }

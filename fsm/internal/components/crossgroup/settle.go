@@ -104,7 +104,7 @@ func (c *CrossGroup) applyNow(items ...[]byte) {
 func (cut settlement) exchange() (delivered bool) {
 	for _, sender := range cut {
 		for _, b := range sender.Backlogs() {
-			item, next := sender.Delivery(b.Group, b.First)
+			item, next := sender.Delivery(b.Group, b.First, false)
 			if receiver := cut.find(b.Group); receiver != nil {
 				receiver.applyNow(item)
 			}

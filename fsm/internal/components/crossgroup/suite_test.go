@@ -51,8 +51,9 @@ func (p pair) exchange(t *testing.T) {
 		for _, sender := range p {
 			c := crossgroup.Of(sender.Machine())
 			for _, b := range c.Backlogs() {
-				item, next := c.Delivery(b.Group, b.First)
-				p[b.Group].Apply(item)
+				item, next := c.Delivery(b.Group, b.First, false)
+				overlapping, _ := c.Delivery(b.Group, b.First, true)
+				p[b.Group].Apply(item, overlapping)
 				receiver, err := crossgroup.ParsePosition(p[b.Group].Apply(item)[1:]) // a new leader would repeat it
 				if err != nil {
 					t.Fatal(err)
