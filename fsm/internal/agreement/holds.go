@@ -26,6 +26,9 @@ func (h *Hold) has(key []byte) bool {
 	if h.Keys == nil {
 		return true
 	}
+	if len(h.Keys) == 1 {
+		return bytes.Equal(h.Keys[0], key)
+	}
 	_, found := slices.BinarySearchFunc(h.Keys, key, bytes.Compare)
 	return found
 }

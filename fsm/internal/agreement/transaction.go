@@ -142,7 +142,10 @@ func (t *Transaction) peer(group int) *peer {
 
 // compare orders transactions as they run.
 func (t *Transaction) compare(other *Transaction) int {
-	return cmp.Or(cmp.Compare(t.timestamp, other.timestamp), t.ID.Compare(other.ID))
+	if t.timestamp != other.timestamp {
+		return cmp.Compare(t.timestamp, other.timestamp)
+	}
+	return t.ID.Compare(other.ID)
 }
 
 // highestTimestamp returns the highest timestamp of all participants, or 0 if one of them has not reported yet.

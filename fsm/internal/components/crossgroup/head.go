@@ -103,10 +103,15 @@ func ReadHead(b []byte) (h Head, err error) {
 
 // isSet reports whether a list has no duplicates.
 func isSet(list []int) bool {
-	if len(list) <= 2 {
-		return len(list) < 2 || list[0] != list[1]
+	if !slices.IsSorted(list) {
+		list = slices.Sorted(slices.Values(list))
 	}
-	return len(slices.Compact(slices.Sorted(slices.Values(list)))) == len(list)
+	for i := 1; i < len(list); i++ {
+		if list[i-1] == list[i] {
+			return false
+		}
+	}
+	return true
 }
 
 // step returns the step of the command at an index, or nil.
