@@ -411,7 +411,7 @@ conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is th
 PEERS ?= $(REFERENCES)/redis-8.6/redis-server,$(REFERENCES)/valkey-9.1/valkey-server
 
 .PHONY: bench
-bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about 45 minutes on an idle machine
+bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about 50 minutes on an idle machine
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
@@ -419,6 +419,8 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' -rtt 10ms throughput redis-wait,redraft W2
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
+	$(GO) run ./cmd/bench -rounds 7 across redraft-3
+	$(GO) run ./cmd/bench -for 2s -rtt 10ms across redraft-3 X0 X1 X6
 	$(GO) run ./cmd/bench -rounds 7 -for 2s changes redraft W2 W4
 	$(GO) run ./cmd/bench -for 2s changes-delay redraft
 	$(GO) run ./cmd/bench -rounds 5 -for 2s once redraft W2

@@ -9,6 +9,7 @@
 #                 deb-src line and dpkg-dev
 #   NODES=3       nodes of a cluster, which then has to agree on its data after every unit; the unit runs against the
 #                 leader, or with AT=follower against a follower
+#   SHARDED=1     with NODES=3: the cluster is sharded, and the tests run in database 0 through a plain connection
 #   UNITS=        units, as in "unit/type/list unit/sort"; without it all that there are
 #   LIMIT=900     seconds that a unit may take
 #   KEEP=         directory in which to leave the suite's own output
@@ -97,6 +98,11 @@ writes() { [ "$(redis-cli -p "$1" del conformance:ready 2>/dev/null)" = 0 ]; } #
 field() { redis-cli -p "$1" raft status 2>/dev/null | awk -v f="$2" 'NR % 2 { name = $0; next } name == f'; } # PORT NAME
 voters() { [ "$(redis-cli -p "$1" raft members 2>/dev/null | grep -A1 '^voter$' | grep -c '^1$')" = "$nodes" ]; }
 takes_digest() { answer=$(redis-cli -p "$1" raft digest 2>/dev/null) && [[ $answer == [0-9]* ]]; } # PORT: sets answer
+spread() { # PORT
+  "$redraft" spread "127.0.0.1:$1" >"$dir/spread.log" 2>&1
+}
+group_digest() { redis-cli -p "$1" info raft | tr -d '\r' | sed -n "s/^raft_digest_group$2://p"; } # PORT GROUP
+has_digested() { [[ $(group_digest "$1" "$2") == "index=$3,"* ]]; } # PORT GROUP INDEX
 is_at() { [ "$(field "$1" digest_index)" = "$2" ]; } # PORT INDEX
 
 start() { # SERVER: with no data; sets pid and port to those of the server that is to be tested
@@ -107,6 +113,7 @@ start() { # SERVER: with no data; sets pid and port to those of the server that 
   local first=$port leader i
   for _ in $(seq 2 "$nodes"); do launch "$1" --join "127.0.0.1:$first"; done
   await 30 "there are no $nodes voters" voters "$first"
+  [ -z "${SHARDED:-}" ] || await 60 "the cluster is not sharded" spread "$first"
   leader=$(field "$first" leader_addr)
   port=${leader##*:}
   [ "${AT:-leader}" = leader ] || port=$(printf '%s\n' "${ports[@]}" | grep -vx "$port" | tail -n 1)
@@ -116,12 +123,17 @@ start() { # SERVER: with no data; sets pid and port to those of the server that 
 # agree: whether all nodes have the same data at the same entry.
 agree() {
   [ "${#ports[@]}" -gt 1 ] || return 0
-  local answer index p
+  local answer lines index p i
   await 60 "no digest is taken" takes_digest "$port"
-  index=${answer%%$'\n'*}
+  mapfile -t lines <<<"$answer" # the index and the digest; then the number, the index and the digest of each data group
+  index=${lines[0]}
   for p in "${ports[@]}"; do
     await 60 "the node at port $p does not come to entry $index" is_at "$p" "$index"
-    [ "$(field "$p" digest)" = "${answer#*$'\n'}" ] || return 1
+    [ "$(field "$p" digest)" = "${lines[1]}" ] || return 1
+    for ((i = 2; i < ${#lines[@]}; i += 3)); do
+      await 60 "the node at port $p does not digest group ${lines[i]}" has_digested "$p" "${lines[i]}" "${lines[i + 1]}"
+      [[ $(group_digest "$p" "${lines[i]}") == *"=${lines[i + 2]}" ]] || return 1
+    done
   done
 }
 
@@ -140,7 +152,7 @@ run() {
   [ "$1-$family" != redraft-valkey ] || skipped=("${conflicts[@]}")
   start "$1"
   TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable "${skipped[@]}" \
-    --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &
+    ${SHARDED:+--singledb} --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &
   suite=$!
   how=
   wait "$suite" || [ $? != 124 ] || how="cut off after $limit s"
