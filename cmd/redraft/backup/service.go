@@ -196,7 +196,7 @@ func (s *Service) Close(ctx context.Context) error {
 }
 
 // Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader holds open
-// files but no locks, and fails when ctx ends. The caller has to close it. In a sharded cluster, the size is an upper bound.
+// files but no locks, and fails when ctx ends. The caller has to close it. In a sharded cluster, the size is an estimate.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	var initialMap *clustermap.Map
 	r, size, err := s.open(ctx, 0, func() error {

@@ -174,7 +174,7 @@ func (all groupSnapshots) find(group int) *groupSnapshot {
 	return nil
 }
 
-// openSpread is like Open, but for a sharded cluster. The size is an upper bound.
+// openSpread is like Open, but for a sharded cluster. The size is an estimate: that of all snapshots. Their pending transactions may add to it.
 func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser, int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	all, err := s.collect(ctx)

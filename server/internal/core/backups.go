@@ -9,7 +9,7 @@ import (
 // Backups is the server's interface to the node's backups. Its methods may be called from any goroutine.
 type Backups interface {
 	// Open returns a backup with everything that the cluster acknowledged before the call, and its size in bytes. The reader holds no
-	// resources other than files. The caller must close it. In a sharded cluster, the size is an upper bound.
+	// resources other than files. The caller must close it. In a sharded cluster, the size is an estimate.
 	Open(ctx context.Context) (io.ReadCloser, int64, error)
 	// Status returns the current state without blocking.
 	Status() BackupStatus

@@ -187,7 +187,7 @@ func (d *download) save(ctx context.Context, path string) error {
 	if !ok || size <= 0 {
 		return client.ErrProtocol
 	}
-	data, stop := printProgress(d.env, io.LimitReader(d, size), size, "receiving")
+	data, stop := printProgress(d.env, d, size, "receiving")
 	info, err := d.write(ctx, path, data, size)
 	stop()
 	if err != nil {
@@ -195,7 +195,7 @@ func (d *download) save(ctx context.Context, path string) error {
 	}
 	extent := fmt.Sprintf("up to entry %d of", info.Index)
 	if info.Groups > 0 {
-		extent = fmt.Sprintf("from %d groups, each at a moment of its own, up to", info.Groups)
+		extent = fmt.Sprintf("from %d groups, up to", info.Groups)
 	}
 	report := d.env.Printf
 	if path == toStdout {
@@ -206,7 +206,7 @@ func (d *download) save(ctx context.Context, path string) error {
 	return nil
 }
 
-// write writes the backup in data, of at most size bytes, to its target.
+// write writes the backup in data, of about size bytes, to its target.
 func (d *download) write(ctx context.Context, target string, data io.Reader, size int64) (backup.Info, error) {
 	if target == toStdout {
 		return d.access.Stream(notingWriter{d.env.Stdout, &d.printed}, data)
@@ -234,7 +234,7 @@ func (d *download) Read(p []byte) (int, error) {
 		}
 		d.piece, _ = answer.(string)
 		if d.piece == "" {
-			return 0, io.EOF // for a sharded cluster, the announced size is only an upper bound; backup.Write detects truncation
+			return 0, io.EOF // for a sharded cluster, the announced size is only an estimate; backup.Write detects truncation
 		}
 	}
 	n := copy(p, d.piece)

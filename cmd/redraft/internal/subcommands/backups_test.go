@@ -1,14 +1,18 @@
 package subcommands
 
 import (
+	"bytes"
+	"fmt"
 	"io"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/resp/client"
+	"github.com/redraftdb/redraft/snapshot"
 )
 
 func TestBackupFromRedis(t *testing.T) {
@@ -21,6 +25,29 @@ func TestBackupFromRedis(t *testing.T) {
 	}()
 	if err := d.save(t.Context(), "unused"); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
 		t.Error(err)
+	}
+}
+
+// TestBackupLongerThanAnnounced: the transactions that a sharded cluster finishes for a backup may make it larger than its snapshots.
+func TestBackupLongerThanAnnounced(t *testing.T) {
+	var file bytes.Buffer
+	w := snapshot.NewWriter(&file)
+	w.Header()
+	w.Aux("redraft-cluster", []byte("cluster"))
+	w.Aux("redraft-index", []byte("1"))
+	w.Aux("redraft-clock", []byte("1"))
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	ours, theirs := net.Pipe()
+	defer ours.Close()
+	go func() { _, _ = io.Copy(io.Discard, theirs) }()
+	go func() { _, _ = fmt.Fprintf(theirs, ":10\r\n$%d\r\n%s\r\n$0\r\n\r\n", file.Len(), file.Bytes()) }()
+
+	var saved bytes.Buffer
+	d := &download{env: &cli.Env{Stdout: &saved, Stderr: io.Discard}, access: new(backup.Access), timeout: time.Hour, client: client.New(ours)}
+	if err := d.save(t.Context(), toStdout); err != nil || !bytes.Equal(saved.Bytes(), file.Bytes()) {
+		t.Errorf("%d of %d bytes were saved: %v", saved.Len(), file.Len(), err)
 	}
 }
 

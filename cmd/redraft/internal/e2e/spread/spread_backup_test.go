@@ -53,7 +53,7 @@ func testSpreadBackup(t *harness.T) {
 	var files []string
 	for _, from := range c.Nodes {
 		files = append(files, filepath.Join(t.TempDir(), "backup.rdb"))
-		if out := t.MustRun("backup", "--from", from.Addr, files[len(files)-1]); !strings.Contains(out, "groups, each at a moment") {
+		if out := t.MustRun("backup", "--from", from.Addr, files[len(files)-1]); !strings.Contains(out, " groups, up to ") {
 			t.Errorf("the output is %q", out)
 		}
 	}
