@@ -70,6 +70,14 @@ func (s *suite) ownFields(st *state.State) []field {
 	return s.fieldsOf(file.Bytes())
 }
 
+// Fields returns the values of the fields that the component would now write to a snapshot of the log's machine.
+func (l *Log) Fields() (values []string) {
+	for _, f := range l.suite.ownFields(l.node.State()) {
+		values = append(values, f.value)
+	}
+	return values
+}
+
 // noteFields checks that the fields that the component writes are declared, and keeps samples of them.
 func (s *suite) noteFields(node *machinetest.Log) {
 	s.t.Helper()

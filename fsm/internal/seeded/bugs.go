@@ -17,3 +17,6 @@ const (
 	// EarlyCheck checks the watched keys of a transaction although a predecessor has yet to write them.
 	EarlyCheck = "early-check"
 )
+
+// UnkeptReplies is a bug in which members keep no replies to relayed writes. A write whose member has failed is then applied again.
+const UnkeptReplies = "unkept-replies"

@@ -45,6 +45,7 @@ var seededBugs = []struct {
 	{"early-run", []string{"lag"}},
 	{"ignored-predecessors", []string{"lag"}},
 	{"early-check", []string{"appends", "bank"}},
+	{"unkept-replies", []string{"appends", "bank"}},
 	{"leave-together", []string{"terminate"}},
 }
 

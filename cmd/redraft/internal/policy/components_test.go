@@ -55,7 +55,7 @@ func importsOfComponent(name string) (may []string, ok bool) {
 		"moves":      {c + "tokens", "fsm/internal/move", "fsm/internal/once", "fsm/internal/types/streams"},
 		"scripting":  {c + "replicas"},
 		"source":     {c + "waiting", "fsm/internal/types/search/foreign"},
-		"tickets":    {c + "waiting", "fsm/internal/once"},
+		"tickets":    {c + "waiting", "fsm/internal/once", "fsm/internal/seeded"},
 		"tokens":     {c + "scripting", c + "source", c + "transactions", "fsm/internal/once"},
 		"topology":   {c + "waiting"},
 		"uploads":    {c + "feed", c + "transactions"},

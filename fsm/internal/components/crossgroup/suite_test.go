@@ -2,6 +2,7 @@ package crossgroup_test
 
 import (
 	"encoding/binary"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,6 +66,29 @@ func (p pair) exchange(t *testing.T) {
 	}
 }
 
+// checkFormats compares the snapshot fields and the delivery of a group that has pending parts with their expected bytes. The fields contain
+// the items of the parts.
+func checkFormats(t *testing.T, p pair) {
+	delivery, _ := crossgroup.Of(p[0].Machine()).Delivery(1, 0, true)
+	want := []string{
+		"q\x00\x00\x00\x00\x00\x8d\x01\x02\x01\a\x00\x00\x00\x00\x00\x00\x00\x05\x00\x80\xe8\x96\u058d7\xd0\xf7\x96\u058d7\x01" +
+			"\x02\x00\x01\x01\x87y\x01\x01\x01a\x01\x01\x00\x00\x00\x02\x00\x00\x00\x00\x00\x02\a\x00\x00\x00\x00\x00\x00\x00\x01\x00" +
+			"\x80\xe8\x96\u058d7\xd0\xf7\x96\u058d7\x02\x02\x00\x01\x01\x87y\x01\x01\x01a\x01\x01\x00\x00\x00\x01\x00\x00\x00\x00\x00" +
+			"\x00\xd0\xf7\x96\u058d7\x00\x01\x01\x00\x80\xe8\x96\u058d7\x02\x0f\x01\x01\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x01" +
+			"\x00\x0f\x01\x02\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00",
+		"p\x00\x00\x00\x80\xe8\x96\u058d7\x00\x00\x00\x00\x00\x00\x00\x00\x00j\x00\x04\x14redraft-propose-partA\x01\a\x00\x00\x00" +
+			"\x00\x00\x00\x00\x02\x00\x01\x00\x00\x00\x00\x1e\xa0r\xa2S\xb7\x00/\x0f\x99[\xc0\x92'\xb5e\x0f ?\xd8\xd4 ?\xd8\xd4(\xe2" +
+			"\xe7\a\x00@\x00\x00\x06layout\t\x00\x00\x00\x00\x00\x00\x00\x02\x01\x00\x0e\x00\x04\x05RPUSH\x01a\x011\x012",
+		"p\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00I\x00\x04\x14redraft-propose-part\x18\x02\a\x00\x00\x00\x00\x00\x00" +
+			"\x00\x02\x00\x01\x00\x00\x00\x01\x00\x03\x02\x00\x01\x01\x01\x00\x01\x00\x16\x00\x05\x05LMOVE\x01a\x01b\x04LEFT\x04LEFT",
+		"\x00\x05\x0fredraft-deliver\x110 6 1893456000000\x1e\x01\x01\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x01\x00\x01\x02\a" +
+			"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x012\boverlaps",
+	}
+	if got := append(p[0].Fields(), string(delivery)); !slices.Equal(got, want) {
+		t.Errorf("the bytes are %+q", got)
+	}
+}
+
 func TestSuite(t *testing.T) {
 	t.Parallel()
 	componenttest.Run(t, crossgroup.Component(), func(l *componenttest.Log) {
@@ -75,10 +99,12 @@ func TestSuite(t *testing.T) {
 		first := headOf(1)
 		token := tokens.NewToken([]byte("token"), "default", 15495)
 		first.Once = crossgroup.Once{Token: token[:], Layout: []byte("layout")}
+		first.Ticket = logitem.Ticket{Number: 9, Since: 1}
 		p.propose(0, first, "RPUSH a 1 2")
 		p.propose(1, first, "RPUSH b 3")
 		p.propose(1, headOf(2, crossgroup.Step{Kind: crossgroup.Borrowed, Groups: both, Keys: []int{2}}), "LMOVE a b LEFT LEFT")
 		p.propose(0, headOf(2, crossgroup.Step{Kind: crossgroup.Borrowed, Groups: both, Keys: []int{1}}), "LMOVE a b LEFT LEFT")
+		checkFormats(t, p)
 		l.Apply(crossgroup.Pause("backup"))
 		l.Apply(crossgroup.Resume("backup"))
 		p.exchange(t)

@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/once"
+	"github.com/redraftdb/redraft/fsm/internal/seeded"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -59,6 +60,9 @@ func (ts *Tickets) Keep(t logitem.Ticket, recorded machine.Tap) {
 func (ts *Tickets) KeepWithoutReply(t logitem.Ticket) { ts.add(t, nil) }
 
 func (ts *Tickets) add(t logitem.Ticket, encoded []byte) {
+	if seeded.Bug == seeded.UnkeptReplies {
+		return
+	}
 	st := ts.machine.State()
 	ts.ledger.add(record{number: t.Number, index: st.Index, reply: encoded}, st.Clock)
 }
