@@ -52,7 +52,7 @@ func stuckText(g *Group, age time.Duration, awaited []string) string {
 	switch {
 	case len(awaited) == 1:
 		cause = "group " + awaited[0]
-		advice = "Check that this group has a leader, and that the two leaders reach each other."
+		advice = "Check that " + cause + " has a leader, and that the two leaders reach each other."
 	case len(awaited) > 1:
 		cause = "groups " + strings.Join(awaited, ", ")
 		advice = "Check that these groups have leaders, and that the leaders reach each other."

@@ -51,7 +51,7 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if the files come from several clusters")
 	flags.BoolVar(&p.list, "list", false, "list the branches at a backup-url and the times to which they can be restored, instead of restoring")
 	flags.IntVar(&p.nodes, "nodes", 0, "`number` of nodes over which the keys of a sharded cluster are spread; 1 restores a single group. "+
-		"Defaults to the old number for a backup-url, or to bootstrap-expect if that is set; and to 1 for files")
+		"Defaults to the old number for a backup-url, or to bootstrap-expect if that is set; and to 1 for files. A single backup file is always one group")
 	p.point = addPointFlags(flags)
 	return withFlagsOf(flags, func(args []string) error {
 		p.nodeArgs = args
@@ -204,6 +204,9 @@ func (p *pointInTime) rebuild(ctx context.Context, r *rebuild) (path string, gro
 		return "", nil, fmt.Errorf("%w. Name the archives of all nodes with --from, or choose another target", err)
 	}
 	groups = state.Groups()
+	if p.nodes > 1 && len(groups) == 1 {
+		p.program.Env.Notef("--nodes has no effect, because the backup is a single group; run `redraft spread` after the restore\n")
+	}
 	path, err = state.Prepare(fileutil.Disk{}, filepath.Dir(r.Dir), p.nodes)
 	return path, groups, err
 }
