@@ -97,8 +97,8 @@ func (m *Machine) PartStatus() PartStatus { return crossgroup.Of(m.core()).Statu
 func (m *Machine) Backlogs() []Backlog { return crossgroup.Of(m.core()).Backlogs() }
 
 // Delivery returns the item that delivers messages to another group, beginning with the number from, and the number of the next message.
-// The item answers with a status for TrimBacklog. If overlaps is set, the receiver skips the messages that it has already. That is allowed
-// only after the caller has seen a delivery without overlaps succeed.
+// The item answers with a status for TrimBacklog. If overlaps is set, the receiver skips the messages that it has already. Set it only after a
+// delivery with overlaps=false has succeeded.
 func (m *Machine) Delivery(to int, from uint64, overlaps bool) (item []byte, next uint64) {
 	return crossgroup.Of(m.core()).Delivery(to, from, overlaps)
 }

@@ -19,7 +19,7 @@ const (
 	TicketForgotten = tickets.Forgotten // this node has no reply, but it does not have all replies since the attempt began
 )
 
-// VoidTicket returns the item after which no command with the ticket t, or with the same Since, begins to run.
+// VoidTicket returns the item after which no command with the ticket t, or with the same or a lower Since, begins to run.
 func VoidTicket(t logitem.Ticket) []byte { return tickets.Void(t) }
 
 // NeedsVoid reports whether the command with a ticket may still begin to run, or is blocked.
@@ -33,7 +33,7 @@ func (m *Machine) NeedsVoid(t logitem.Ticket) bool {
 func (m *Machine) RefusesTicket(t logitem.Ticket) bool {
 	m.core().RLock()
 	defer m.core().RUnlock()
-	return tickets.Of(m.core()).IsVoid(t)
+	return tickets.Of(m.core()).Refuses(t)
 }
 
 // TicketOutcomes returns the outcomes of count commands, whose tickets have consecutive numbers and begin with first. It returns nil if they

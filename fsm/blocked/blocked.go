@@ -7,6 +7,7 @@ package blocked
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/tidwall/btree"
 
@@ -52,6 +53,7 @@ type Commands struct {
 	arrivals   uint64 // number of arrivals so far
 	all        *btree.BTreeG[*Command]
 	byOrigin   map[logitem.Origin]*Command
+	byTicket   map[logitem.Ticket][]*Command
 	byDeadline *btree.BTreeG[*Command]
 	byKey      *btree.BTreeG[wait]
 	retries    retries
@@ -73,6 +75,7 @@ func New() *Commands {
 	o := btree.Options{NoLocks: true}
 	return &Commands{
 		byOrigin: map[logitem.Origin]*Command{},
+		byTicket: map[logitem.Ticket][]*Command{},
 		retries:  newRetries(),
 		needed:   map[Key]int{},
 		all:      btree.NewBTreeGOptions(func(a, b *Command) bool { return a.arrival < b.arrival }, o),
@@ -99,6 +102,9 @@ func (l *Commands) Add(c *Command) {
 	l.retries.add(c)
 	l.bytes += len(c.Item)
 	l.byOrigin[c.Origin] = c
+	if t := logitem.TicketOf(c.Item); t.IsSet() {
+		l.byTicket[t] = append(l.byTicket[t], c)
+	}
 	if c.Deadline != 0 {
 		l.byDeadline.Set(c)
 	}
@@ -117,6 +123,11 @@ func (l *Commands) Remove(c *Command) {
 	l.leave(c)
 	l.bytes -= len(c.Item)
 	delete(l.byOrigin, c.Origin)
+	if t := logitem.TicketOf(c.Item); len(l.byTicket[t]) > 1 {
+		l.byTicket[t] = slices.DeleteFunc(l.byTicket[t], func(other *Command) bool { return other == c })
+	} else {
+		delete(l.byTicket, t)
+	}
 	l.byDeadline.Delete(c)
 	for _, k := range c.Keys {
 		_, deleted := l.byKey.Delete(wait{k, c.process.id, c.arrival, c})
@@ -138,6 +149,9 @@ func (l *Commands) Waits() int { return l.byKey.Len() }
 
 // Of returns the waiting command with the given origin, or nil if there is none.
 func (l *Commands) Of(o logitem.Origin) *Command { return l.byOrigin[o] }
+
+// WithTicket returns the commands whose items have a ticket. Unless a node is faulty, there is at most one.
+func (l *Commands) WithTicket(t logitem.Ticket) []*Command { return l.byTicket[t] }
 
 // Awaited reports whether a command waits for a key, including commands whose process is away.
 func (l *Commands) Awaited(key Key) bool { return l.firstFrom(wait{Key: key}) != nil }

@@ -25,7 +25,8 @@ import (
 // maxReceipts limits the receipts that are kept for each pair of groups. If older ones are needed, the group is replayed once more.
 const maxReceipts = 1 << 18
 
-// A receipt says that a group depends on another group's state from an entry on, or from an earlier one that has no receipt.
+// A receipt records that, from entry on, a group depends on the state needs of another group. If older receipts were dropped, the dependency
+// may have begun earlier.
 type receipt struct {
 	entry fsm.GroupPosition
 	needs fsm.GroupPosition
@@ -88,8 +89,8 @@ func latestCut(groups []*groupState) []fsm.GroupPosition {
 	return cut
 }
 
-// makeWhole changes the first state of each group, so that together they have no half of a transaction. isLatest says that each group was
-// brought to the end of its files.
+// makeWhole rolls groups back and settles them, so that each transaction is in all its groups or in none. If a group has several states, it
+// uses the one that State.group returns. isLatest says that each group was brought to the end of its files.
 func (r *Rebuild) makeWhole(ctx context.Context, s *State, isLatest bool) error {
 	all := slices.DeleteFunc(slices.Clone(s.groups), func(g *groupState) bool { return g != s.group(g.Group) })
 	if !slices.ContainsFunc(all, func(g *groupState) bool { return g.hasSpannedGroups }) {

@@ -246,7 +246,8 @@ func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 		}
 		switch {
 		case cuts == collectCuts:
-			return all, errors.New("the groups do not begin their snapshots within a second of each other: try again when the nodes are less busy")
+			return all, errors.New("the snapshots of the groups do not fit together, probably because they begin more than a second apart: " +
+				"try again when the nodes are less busy")
 		case failures == collectFailures:
 			return all, err
 		case round == collectRounds:

@@ -150,6 +150,8 @@ conflicts=(
 run() {
   local log=$out/${2//\//_}.$1.log skipped=()
   [ "$1-$family" != redraft-valkey ] || skipped=("${conflicts[@]}")
+  # This one would leave maxmemory set and a transaction open.
+  [ "$1-${SHARDED:-}" != redraft-1 ] || skipped+=(--skiptest 'DISCARD should not fail during OOM')
   start "$1"
   TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable "${skipped[@]}" \
     ${SHARDED:+--singledb} --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &

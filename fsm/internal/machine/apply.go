@@ -110,10 +110,7 @@ func (m *Machine) applyItem(item []byte, refused bool) {
 func (m *Machine) endEntry() {
 	// A machine that was restored from a snapshot would not have these values at the next entry, so clear them here too.
 	e := &m.entry
-	if e.refusals.any {
-		e.refusals = refusals{}
-	}
-	e.pipeline = pipeline{}
+	e.forgetRefusals()
 	m.callHooks(func(h *Hooks) func() { return h.AfterItems })
 	e.Out = nil
 	e.Growth = headroom.Growth{}

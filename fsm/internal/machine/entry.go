@@ -33,6 +33,16 @@ type Entry struct {
 // entry's work limit, but not toward pipelineWork.
 func (e *Entry) ExemptFromPipeline(units int64) { e.pipeline.work -= units }
 
+// forgetRefusals lets later items run whatever has been refused so far, and reports whether anything has.
+func (e *Entry) forgetRefusals() (refused bool) {
+	refused = e.refusals.any
+	if refused {
+		e.refusals = refusals{}
+	}
+	e.pipeline = pipeline{}
+	return refused
+}
+
 // ItemSeed returns the seed for the i-th of several items, given their common seed.
 func ItemSeed(seed uint64, i int) uint64 {
 	x := random.Source(seed ^ uint64(i)*0xd6e8feb86659fd93)

@@ -91,6 +91,15 @@ func (f *Footprint) AddKeys(u KeyUse) {
 	f.checkHolds(u)
 }
 
+// addChannel adds a shard channel. Collect gets it as a key that is read, so that its slot does not move while a pending item needs it.
+func (f *Footprint) addChannel(name []byte) {
+	slot := command.Slot(name)
+	f.AddSlot(int(slot), false)
+	if f.Collect != nil {
+		f.Collect(KeyUse{Slot: slot, Key: name})
+	}
+}
+
 func (f *Footprint) checkHolds(u KeyUse) {
 	if f.Collect != nil {
 		f.Collect(u)
@@ -120,7 +129,7 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	spec.EachKey(args, func(key []byte, channel bool) {
 		switch {
 		case channel:
-			f.AddSlot(int(command.Slot(key)), false)
+			f.addChannel(key)
 		case db == 0:
 			f.AddKeys(KeyUse{Slot: command.Slot(key), Key: key, WholeSlot: wholeSlots, Writes: write})
 		}

@@ -10,7 +10,10 @@ import (
 
 // RunPending calls run, which runs an item that an earlier entry may have logged, and writes its reply to out. It is for Hooks.AfterItems.
 // The caller sets the limits in Entry first.
-func (m *Machine) RunPending(out reply.Sink, run func()) {
+//
+// It reports whether the item was refused. Unlike the refusal of an entry's own item, that has no effect on later items: they have their
+// places already, and may be bound to run.
+func (m *Machine) RunPending(out reply.Sink, run func()) (refused bool) {
 	m.entry.Out = out
 	m.entry.Growth.Begin(m.state)
 	m.entry.FirstGrowth = m.entry.Growth
@@ -18,6 +21,7 @@ func (m *Machine) RunPending(out reply.Sink, run func()) {
 	m.timing.start(out)
 	run()
 	m.timing.lap(out)
+	return m.entry.forgetRefusals()
 }
 
 // Inspect calls look as if it were the handler of an item, within ctx.Budget. look must change nothing, although its lookups may delete

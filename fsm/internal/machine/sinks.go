@@ -29,8 +29,8 @@ type Keeper interface {
 // A Tap is a sink that records a reply for this node only, and passes it on.
 type Tap interface {
 	reply.Sink
-	// Passes returns the sink to which the reply is passed on.
-	Passes() reply.Sink
+	// Next returns the sink to which the reply is passed on.
+	Next() reply.Sink
 }
 
 // ClientOf returns the client's sink for what is written to out. It is reply.Discard on a node where nobody waits for the reply.
@@ -39,7 +39,7 @@ func ClientOf(out reply.Sink) reply.Sink {
 		out = k.Client()
 	}
 	if t, ok := out.(Tap); ok {
-		out = t.Passes()
+		out = t.Next()
 	}
 	return out
 }

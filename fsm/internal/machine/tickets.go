@@ -7,8 +7,8 @@ import (
 
 // A TicketKeeper is the component that decides whether an item with a logitem.Ticket may run, and keeps its reply.
 type TicketKeeper interface {
-	// IsVoid reports whether items with the ticket must be refused.
-	IsVoid(t logitem.Ticket) bool
+	// Refuses reports whether items with the ticket must be refused.
+	Refuses(t logitem.Ticket) bool
 	// Record returns the sink to use in place of out.
 	Record(t logitem.Ticket, out reply.Sink) Tap
 	// Keep is called with that sink after the item has run.
@@ -19,7 +19,8 @@ type TicketKeeper interface {
 func (ctx *Context) applyTicketed(item *decodedItem, seed uint64, out reply.Sink) (completed bool) {
 	keeper, t := ctx.Machine.tickets, item.header.Ticket
 	isResumed := ctx.Waiting.Ready != nil // a blocked command keeps its place, whatever has become of other tickets
-	if keeper == nil || (!isResumed && keeper.IsVoid(t)) {
+	if keeper == nil || (!isResumed && keeper.Refuses(t)) {
+		ctx.Machine.entry.refusals.any = true // so the entry does not end early, and later items of the request cannot overtake this one
 		RefuseSlot(out)
 		return false
 	}

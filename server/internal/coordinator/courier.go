@@ -44,9 +44,9 @@ type CourierConfig struct {
 // A Courier delivers the messages of one group while this node leads it. It keeps nothing that safety depends on: a new leader delivers
 // everything again that is still in the outboxes.
 //
-// Messages must arrive in order. But a courier that waited for each answer would just miss the receiver's next entry, so a message would take
-// three commits instead of one and a half. So deliveries overlap: each one has all messages that are not known to have arrived, and the
-// receiver skips those that it has. At first, and after any failure, the courier sends one delivery at a time.
+// Messages must arrive in order. But if the courier waited for each answer, its next delivery would arrive just after the receiver had
+// begun another entry. So deliveries overlap: each one has all messages that are not known to have arrived, and the receiver skips those
+// that it has. At first, and after any failure, the courier sends one delivery at a time.
 type Courier struct {
 	c        CourierConfig
 	wake     chan struct{}
@@ -62,12 +62,12 @@ type Courier struct {
 
 // A link is what the courier knows about its deliveries to one group.
 type link struct {
-	next     uint64 // the number of the first message that is not known to have arrived
-	trim     []byte // the item that drops the messages before next
-	sent     uint64 // the number of the first message that is not in flight
-	inFlight int
-	flows    bool // deliveries may overlap
-	failures int
+	next       uint64 // the number of the first message that is not known to have arrived
+	trim       []byte // the item that drops the messages before next
+	sent       uint64 // the number of the first message that is not in flight
+	inFlight   int
+	mayOverlap bool
+	failures   int
 }
 
 // A result is the outcome of a delivery, or of trimming.
@@ -75,7 +75,7 @@ type result struct {
 	group   int // ownGroup for trimming
 	next    uint64
 	trim    []byte // nil if the delivery has failed
-	forgets bool
+	forgets bool   // the result is that of forget
 }
 
 const ownGroup = -1
@@ -110,7 +110,7 @@ func (c *Courier) Run(ctx context.Context) {
 			c.dispatch(ctx, backlogs)
 		} else {
 			for _, l := range c.links {
-				l.flows = false
+				l.mayOverlap = false
 			}
 		}
 		if tick == nil && len(backlogs) > 0 { // on a follower too, which may be about to lead
@@ -157,18 +157,18 @@ func (c *Courier) dispatch(ctx context.Context, backlogs []fsm.Backlog) {
 		}
 		abandoned := m.IsAbandoned(b.Group)
 		gone := abandoned || (m.Group(b.Group) == nil && b.Group <= m.LastGroup)
-		hasRoom := !overlaps || (l.flows && !gone && l.inFlight < maxInFlight)
+		hasRoom := !overlaps || (l.mayOverlap && !gone && l.inFlight < maxInFlight)
 		if !hasRoom || l.sent >= b.End {
 			continue
 		}
 		timeout := min(firstTimeout<<min(l.failures, 8), longestTimeout)
 		if gone {
-			l.flows = false
+			l.mayOverlap = false
 			l.inFlight++
 			c.start(ctx, timeout, func(ctx context.Context) result { return c.forget(ctx, b.Group, abandoned) })
 			continue
 		}
-		item, next := c.c.Machine.Delivery(b.Group, l.next, l.flows)
+		item, next := c.c.Machine.Delivery(b.Group, l.next, l.mayOverlap)
 		if overlaps && next <= l.sent { // a full delivery is in flight
 			continue
 		}
@@ -231,14 +231,14 @@ func (c *Courier) note(r result) {
 	case r.forgets:
 		delete(c.links, r.group)
 	case r.trim == nil:
-		l.flows = false
+		l.mayOverlap = false
 		l.failures++
 	case r.next > l.next:
 		l.next = r.next
 		l.trim = r.trim
 	}
 	if r.trim != nil && l.inFlight == 0 {
-		l.flows = true
+		l.mayOverlap = true
 		l.failures = 0
 	}
 }

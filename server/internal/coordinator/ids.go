@@ -33,6 +33,6 @@ func (ids *IDs) Next() fsm.TransactionID {
 	}
 }
 
-// NextSlow is like Next, but for a transaction that takes long to reach the logs. It counts as the only one of its coordinator. Otherwise a
+// NextSlow is like Next, but for a transaction that takes long to reach the logs. It gets a coordinator ID of its own. Otherwise a
 // group would reject it after closing a later transaction of this process.
 func (ids *IDs) NextSlow() fsm.TransactionID { return NewIDs(ids.wallClock).Next() }

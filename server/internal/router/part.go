@@ -30,7 +30,7 @@ type part struct {
 	head    fsm.PartHead
 	encoded []byte // head; nil for a part that only reads, and does not use the log
 	watches bool   // it belongs to an EXEC, and not to a command such as MGET that the client sends while it watches keys
-	since   uint64 // for such a part, if its level is linearizable: its keys must be unchanged since the entry at this index
+	since   uint64 // for a part that only reads, at the level linearizable: its keys must be unchanged since the entry at this index
 }
 
 // append appends the argument of relayedPart to dst.

@@ -134,7 +134,7 @@ const (
 )
 
 // inquire asks once for the outcomes of calls, which are for one group and have consecutive tickets. Of the lost ones, it
-// answers those that have run, refuses those that can be retried, and leaves the others as they are.
+// answers those that have run, marks those that have not run for a retry, and leaves the others as they are.
 func (c *Client) inquire(calls []*Call) inquiryResult {
 	answer := c.sendInquiry(calls)
 	if output.IsNull(answer) {
@@ -175,8 +175,8 @@ func (c *Client) sendInquiry(calls []*Call) []byte {
 
 // mayRunAgain reports whether a call without a reply may be retried, given the kind of its outcome.
 //
-// A blocking command may have waited for so long that no member has all replies since. But it has hardly been served that long ago, because
-// its member would have passed the reply on. And if it has, its client would only send it again on a new connection.
+// A blocked command may be older than the replies that members keep. Had it been served that long ago, its member would almost certainly have
+// passed the reply on. Closing the connection would not help, because the client would resend the command.
 func (c *Call) mayRunAgain(kind int64) bool {
 	return !c.has(writes) || kind == int64(fsm.TicketNotRun) || (kind == int64(fsm.TicketForgotten) && c.isBlocking())
 }

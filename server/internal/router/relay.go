@@ -134,7 +134,7 @@ func (t *relayTarget) takeNext() *Call {
 		t.client.closePart(call, t.batch.number)
 	case notQueued != "" && output.ErrorText(reply) == errs.ExecAbort:
 		call.fail(errs.Failure(errs.ExecRefused(notQueued)))
-	case call.ticket.IsSet() && output.ErrorText(reply) == errs.Uncertain && time.Now().Before(t.timeLimit()): // it may have been cut off
+	case t.anotherMemberMayKnow(call, reply):
 		call.state = lost
 	case output.IsMarkedScriptError(reply):
 		call.answer(output.UnmarkScriptError(reply))
@@ -151,6 +151,12 @@ func (t *relayTarget) takeNext() *Call {
 		t.endBlocking(call, reply == nil && !isRefusal)
 	}
 	return call
+}
+
+// anotherMemberMayKnow reports whether the member could not tell a call's outcome, perhaps because it is cut off from its group, and there is
+// time left to ask another one.
+func (t *relayTarget) anotherMemberMayKnow(call *Call, reply []byte) bool {
+	return call.ticket.IsSet() && output.ErrorText(reply) == errs.Uncertain && time.Now().Before(t.timeLimit())
 }
 
 // withoutReply sets the result of a call after the member has failed. A read is retried, unless it could then see a write that follows it.

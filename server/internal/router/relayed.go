@@ -14,10 +14,10 @@ import (
 
 // The names of the commands that say something about the next command or transaction. Each has one argument, and gets no reply.
 const (
-	relayedToken   = "redraft-once"    // its fsm.Token
-	relayedPart    = "redraft-part"    // the part that it is; see part.append
-	relayedAlarm   = "redraft-alarm"   // it stands for an alarm; see Call.setAlarm
-	relayedTickets = "redraft-tickets" // its logitem.Ticket. The calls after it have the following numbers
+	relayedToken   = "redraft-once"             // its fsm.Token
+	relayedPart    = "redraft-transaction-part" // makes it a part of a transaction; see part.append
+	relayedAlarm   = "redraft-alarm"            // turns it into an alarm; see Call.setAlarm
+	relayedTickets = "redraft-tickets"          // its logitem.Ticket. The calls after it have the following numbers
 )
 
 // relayedCommands returns the commands to send to a member for the given calls. ticket is the result of issueTickets.

@@ -28,7 +28,7 @@ func (c *Client) newTicket(group, count int) logitem.Ticket {
 }
 
 // issueTickets must be called before each attempt to relay calls to a group. It gives tickets to all of them, or to none. It returns the
-// first one, unless the member needs no relayedTickets.
+// first ticket, or the zero Ticket if the calls get none. A transaction's part has its ticket in its head instead.
 func (c *Client) issueTickets(group int, calls []*Call) (first logitem.Ticket) {
 	if calls[0].part != nil { // its head has the ticket
 		return first

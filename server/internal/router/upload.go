@@ -43,7 +43,7 @@ func (t *copyTarget) startUpload(call *Call, item logitem.Draft) {
 	if watchesLast {
 		item = fsm.DraftTransaction(item.Header.Author, nil, item.Inner)
 	}
-	if t.turn == nil { // a part has the tokens of its calls inside, and differs in each attempt
+	if t.turn == nil { // a transaction's part has the tokens of its calls inside, and differs in each attempt
 		item = call.withToken(c, item)
 		u.share(item)
 	}

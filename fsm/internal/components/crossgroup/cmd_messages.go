@@ -71,8 +71,8 @@ const deliveryBytes = 128 << 10
 // Delivery returns the item that delivers messages to another group, beginning with the number from, and the number of the next message.
 // The item answers with the Position of the receiver, which Trim needs.
 //
-// If overlaps is set, the receiver skips the messages that it has got from other deliveries. That is allowed only after the caller has seen a
-// delivery without overlaps succeed, because the numbers go back if this group is recovered from a member that was behind.
+// If overlaps is set, the receiver skips the messages that it has got from other deliveries. Set it only after a delivery with
+// overlaps=false has succeeded. That resets the receiver's count, which is too high if this group is recovered from a member that was behind.
 func (c *CrossGroup) Delivery(to int, from uint64, overlaps bool) (item []byte, next uint64) {
 	c.machine.RLock()
 	defer c.machine.RUnlock()

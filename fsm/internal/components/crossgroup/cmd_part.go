@@ -171,7 +171,7 @@ func partCommand(ctx *machine.Context) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
-	if p.head.Ticket.IsSet() && tickets.Of(m).IsVoid(p.head.Ticket) {
+	if p.head.Ticket.IsSet() && tickets.Of(m).Refuses(p.head.Ticket) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}

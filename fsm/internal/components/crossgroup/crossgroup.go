@@ -6,9 +6,10 @@
 //  2. The leaders of the groups exchange messages (cmd_messages.go).
 //  3. After the items of each entry, the parts that are ready run, one command after the other (run.go). A command on keys of several
 //     groups may wait for messages (claim.go, borrow.go).
-//  4. The node that has the Waiter passes the replies on. The other nodes discard them.
+//  4. The node that has the Waiter passes the replies on. The other nodes discard them, unless the part has a ticket (ticket.go).
 //
-// A part without other participants is how ordinary items wait for a held key. cut.go and settle.go are for backups.
+// A part that is alone, without other participants, is how ordinary items wait for a held key. cut.go and settle.go are for
+// backups.
 package crossgroup
 
 import (

@@ -232,13 +232,14 @@ func (r *runner) begin(s *Step) (waits bool) {
 // answer completes the next command, and writes its reply.
 func (r *runner) answer(out reply.Sink) {
 	p := r.part
-	r.machine.RunPending(out, func() {
+	refused := r.machine.RunPending(out, func() {
 		if len(p.head.Once.Token) > 0 {
 			r.record(p.recording(out), r.complete)
 		} else {
 			r.complete(p.recording(out))
 		}
 	})
+	p.stopped = p.stopped || (refused && p.isAlone())
 	p.waiting = false
 	p.claim = nil
 	p.next++
@@ -250,6 +251,8 @@ func (r *runner) answer(out reply.Sink) {
 func (r *runner) complete(out reply.Sink) {
 	p := r.part
 	switch s := p.head.step(p.next); {
+	case p.stopped:
+		machine.RefuseSlot(out)
 	case s == nil && p.cancelled:
 		out.Error(errCancelled)
 	case s == nil:

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
+	"github.com/redraftdb/redraft/fsm/internal/components/tickets"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
-	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/snapshot"
@@ -41,6 +41,7 @@ type part struct {
 	clock     int64  // the group's clock when the transaction was placed
 	started   bool   // CrossGroup.Run has been called
 	cancelled bool   // see Cancel
+	stopped   bool   // it is alone, and a command was refused. So the later ones are too, or they would overtake that command's retry
 	budget    int64  // the work that its commands may still do
 	next      int    // the index of the next command
 	waiting   bool   // that command has sent its messages, and waits for those of other groups
@@ -49,7 +50,7 @@ type part struct {
 	tooLong   bool   // with a token: the replies are too long to keep
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
 
-	replies machine.Tap // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
+	replies *tickets.Recorder // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
 
 func newSection() *section {
@@ -136,7 +137,7 @@ const (
 
 func (p *part) append(dst []byte) []byte {
 	dst = appendNumbers(dst, p.limit, p.tokenLimit, int64(p.shortage), p.clock, numberOf(p.started), max(0, p.budget), int64(p.next),
-		numberOf(p.waiting), numberOf(p.tooLong), numberOf(p.refused), numberOf(p.cancelled))
+		numberOf(p.waiting), numberOf(p.tooLong), numberOf(p.refused), numberOf(p.cancelled), numberOf(p.stopped))
 	dst = wire.AppendBytes(dst, p.claim)
 	dst = wire.AppendBytes(dst, p.recorded)
 	return wire.AppendBytes(dst, p.item)
@@ -183,8 +184,8 @@ func (s *section) readQueue(r *wire.Reader) error {
 func (s *section) readPart(r *wire.Reader) error {
 	p := &part{limit: readInt(r), tokenLimit: readInt(r), shortage: headroom.Shortage(readInt(r)), clock: readInt(r), started: readInt(r) != 0,
 		budget: readInt(r), next: int(readInt(r)), waiting: readInt(r) != 0, tooLong: readInt(r) != 0, refused: readInt(r) != 0,
-		cancelled: readInt(r) != 0,
-		claim:     r.Bytes(), recorded: r.Bytes(), item: r.Bytes()}
+		cancelled: readInt(r) != 0, stopped: readInt(r) != 0,
+		claim: r.Bytes(), recorded: r.Bytes(), item: r.Bytes()}
 	if err := p.parse(p.item); err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func Settle(machines []*machine.Machine) (broken int) {
 	for i, m := range machines {
 		cut[i] = Of(m)
 		broken -= int(cut[i].section().broken)
-		cut[i].dropLoners()
+		cut[i].dropPartsThatAreAlone()
 	}
 	for cut.exchange() || cut.closeAbsent() { // until neither has anything to do
 	}
@@ -80,7 +80,7 @@ func (cut settlement) find(group int) *CrossGroup {
 	return nil
 }
 
-func (c *CrossGroup) dropLoners() {
+func (c *CrossGroup) dropPartsThatAreAlone() {
 	s := c.section()
 	s.pause = pause{}
 	for t := range s.queue.Pending() {

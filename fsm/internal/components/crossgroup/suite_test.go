@@ -20,16 +20,22 @@ type pair [2]*componenttest.Log
 
 func newPair(t *testing.T, l *componenttest.Log) pair {
 	p := pair{l, l.DataGroup()}
-	a := ownership.Attempt{From: 0, To: 1, Number: 1, Slots: slots.Range(0, 8191)}
+	half := slots.Range(0, 8191)
+	p.move(ownership.Attempt{From: 0, To: 1, Number: 1, Slots: half})
+	if p[1].Machine().Ownership().Owned != half {
+		t.Fatal("the slots have not moved")
+	}
+	return p
+}
+
+// move moves slots that have no keys from group 0 to group 1.
+func (p pair) move(a ownership.Attempt) {
+	l := p[0]
 	l.Apply(moves.Leave(a), moves.Freeze(a))
 	p[1].Apply(moves.Arrive(a))
 	l.Apply(moves.Give(a, ownership.Receipt{}))
 	p[1].Apply(crossgroup.Of(l.Machine()).Dependency(), moves.Take(a, l.Machine().Ownership().Receipt))
 	l.Apply(moves.Drop(a))
-	if p[1].Machine().Ownership().Owned != a.Slots {
-		t.Fatal("the slots have not moved")
-	}
-	return p
 }
 
 func headOf(serial uint64, steps ...crossgroup.Step) crossgroup.Head {
@@ -76,17 +82,42 @@ func checkFormats(t *testing.T, p pair) {
 			"\x80\xe8\x96\u058d7\xd0\xf7\x96\u058d7\x02\x02\x00\x01\x01\x87y\x01\x01\x01a\x01\x01\x00\x00\x00\x01\x00\x00\x00\x00\x00" +
 			"\x00\xd0\xf7\x96\u058d7\x00\x01\x01\x00\x80\xe8\x96\u058d7\x02\x0f\x01\x01\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x01" +
 			"\x00\x0f\x01\x02\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00",
-		"p\x00\x00\x00\x80\xe8\x96\u058d7\x00\x00\x00\x00\x00\x00\x00\x00\x00j\x00\x04\x14redraft-propose-partA\x01\a\x00\x00\x00" +
-			"\x00\x00\x00\x00\x02\x00\x01\x00\x00\x00\x00\x1e\xa0r\xa2S\xb7\x00/\x0f\x99[\xc0\x92'\xb5e\x0f ?\xd8\xd4 ?\xd8\xd4(\xe2" +
-			"\xe7\a\x00@\x00\x00\x06layout\t\x00\x00\x00\x00\x00\x00\x00\x02\x01\x00\x0e\x00\x04\x05RPUSH\x01a\x011\x012",
-		"p\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00I\x00\x04\x14redraft-propose-part\x18\x02\a\x00\x00\x00\x00\x00\x00" +
-			"\x00\x02\x00\x01\x00\x00\x00\x01\x00\x03\x02\x00\x01\x01\x01\x00\x01\x00\x16\x00\x05\x05LMOVE\x01a\x01b\x04LEFT\x04LEFT",
+		"p\x00\x00\x00\x80\xe8\x96\u058d7\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00j\x00\x04\x14redraft-propose-partA\x01\a\x00\x00" +
+			"\x00\x00\x00\x00\x00\x02\x00\x01\x00\x00\x00\x00\x1e\xa0r\xa2S\xb7\x00/\x0f\x99[\xc0\x92'\xb5e\x0f ?\xd8\xd4 ?\xd8\xd4(" +
+			"\xe2\xe7\a\x00@\x00\x00\x06layout\t\x00\x00\x00\x00\x00\x00\x00\x02\x01\x00\x0e\x00\x04\x05RPUSH\x01a\x011\x012",
+		"p\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00I\x00\x04\x14redraft-propose-part\x18\x02\a\x00\x00\x00\x00\x00" +
+			"\x00\x00\x02\x00\x01\x00\x00\x00\x01\x00\x03\x02\x00\x01\x01\x01\x00\x01\x00\x16\x00\x05\x05LMOVE\x01a\x01b\x04LEFT\x04L" +
+			"EFT",
 		"\x00\x05\x0fredraft-deliver\x110 6 1893456000000\x1e\x01\x01\a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x01\x00\x01\x02\a" +
 			"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x012\boverlaps",
 	}
 	if got := append(p[0].Fields(), string(delivery)); !slices.Equal(got, want) {
 		t.Errorf("the bytes are %+q", got)
 	}
+}
+
+// checkRefusedFlush: a flush that has waited is refused, because a key is held in a slot that has arrived since. Only the commands of its own
+// part may be refused with it.
+func checkRefusedFlush(p pair) {
+	p.propose(1, headOf(101), "DEL b")
+	p.propose(1, crossgroup.Head{ID: headOf(102).ID, Groups: []int{1}}, "FLUSHDB", "SET b overtakes")
+	p.propose(1, crossgroup.Head{ID: headOf(103).ID, Groups: []int{1}}, "RPUSH b later")
+	p.move(ownership.Attempt{From: 0, To: 1, Number: 2, Slots: slots.Range(11000, 12000)})
+	p.propose(1, headOf(104), "DEL d")
+	p[1].Apply(crossgroup.Closing(headOf(101).ID, 0))
+	p[1].Want("RPOP b", `"later"`)
+	p[1].Want("LLEN b", ":1")
+	p[1].Apply(crossgroup.Closing(headOf(104).ID, 0))
+}
+
+// checkShardChannel: a slot must not move while a pending part has yet to publish in it.
+func checkShardChannel(t *testing.T, p pair) {
+	p.propose(0, headOf(105), "SPUBLISH a message")
+	a := ownership.Attempt{From: 0, To: 1, Number: 3, Slots: slots.Range(15000, 16000)}
+	if got := p[0].Apply(moves.Leave(a), moves.Freeze(a)); got != "+BUSY" {
+		t.Errorf("freezing the slot answers %s", got)
+	}
+	p[0].Apply(moves.Abort(a), crossgroup.Closing(headOf(105).ID, 1))
 }
 
 func TestSuite(t *testing.T) {
@@ -123,14 +154,17 @@ func TestSuite(t *testing.T) {
 		l.Want("LLEN a", ":1")
 		p[1].Want("LLEN b", ":1")
 
+		checkRefusedFlush(p)
+		checkShardChannel(t, p)
+
 		// One part is missing: the coordinator says so, or has died, or the group is gone.
-		p.propose(0, headOf(5), "DEL a")
-		l.Apply(crossgroup.Closing(headOf(5).ID, 1))
-		p.propose(0, headOf(6), "DEL a")
+		p.propose(0, headOf(205), "DEL a")
+		l.Apply(crossgroup.Closing(headOf(205).ID, 1))
+		p.propose(0, headOf(206), "DEL a")
 		p.exchange(t)
 		p[1].Wait(3 * time.Second)
 		p.exchange(t)
-		p.propose(0, headOf(7), "DEL a")
+		p.propose(0, headOf(207), "DEL a")
 		l.Apply(crossgroup.Forget(1, true))
 		l.Want("LLEN a", ":1")
 		if got := crossgroup.Of(l.Machine()).Status(); got.Pending != 0 || got.Broken != 1 {

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A part with a ticket (Head.Ticket) is refused if that is void. But once it has been accepted, it takes its course. Its reply is kept when it
+// A part is refused if its ticket (Head.Ticket) is void. Voiding does not affect a part that was already accepted. Its reply is kept when it
 // ends, as an array like that of EXEC.
 
 // HasTicket reports whether the part with a ticket is pending. The caller holds the lock.
@@ -23,7 +23,7 @@ func (c *CrossGroup) HasTicket(t logitem.Ticket) bool {
 // beginRecording must be called before the first command of a part runs.
 func (p *part) beginRecording(keeper *tickets.Tickets) {
 	if t := p.head.Ticket; t.IsSet() {
-		p.replies = keeper.Record(t, reply.Discard)
+		p.replies = keeper.Record(t, reply.Discard).(*tickets.Recorder)
 		p.replies.Array(len(p.commands))
 	}
 }
@@ -33,7 +33,7 @@ func (p *part) recording(out reply.Sink) reply.Sink {
 	if p.replies == nil {
 		return out
 	}
-	p.replies.(*tickets.Recorder).Out = out
+	p.replies.Out = out
 	return p.replies
 }
 
@@ -45,7 +45,7 @@ func (p *part) keepOutcome(keeper *tickets.Tickets, outcome Outcome) {
 		null := keeper.Record(t, reply.Discard)
 		null.NullArray()
 		keeper.Keep(t, null)
-	case outcome == Ran && p.replies != nil:
+	case outcome == Ran && p.replies != nil && !p.replies.Refused:
 		keeper.Keep(t, p.replies)
 	default: // it is broken, or this node has restored a snapshot since the part began to run
 		keeper.KeepWithoutReply(t)

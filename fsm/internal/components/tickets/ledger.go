@@ -16,7 +16,7 @@ const (
 	pageBytes    = 32 << 10
 )
 
-// A ledger holds the latest replies, in the order of the log. It belongs to one node, and is not replicated state. It has no index, because
+// A ledger holds the latest replies, in the order of the log. It belongs to one node, and is not replicated state. It is searched linearly, because
 // every relayed write adds to it, and it is read only after a member has failed. Bytes that have been added never change.
 type ledger struct {
 	pages []page
@@ -24,7 +24,7 @@ type ledger struct {
 
 	// The ledger may lack the replies of the entries up to these indexes.
 	skipped uint64      // because a snapshot has replaced them
-	dropped [256]uint64 // because they were too old; by issuer, so that busy nodes do not spoil it for one that seldom writes
+	dropped [256]uint64 // because they were too old; by issuer, so that a busy node's replies do not put a quiet node's tickets in doubt
 }
 
 // A page holds encoded records, and is dropped as a whole.
@@ -40,7 +40,7 @@ type record struct {
 	reply         []byte // as once.Recorder encodes it; empty if it was not kept
 }
 
-// issuer tells the nodes that issue tickets apart, because they count up from random numbers. Two nodes may have the same issuer.
+// issuer returns the top byte of a ticket's number. Nodes start at random numbers, so it usually identifies the node.
 func issuer(number uint64) uint8 { return uint8(number >> 56) }
 
 func (l *ledger) add(r record, now int64) {
@@ -78,20 +78,19 @@ func (l *ledger) dropOldest() {
 // skipTo records that a snapshot has replaced the entries up to index.
 func (l *ledger) skipTo(index uint64) { l.skipped = index }
 
-// isComplete reports whether the ledger has all replies since the attempt with a ticket began, to the commands of the same node.
+// isComplete reports whether the ledger still has every reply after t.Since to the tickets of t's issuer.
 func (l *ledger) isComplete(t logitem.Ticket) bool {
 	return t.Since >= max(l.skipped, l.dropped[issuer(t.Number)])
 }
 
-// after yields the records of the entries after index.
+// after yields the records of the entries after index, the newest first.
 func (l *ledger) after(index uint64) iter.Seq[record] {
 	return func(yield func(record) bool) {
-		for i := range l.pages {
-			if l.pages[i].lastIndex <= index {
-				continue
-			}
-			for r := range l.pages[i].records {
-				if r.index > index && !yield(r) {
+		var records []record
+		for i := len(l.pages) - 1; i >= 0 && l.pages[i].lastIndex > index; i-- {
+			records = slices.AppendSeq(records[:0], l.pages[i].records)
+			for _, r := range slices.Backward(records) {
+				if r.index <= index || !yield(r) {
 					return
 				}
 			}

@@ -26,15 +26,15 @@ func TestLedger(t *testing.T) {
 	if since == 0 || since > entries-300 {
 		t.Fatalf("the ledger is complete since entry %d of %d", since, entries)
 	}
-	next := since + 1
+	next := uint64(entries)
 	for r := range l.after(since) {
 		if r.index != next || !bytes.Equal(r.reply, replyAt(next)) {
 			t.Fatalf("the reply of entry %d is missing or wrong", next)
 		}
-		next++
+		next--
 	}
-	if next != entries+1 {
-		t.Errorf("the replies end before entry %d", next)
+	if next != since {
+		t.Errorf("the replies begin after entry %d", next)
 	}
 
 	l.skipTo(entries + 10)

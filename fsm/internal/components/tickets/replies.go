@@ -1,7 +1,6 @@
 package tickets
 
 import (
-	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/seeded"
@@ -12,15 +11,15 @@ import (
 // A Recorder is a sink that records the reply to a command with a ticket, and passes it on.
 type Recorder struct {
 	once.Recorder
-	refused bool
+	Refused bool // the command was refused, and has no reply
 }
 
-// Passes implements machine.Tap.
-func (r *Recorder) Passes() reply.Sink { return r.Out }
+// Next implements machine.Tap.
+func (r *Recorder) Next() reply.Sink { return r.Out }
 
 // RefuseSlot implements machine.SlotRefuser.
 func (r *Recorder) RefuseSlot() {
-	r.refused = true
+	r.Refused = true
 	machine.RefuseSlot(r.Out)
 }
 
@@ -35,7 +34,7 @@ func (ts *Tickets) Record(t logitem.Ticket, out reply.Sink) machine.Tap {
 		r = new(Recorder)
 	}
 	r.Reset(out, t.RESP3)
-	r.refused = false
+	r.Refused = false
 	return r
 }
 
@@ -43,7 +42,7 @@ func (ts *Tickets) Record(t logitem.Ticket, out reply.Sink) machine.Tap {
 func (ts *Tickets) Keep(t logitem.Ticket, recorded machine.Tap) {
 	r := recorded.(*Recorder)
 	switch encoded := r.Encoded(); {
-	case r.refused:
+	case r.Refused:
 	case r.IsTooLarge():
 		ts.KeepWithoutReply(t)
 		return
@@ -58,6 +57,10 @@ func (ts *Tickets) Keep(t logitem.Ticket, recorded machine.Tap) {
 
 // KeepWithoutReply records that the command with a ticket may have had an effect, although this node does not have its reply.
 func (ts *Tickets) KeepWithoutReply(t logitem.Ticket) { ts.add(t, nil) }
+
+// notRun takes the place of the reply to a blocked command whose ticket was voided. Without such a record, the search for its reply would go
+// through the whole ledger.
+const notRun = "\x00"
 
 func (ts *Tickets) add(t logitem.Ticket, encoded []byte) {
 	if seeded.Bug == seeded.UnkeptReplies {
@@ -89,7 +92,7 @@ func (o Outcome) Replay(out reply.Sink) { once.Replay(o.encoded, out) }
 
 // NeedsVoid reports whether the command with a ticket may still begin to run. The caller holds the lock.
 func (ts *Tickets) NeedsVoid(t logitem.Ticket) bool {
-	return t.Since >= sectionOf(ts.machine.State()).horizon || waiting.Of(ts.machine).HasTicket(t)
+	return t.Since >= sectionOf(ts.machine.State()).horizon || len(ts.machine.State().Blocked.WithTicket(t)) > 0
 }
 
 // Outcomes returns the outcomes of count commands, whose tickets have consecutive numbers and begin with first. They must not be able to run
@@ -101,14 +104,27 @@ func (ts *Tickets) Outcomes(first logitem.Ticket, count int) []Outcome {
 			outcomes[i].Kind = Forgotten
 		}
 	}
+	found := map[uint64]bool{}
 	for r := range ts.ledger.after(first.Since) {
-		switch i := r.number - first.Number; {
-		case i >= uint64(count):
-		case len(r.reply) == 0:
-			outcomes[i] = Outcome{Kind: WithoutReply}
-		default:
-			outcomes[i] = Outcome{Kind: Ran, encoded: r.reply}
+		i := r.number - first.Number
+		if i >= uint64(count) || found[i] {
+			continue
+		}
+		found[i] = true
+		outcomes[i] = outcomeOf(r.reply)
+		if len(found) == count {
+			break
 		}
 	}
 	return outcomes
+}
+
+func outcomeOf(encoded []byte) Outcome {
+	switch string(encoded) {
+	case "":
+		return Outcome{Kind: WithoutReply}
+	case notRun:
+		return Outcome{Kind: NotRun}
+	}
+	return Outcome{Kind: Ran, encoded: encoded}
 }

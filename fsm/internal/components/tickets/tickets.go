@@ -84,8 +84,8 @@ func (ts *Tickets) Hooks() machine.Hooks {
 	}
 }
 
-// IsVoid implements machine.TicketKeeper. The caller holds the lock.
-func (ts *Tickets) IsVoid(t logitem.Ticket) bool {
+// Refuses implements machine.TicketKeeper. The caller holds the lock.
+func (ts *Tickets) Refuses(t logitem.Ticket) bool {
 	st := ts.machine.State()
 	return st.Level < call.LevelProduction || t.Since < sectionOf(st).horizon // a data group reaches the level later than group 0 does
 }
@@ -96,8 +96,8 @@ func commands() []*command.Spec {
 		Handler: machine.Handler(voidCommand), Hooks: machine.ItemHooks{Unlimited: true, NeverInParts: true}}}
 }
 
-// Void returns the item that voids a ticket, and all others with the same Since. If the ticket's command is blocked, its wait ends as after a
-// timeout.
+// Void returns the item that voids a ticket, and all others with the same or a lower Since. If the ticket's command is blocked, its wait ends as
+// after a timeout.
 func Void(t logitem.Ticket) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameVoid), t.Append(nil)})
 }
@@ -113,8 +113,10 @@ func voidCommand(ctx *machine.Context) {
 	default:
 		s := sectionOf(ctx.State)
 		s.horizon = max(s.horizon, t.Since+1)
-		ctx.Spend(int64(ctx.State.Blocked.Len()))
-		waiting.Of(ctx.Machine).EndTicket(t)
+		wasBlocked := waiting.Of(ctx.Machine).EndTicket(t)
+		if wasBlocked {
+			Of(ctx.Machine).add(t, []byte(notRun))
+		}
 		ctx.Out.Status("OK")
 	}
 }

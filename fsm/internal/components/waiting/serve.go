@@ -1,6 +1,8 @@
 package waiting
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -122,6 +124,15 @@ func (w *Waiting) end(c *blocked.Command, writeReply func(out reply.Sink)) {
 	w.blocked().Remove(c)
 	writeReply(w.waiters.sink(c.Origin))
 	w.waiters.answered(c.Origin)
+}
+
+// EndTicket ends the wait of the command with a ticket, as a timeout would, and reports whether there was one. The caller holds the write lock.
+func (w *Waiting) EndTicket(t logitem.Ticket) (wasBlocked bool) {
+	commands := slices.Clone(w.blocked().WithTicket(t))
+	for _, c := range commands {
+		w.end(c, reply.Sink.NullArray)
+	}
+	return len(commands) > 0
 }
 
 // EndAll ends the wait of all blocked commands with an error. The caller holds the write lock.

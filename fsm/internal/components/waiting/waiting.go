@@ -6,7 +6,7 @@
 //  2. All nodes run the command. If none of its keys has data for it, they add it to the blocked commands.
 //  3. When one of its keys changes, all nodes run it again after the current item. A timeout, or one of the items in cmd_blocking.go,
 //     also ends the wait.
-//  4. The client's node passes the reply to the Waiter. The other nodes discard it.
+//  4. The client's node passes the reply to the Waiter. The other nodes discard it, unless the command has a ticket.
 //
 // A blocking command that is not inside such an item, as in a transaction, does not wait.
 //
