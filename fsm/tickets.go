@@ -12,11 +12,10 @@ import (
 // A TicketOutcome says what has become of the command with a void ticket.
 type TicketOutcome = tickets.Outcome
 
-// The kinds of a TicketOutcome.
+// The kinds of a TicketOutcome that are certain.
 const (
-	TicketNotRun    = tickets.NotRun    // the command has had no effect, and never will
-	TicketRan       = tickets.Ran       // TicketOutcome.Replay writes its reply
-	TicketForgotten = tickets.Forgotten // this node has no reply, but it does not have all replies since the attempt began
+	TicketNotRun = tickets.NotRun // the command has had no effect, and never will
+	TicketRan    = tickets.Ran    // TicketOutcome.Replay writes its reply
 )
 
 // VoidTicket returns the item after which no command with the ticket t, or with the same or a lower Since, begins to run.

@@ -146,12 +146,14 @@ conflicts=(
   --skiptest 'Keyspace notification: expired event (Expiration time is already expired)'
 )
 
+# These fail in a sharded cluster and leave maxmemory set, which makes the rest of their unit fail. They count as not passed.
+sharded_conflicts=(--skiptest 'DISCARD should not fail during OOM' --skiptest 'Script - disallow write on OOM')
+
 # run SERVER UNIT: leaves the names of the tests that passed in $dir/SERVER, and sets how to the way the suite ended.
 run() {
   local log=$out/${2//\//_}.$1.log skipped=()
   [ "$1-$family" != redraft-valkey ] || skipped=("${conflicts[@]}")
-  # This one would leave maxmemory set and a transaction open.
-  [ "$1-${SHARDED:-}" != redraft-1 ] || skipped+=(--skiptest 'DISCARD should not fail during OOM')
+  [ "$1-${SHARDED:-}" != redraft-1 ] || skipped+=("${sharded_conflicts[@]}")
   start "$1"
   TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable "${skipped[@]}" \
     ${SHARDED:+--singledb} --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &

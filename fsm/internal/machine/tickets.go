@@ -13,6 +13,15 @@ type TicketKeeper interface {
 	Record(t logitem.Ticket, out reply.Sink) Tap
 	// Keep is called with that sink after the item has run.
 	Keep(t logitem.Ticket, recorded Tap)
+	// KeepNotRun records that a blocked command has stopped waiting without having had an effect.
+	KeepNotRun(t logitem.Ticket)
+}
+
+// EndedUnserved must be called when the blocked command with an item stops waiting, unless it has been served.
+func (m *Machine) EndedUnserved(item []byte) {
+	if t := logitem.TicketOf(item); t.IsSet() && m.tickets != nil {
+		m.tickets.KeepNotRun(t)
+	}
 }
 
 // applyTicketed is like applyDecoded, but for an item with a ticket.

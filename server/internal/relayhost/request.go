@@ -99,7 +99,7 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) (ok 
 		s.request.Add(inquiry)
 		return ok
 	}
-	e, problem := s.check(h.DB, args)
+	e, problem := s.check(h.DB, args, t.part != nil)
 	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
 		return s.addTransaction(t, e, args, problem)
 	}
@@ -160,8 +160,9 @@ func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte,
 }
 
 // check looks a command up, and returns an error text if it must not run. The origin has already checked the command, but its ACL users may
-// be outdated, and it does not know whether a script is keeping this node busy.
-func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
+// be outdated, and it does not know whether a script is keeping this node busy. endsPart is set for the EXEC of a part, which needs no
+// permission: the client may have sent a command such as MSET instead.
+func (s *stream) check(db int, args [][]byte, endsPart bool) (*commands.Info, string) {
 	spec, found := s.node.Commands.Specs.Lookup(args)
 	if found != command.Found || !s.node.Machine.Accepts(spec, len(args)) {
 		return nil, commandinfo.UnknownCommand(args)
@@ -170,7 +171,7 @@ func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	if e.Route != commands.OnSession && !s.node.Machine.Introduced(spec) {
 		return nil, errs.NotIntroduced(spec, args)
 	}
-	if u := s.client.Rights.Rules; !u.Unrestricted() {
+	if u := s.client.Rights.Rules; !u.Unrestricted() && !(endsPart && spec.Is(command.RunQueue)) {
 		if v := u.CheckAt(s.node.Place(db), spec, args); v.Reason != acl.Allowed {
 			s.Denied(e, args, v)
 			return e, s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)

@@ -37,6 +37,7 @@ type exchange struct {
 	readsOnly bool            // the commands are safe to retry even if they have run
 	blocking  bool            // the command may wait for data
 	blocked   *groups.Blocked // set once the command has started to wait
+	unblocked groups.Ending   // EndTimeout or EndError after CLIENT UNBLOCK
 	leaving   bool            // the wait is being ended because this node is stopping
 
 	replies  [][]byte // complete replies that have not been taken yet
@@ -250,6 +251,7 @@ func (x *exchange) awaitData() {
 		x.leaving = true
 		x.stream.Unblock(true)
 	case why == groups.EndTimeout || why == groups.EndError:
+		x.unblocked = why
 		x.stream.Unblock(why == groups.EndError)
 	}
 }

@@ -77,7 +77,8 @@ func (r *Request) recoverLost() {
 			continue
 		}
 		calls, began := b.calls[first:], time.Now()
-		giveUpAt := b.target.(*relayTarget).timeLimit()
+		t := b.target.(*relayTarget)
+		giveUpAt := t.timeLimit()
 		for c.inquire(calls) != outcomesFinal && c.awaitsOutcome(giveUpAt) {
 			c.pauseInquiries()
 		}
@@ -87,6 +88,7 @@ func (r *Request) recoverLost() {
 		}
 		takeBackTickets(calls)
 		if calls[0].isBlocking() {
+			t.honorUnblock(calls[0])
 			r.retries.restart()
 		}
 	}
@@ -174,12 +176,7 @@ func (c *Client) sendInquiry(calls []*Call) []byte {
 }
 
 // mayRunAgain reports whether a call without a reply may be retried, given the kind of its outcome.
-//
-// A blocked command may be older than the replies that members keep. Had it been served that long ago, its member would almost certainly have
-// passed the reply on. Closing the connection would not help, because the client would resend the command.
-func (c *Call) mayRunAgain(kind int64) bool {
-	return !c.has(writes) || kind == int64(fsm.TicketNotRun) || (kind == int64(fsm.TicketForgotten) && c.isBlocking())
-}
+func (c *Call) mayRunAgain(kind int64) bool { return !c.has(writes) || kind == int64(fsm.TicketNotRun) }
 
 // usedSlots holds the slots of the later calls that may have run. An earlier call for one of them cannot be retried, because it would run out
 // of order. command.NoSlot stands for any slot.

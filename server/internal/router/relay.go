@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
@@ -191,9 +192,21 @@ func (t *relayTarget) endBlocking(call *Call, unanswered bool) {
 		t.client.AppendPushes()
 		t.batch.request.retries.restart()
 	}
+	t.honorUnblock(call)
 	if call.state == retrying {
 		if retryArgs := resp.DecodeCommand(x.result.RepeatWith); retryArgs != nil {
 			call.Args = retryArgs
 		}
+	}
+}
+
+// honorUnblock answers a blocking command that would be retried, if CLIENT UNBLOCK has ended its wait. The member has not got that news.
+func (t *relayTarget) honorUnblock(call *Call) {
+	switch {
+	case call.state != retrying:
+	case t.exchange.unblocked == groups.EndTimeout:
+		call.answer(t.client.nullArray())
+	case t.exchange.unblocked == groups.EndError:
+		call.answer(resp.AppendError(nil, errs.Unblocked))
 	}
 }

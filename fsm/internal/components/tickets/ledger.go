@@ -75,8 +75,9 @@ func (l *ledger) dropOldest() {
 	l.pages = slices.Delete(l.pages, 0, 1)
 }
 
-// skipTo records that a snapshot has replaced the entries up to index.
-func (l *ledger) skipTo(index uint64) { l.skipped = index }
+// skipTo records that a snapshot has replaced the entries up to index. It drops all records, because those entries may have superseded
+// some of them.
+func (l *ledger) skipTo(index uint64) { *l = ledger{skipped: index} }
 
 // isComplete reports whether the ledger still has every reply after t.Since to the tickets of t's issuer.
 func (l *ledger) isComplete(t logitem.Ticket) bool {

@@ -58,9 +58,12 @@ func (ts *Tickets) Keep(t logitem.Ticket, recorded machine.Tap) {
 // KeepWithoutReply records that the command with a ticket may have had an effect, although this node does not have its reply.
 func (ts *Tickets) KeepWithoutReply(t logitem.Ticket) { ts.add(t, nil) }
 
-// notRun takes the place of the reply to a blocked command whose ticket was voided. Without such a record, the search for its reply would go
-// through the whole ledger.
+// notRun takes the place of the reply in a record that KeepNotRun has added.
 const notRun = "\x00"
+
+// KeepNotRun implements machine.TicketKeeper. The lack of a reply would not show that a blocked command has not run, because it may have
+// waited for longer than replies are kept.
+func (ts *Tickets) KeepNotRun(t logitem.Ticket) { ts.add(t, []byte(notRun)) }
 
 func (ts *Tickets) add(t logitem.Ticket, encoded []byte) {
 	if seeded.Bug == seeded.UnkeptReplies {
@@ -81,10 +84,9 @@ type OutcomeKind uint8
 
 // The kinds of outcomes.
 const (
-	NotRun       OutcomeKind = 0 // the command has had no effect, and never will
-	Ran          OutcomeKind = 1 // see Outcome.Replay
-	WithoutReply OutcomeKind = 2 // it may have had an effect, but its reply was not kept, for example because it was too long
-	Forgotten    OutcomeKind = 3 // this node has no reply, but it does not have all replies since the attempt began
+	NotRun  OutcomeKind = 0 // the command has had no effect, and never will
+	Ran     OutcomeKind = 1 // see Outcome.Replay
+	Unknown OutcomeKind = 2 // it may have had an effect. Its reply was too long, or this node lacks some replies since the attempt began
 )
 
 // Replay writes the reply of a command that has run to out.
@@ -101,7 +103,7 @@ func (ts *Tickets) Outcomes(first logitem.Ticket, count int) []Outcome {
 	outcomes := make([]Outcome, count)
 	if !ts.ledger.isComplete(first) {
 		for i := range outcomes {
-			outcomes[i].Kind = Forgotten
+			outcomes[i].Kind = Unknown
 		}
 	}
 	found := map[uint64]bool{}
@@ -122,7 +124,7 @@ func (ts *Tickets) Outcomes(first logitem.Ticket, count int) []Outcome {
 func outcomeOf(encoded []byte) Outcome {
 	switch string(encoded) {
 	case "":
-		return Outcome{Kind: WithoutReply}
+		return Outcome{Kind: Unknown}
 	case notRun:
 		return Outcome{Kind: NotRun}
 	}

@@ -71,13 +71,23 @@ func TestSuite(t *testing.T) {
 		r, other = newRequest(t, l, 400), newRequest(t, l, 1<<60)
 		r.Apply(r.item(0, "INCR n"))
 		l.Wait(time.Minute)
-		r.want(tickets.Forgotten)
+		r.want(tickets.Unknown)
+		other.want(tickets.NotRun)
+
+		// A command may be blocked for longer than replies are kept. If it was served that long ago, it must not count as not run.
+		r, other = newRequest(t, l, 700), newRequest(t, l, 800)
+		r.Apply(waiting.BlockingItem(logitem.Origin{Node: "a"}, r.item(0, "BLPOP queue 0")))
+		r.Apply(waiting.BlockingItem(logitem.Origin{Node: "b"}, other.item(0, "BLPOP queue 0")))
+		l.Do("RPUSH queue x")
+		l.Wait(time.Minute)
+		l.Apply(waiting.DropWaiting("b", 0))
+		r.want(tickets.Unknown)
 		other.want(tickets.NotRun)
 
 		r = newRequest(t, l, 500)
 		l.Do("SETRANGE large 1100000 x")
 		r.Apply(r.item(0, "GETDEL large"))
-		r.want(tickets.WithoutReply)
+		r.want(tickets.Unknown)
 
 		// A ticket from the future voids nothing.
 		l.WantError(tickets.Void(logitem.Ticket{Number: 1, Since: 1 << 40}), "ERR syntax error")

@@ -113,10 +113,7 @@ func voidCommand(ctx *machine.Context) {
 	default:
 		s := sectionOf(ctx.State)
 		s.horizon = max(s.horizon, t.Since+1)
-		wasBlocked := waiting.Of(ctx.Machine).EndTicket(t)
-		if wasBlocked {
-			Of(ctx.Machine).add(t, []byte(notRun))
-		}
+		waiting.Of(ctx.Machine).EndTicket(t)
 		ctx.Out.Status("OK")
 	}
 }

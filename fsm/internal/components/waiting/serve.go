@@ -122,17 +122,16 @@ func (w *Waiting) serve(c *blocked.Command, key blocked.Key) {
 // end ends the wait of a command, and calls writeReply to answer it.
 func (w *Waiting) end(c *blocked.Command, writeReply func(out reply.Sink)) {
 	w.blocked().Remove(c)
+	w.machine.EndedUnserved(c.Item)
 	writeReply(w.waiters.sink(c.Origin))
 	w.waiters.answered(c.Origin)
 }
 
-// EndTicket ends the wait of the command with a ticket, as a timeout would, and reports whether there was one. The caller holds the write lock.
-func (w *Waiting) EndTicket(t logitem.Ticket) (wasBlocked bool) {
-	commands := slices.Clone(w.blocked().WithTicket(t))
-	for _, c := range commands {
+// EndTicket ends the wait of the command with a ticket, as a timeout would. The caller holds the write lock.
+func (w *Waiting) EndTicket(t logitem.Ticket) {
+	for _, c := range slices.Clone(w.blocked().WithTicket(t)) {
 		w.end(c, reply.Sink.NullArray)
 	}
-	return len(commands) > 0
 }
 
 // EndAll ends the wait of all blocked commands with an error. The caller holds the write lock.
@@ -163,6 +162,7 @@ func (w *Waiting) refuseFrozen() {
 // drop ends the wait of a command without a reply.
 func (w *Waiting) drop(c *blocked.Command) {
 	w.blocked().Remove(c)
+	w.machine.EndedUnserved(c.Item)
 	w.waiters.lost(c.Origin)
 }
 

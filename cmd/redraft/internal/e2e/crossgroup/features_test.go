@@ -57,13 +57,19 @@ func TestFeatures(t *testing.T) {
 			run  func(*place)
 		}{
 			{"watch", checkWatch}, {"pops", checkPops}, {"streams", checkStreams}, {"tokens", checkTokens}, {"refusals", checkRefusals},
-			{"large", checkLargeValues}, {"pushes", checkPushes}, {"hot", checkHotKeys}, {"expiry", checkExpiry},
+			{"large", checkLargeValues}, {"pushes", checkPushes}, {"hot", checkHotKeys}, {"expiry", checkExpiry}, {"users", checkUsers},
 		} {
 			t.Log(test.name)
 			test.run(newPlace(t, c, test.name))
 		}
 		harness.Agree(t, c.Nodes)
 	})
+}
+
+// checkUsers: a command across groups needs no permission for transactions.
+func checkUsers(p *place) {
+	p.node.Must("ACL", "SETUSER", "plain", "on", "nopass", "~*", "+@read", "+@write")
+	p.connect(p.node).run("AUTH plain any", "OK", "MSET @a 1 #b 2", "OK", "MGET @a #b", "[1 2]", "RENAME #b @c", "OK", "MULTI", "NOPERM")
 }
 
 func checkWatch(p *place) {

@@ -69,3 +69,27 @@ func (p *place) failFarMember() {
 		p.cluster.Settle()
 	}
 }
+
+// TestRelayedPopsWhileMemberHangs: a blocked client is released by CLIENT UNBLOCK although its member never hears of that. Another one goes on
+// waiting, although it has waited for longer than members keep replies.
+func TestRelayedPopsWhileMemberHangs(t *testing.T) {
+	harness.AlwaysSimulated(t, testRelayedPopsWhileMemberHangs)
+}
+
+func testRelayedPopsWhileMemberHangs(t *harness.T) {
+	p := newPlace(t, t.StartSpread(4), "hangs")
+	released, waiter, other := p.connect(p.node), p.connect(p.node), p.connect(p.node)
+	id := released.ID()
+	released.send("BLPOP #queue 0")
+	pause()
+	waiter.send("BLPOP #queue 0")
+	for range 2 {
+		other.run("SET #other 1", "OK")
+		time.Sleep(20 * time.Second)
+	}
+	defer p.far.Stall()()
+	other.run("CLIENT UNBLOCK "+id+" ERROR", "1")
+	released.expect("UNBLOCKED")
+	other.run("RPUSH #queue job", "1")
+	waiter.expect("[#queue job]")
+}
