@@ -181,7 +181,11 @@ func (h modelHost) exchange(t *Transaction) bool {
 	return true
 }
 
-func (h modelHost) End(*Transaction, Ending) {}
+func (h modelHost) End(_ *Transaction, how Ending) {
+	if how == Broken {
+		h.problem = "a transaction counts as broken, although no group has lost its state"
+	}
+}
 
 // run uses the keys that operation i has in the step's group.
 func (s *step) run(i int) {
@@ -519,6 +523,7 @@ func scenarios() []scenario {
 		{name: "ring", layout: chain, operations: []operation{{writes: "01"}, {writes: "12", fastClock: true}, {writes: "20"}}},
 		{name: "long chain", layout: chain, operations: []operation{{writes: "01"}, {writes: "12"}, {writes: "23"}, {writes: "0"}}},
 		{name: "shared counter", layout: chain, operations: []operation{{writes: "01", watches: "2"}, {writes: "012"}}},
+		{name: "aborted behind another", layout: chain, operations: []operation{{writes: "01"}, {writes: "012"}}, bounds: faults{1, 0, 2, 0}},
 		{name: "two exchanges", layout: pair, operations: []operation{{writes: "01", exchanges: true}, {writes: "01", exchanges: true}},
 			bounds: faults{1, 1, 2, 1}},
 	}...))

@@ -163,21 +163,26 @@ func (t *Transaction) highestTimestamp() uint64 {
 
 // hopeless reports whether the transaction is overdue, or a peer has closed it without a placement that can still count. If so, it returns
 // how the transaction ends.
+//
+// A peer that closes after it has reported has either lost its state, or aborted the transaction because a third group never proposed it. To
+// tell these apart, the transaction waits until every peer has reported or closed.
 func (t *Transaction) hopeless() (how Ending, hopeless bool) {
 	if t.overdue {
 		return Aborted, true
 	}
+	undecided := false
 	for i := range t.peers {
 		p := &t.peers[i]
 		switch {
 		case !p.closed:
+			undecided = undecided || p.heard.timestamp == 0
 		case p.heard.timestamp == 0 && !p.lost:
 			return Aborted, true
 		case !p.heard.placed || p.heard.timestamp < t.timestamp:
 			hopeless = true
 		}
 	}
-	return Broken, hopeless
+	return Broken, hopeless && !undecided
 }
 
 // hear merges a report from the peer. A report may be a repetition of an old one.
