@@ -15,8 +15,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// This file finds out what has become of calls whose member has failed, or could not tell. It sends an inquiry to another member, which voids their tickets,
-// and then looks up their replies. docs/internals/decisions/relays.md gives the reasons.
+// This file finds out what has become of calls whose member has failed, or could not tell. It sends an inquiry to another member,
+// which voids their tickets, and then looks up their replies. docs/internals/decisions/relays.md gives the reasons.
 
 // RelayedInquiry is the name of the relayed command that asks for the outcomes of calls. Its argument is the first ticket, and a varint with
 // the number of calls. Its reply is an array with an element for each call: the call's reply as a string, or the kind of its
@@ -135,8 +135,8 @@ const (
 	outcomesFinal
 )
 
-// inquire asks once for the outcomes of calls, which are for one group and have consecutive tickets. Of the lost ones, it
-// answers those that have run, marks those that have not run for a retry, and leaves the others as they are.
+// inquire asks once for the outcomes of calls, which are for one group and have consecutive tickets. Of the lost ones, it answers
+// those that have run, marks those that have not run for a retry, and leaves the others as they are.
 func (c *Client) inquire(calls []*Call) inquiryResult {
 	answer := c.sendInquiry(calls)
 	if output.IsNull(answer) {
