@@ -78,3 +78,32 @@ func TestRoomOnSlowLeader(t *testing.T) {
 		c.expect("set k v", "+OK")
 	})
 }
+
+// A follower that applies its client's entry before the leader answers must not count what the leader counts.
+func TestCountersOnSlowLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		c := leader.follower().dial()
+		leader.cluster.applier.set(func(a *testApplier) { a.delay = 100 * time.Millisecond })
+		c.send("set k v", "get k", "get none", `eval "redis.call('incr', 'undeclared') return redis.pcall('llen', KEYS[1])" 1 k`)
+		c.expectReplies("+OK", "v", "(nil)", "-WRONGTYPE Operation against a key holding the wrong kind of value")
+
+		const sections = "stats commandstats errorstats"
+		atLeader, atFollower := leader.dial().info(sections), c.info(sections)
+		for _, want := range []struct{ field, leader, follower string }{
+			{"keyspace_hits", "1", "0"},
+			{"keyspace_misses", "1", "0"},
+			{"unshardable_undeclared_keys", "1", "0"},
+			{"cmdstat_incr", "calls=1", ""},
+			{"errorstat_WRONGTYPE", "", "count=1"},
+		} {
+			onLeader, _, _ := strings.Cut(atLeader[want.field], ",")
+			onFollower, _, _ := strings.Cut(atFollower[want.field], ",")
+			if onLeader != want.leader || onFollower != want.follower {
+				t.Errorf("%s is %q on the leader and %q on the follower, want %q and %q",
+					want.field, onLeader, onFollower, want.leader, want.follower)
+			}
+		}
+	})
+}

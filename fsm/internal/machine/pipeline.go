@@ -3,7 +3,6 @@ package machine
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read
@@ -66,7 +65,7 @@ func (ctx *Context) runTravelling(handler call.Handler, size int) (completed boo
 	ctx.Again = false
 	if p.stopped {
 		RefuseSlot(ctx.Out)
-	} else if ClientOf(ctx.Out) != reply.Discard {
+	} else if IsReportedHere(ctx.Out) {
 		m.counters.addLookups(&ctx.Result)
 	}
 	return completed

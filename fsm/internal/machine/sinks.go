@@ -43,3 +43,14 @@ func ClientOf(out reply.Sink) reply.Sink {
 	}
 	return out
 }
+
+// A fallbackSink is a client's sink on a follower that has forwarded the item. Its reply is used only if the leader's answer is lost.
+type fallbackSink interface{ IsFallback() }
+
+// IsReportedHere reports whether the command whose reply goes to out belongs in this node's statistics and logs. That is true on at most
+// one node.
+func IsReportedHere(out reply.Sink) bool {
+	client := ClientOf(out)
+	_, fallback := client.(fallbackSink)
+	return client != reply.Discard && !fallback
+}

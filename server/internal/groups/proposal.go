@@ -122,10 +122,20 @@ func (p *Proposal) Start() {
 	}
 }
 
+// A fallbackSink receives the replies to forwarded items if this node applies them before the leader has answered.
+type fallbackSink struct{ *output.Buffer }
+
+// IsFallback tells the machine that the leader counts and logs the items.
+func (fallbackSink) IsFallback() {}
+
 func (p *Proposal) sinksFor(items [][]byte) []any {
+	var sink any = p.Out
+	if p.forwarded {
+		sink = fallbackSink{p.Out}
+	}
 	p.sinks = p.sinks[:0]
 	for range items {
-		p.sinks = append(p.sinks, p.Out)
+		p.sinks = append(p.sinks, sink)
 	}
 	return p.sinks
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/lua"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // A Host connects a running script to the machine. It implements lua.Host.
@@ -213,19 +212,19 @@ func (h *Host) reportCall(spec *command.Spec, db int, args [][]byte, rejected bo
 	if hook := h.scripting.hooks.Executed; hook != nil && !rejected {
 		hook(spec, db, args)
 	}
-	if hook := h.scripting.hooks.Called; hook != nil && machine.ClientOf(h.ctx.Out) != reply.Discard {
+	if hook := h.scripting.hooks.Called; hook != nil && machine.IsReportedHere(h.ctx.Out) {
 		hook(spec, rejected, failed)
 	}
 }
 
 // ErrorRepeated is called when the script answers with the error of a command that it has called.
 func (h *Host) ErrorRepeated(text string) {
-	if hook := h.scripting.hooks.Repeated; hook != nil && machine.ClientOf(h.ctx.Out) != reply.Discard {
+	if hook := h.scripting.hooks.Repeated; hook != nil && machine.IsReportedHere(h.ctx.Out) {
 		hook(text)
 	}
 }
 
-// Log writes a line to this node's log, if the script runs for a client of this node.
+// Log writes a line to this node's log, if it belongs there.
 func (h *Host) Log(level int, text string) {
 	if log := scriptLog(h.ctx); log != nil {
 		log(level, text)

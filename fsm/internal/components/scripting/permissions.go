@@ -6,7 +6,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/lua"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // allowed checks whether the user of a script may run a command with these arguments. If not, problem is the error for the
@@ -47,7 +46,7 @@ func (h *Host) denied(spec *command.Spec, args [][]byte, out lua.CommandReply) s
 		h.inner.Again = ctx.Retries
 		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-limit)
 	}
-	if hook := h.scripting.hooks.Denied; hook != nil && v.Reason != acl.Allowed && machine.ClientOf(ctx.Out) != reply.Discard {
+	if hook := h.scripting.hooks.Denied; hook != nil && v.Reason != acl.Allowed && machine.IsReportedHere(ctx.Out) {
 		hook(ctx.User, v, spec, args)
 	}
 	return problem

@@ -9,7 +9,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/lua"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // runScript runs a script and answers with its result. Its first numkeys arguments are keys.
@@ -49,7 +48,7 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 	}
 	keys := ctx.Args[3 : 3+numkeys]
 	args := ctx.Args[3+numkeys:]
-	if s.hooks.Unshardable != nil && !ctx.State.Guarded && machine.ClientOf(ctx.Out) != reply.Discard {
+	if s.hooks.Unshardable != nil && !ctx.State.Guarded && machine.IsReportedHere(ctx.Out) {
 		h.obstacles = obstacles{wanted: true, db: h.db, declared: keys}
 	}
 	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: limits, Seed: ctx.Random.Uint64(), ReuseArgs: true})
@@ -126,9 +125,9 @@ func scriptRoom(ctx *machine.Context) int64 {
 	return max(room/2, minRoom)
 }
 
-// scriptLog returns this node's log, or nil if the script does not run for a client of this node.
+// scriptLog returns this node's log, or nil if the script's messages belong in another node's log.
 func scriptLog(ctx *machine.Context) func(level int, text string) {
-	if machine.ClientOf(ctx.Out) == reply.Discard {
+	if !machine.IsReportedHere(ctx.Out) {
 		return nil
 	}
 	return Of(ctx.Machine).hooks.Log

@@ -56,8 +56,8 @@ func parameters() []*parameter.Spec {
 // ScriptHooks are functions that the machine calls for scripts, under its lock. For a script that reads a view, they are called without the
 // lock.
 //
-// Called, Denied, Repeated and Unshardable are called on only one node: the one that answers the client or, for a write that a follower has
-// forwarded, the leader.
+// Log, Called, Denied, Repeated and Unshardable are called on only one node: the one that answers the client or, for a write that a
+// follower has forwarded, the leader.
 type ScriptHooks struct {
 	Log func(level int, text string) // called by redis.log, with a level from 0 (debug) to 3 (warning)
 	// Began is called when a script of an entry begins, with the arguments of its command. function is set for a function of a
