@@ -70,7 +70,11 @@ func TestSuite(t *testing.T) {
 		// Only the node whose replies were dropped has to doubt.
 		r, other = newRequest(t, l, 400), newRequest(t, l, 1<<60)
 		r.Apply(r.item(0, "INCR n"))
+		before := l.Machine().Stats().Memory.Pending
 		l.Wait(time.Minute)
+		if after := l.Machine().Stats().Memory.Pending; before == 0 || after != 0 {
+			t.Errorf("%d bytes are reported for the kept replies, and %d after they were dropped", before, after)
+		}
 		r.want(tickets.Unknown)
 		other.want(tickets.NotRun)
 
