@@ -75,6 +75,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add([]byte("\x88hist\x01\x02\x05"))
 	f.Add([]byte("\xcchist\x07\x08\x05\x02\x01\x03"))
 	f.Add([]byte("\x41\x07\x08\x00\x05\x00\x01k\x02\x03DEL\x01k"))
+	f.Add([]byte("\x41\x00\x08\x00\x05\x00\x01k")) // a transaction without a serial number
 	f.Fuzz(func(t *testing.T, b []byte) {
 		Intact(0, b)
 		var r, again Record

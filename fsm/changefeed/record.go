@@ -112,6 +112,9 @@ func (r *Record) Decode(b []byte) bool {
 	}
 	if first&hasTransaction != 0 {
 		r.Transaction = Transaction{in.Uvarint(), in.Uvarint()}
+		if r.Transaction.Serial == 0 {
+			return false
+		}
 	}
 	if r.Kind == End {
 		r.Time = int64(in.Uvarint())
