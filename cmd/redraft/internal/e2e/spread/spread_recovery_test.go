@@ -81,6 +81,48 @@ func testSalvageGroup(t *harness.T) {
 	}
 }
 
+// TestSalvagePendingTransaction: a group is lost while it waits for the other group of a transaction. The salvage must warn about that
+// transaction, and must not run it.
+func TestSalvagePendingTransaction(t *testing.T) {
+	harness.AlwaysSimulated(t, testSalvagePendingTransaction)
+}
+
+func testSalvagePendingTransaction(t *harness.T) {
+	c := t.StartSpread(5, "--request-timeout", "2000")
+	harness.AwaitVoters(t, c.Nodes[0], 5)
+	groups := c.Groups()[1:]
+	lost := groups[0]
+	without := func(addrs []string, excluded ...string) []string {
+		return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return slices.Contains(excluded, addr) })
+	}
+	onlyIn := func(g, other harness.Group) []string { return without(g.Members, other.Members...) }
+	other := groups[slices.IndexFunc(groups, func(g harness.Group) bool { return len(onlyIn(g, lost)) == 2 })]
+	away := onlyIn(other, lost)
+	holder := c.Node(onlyIn(lost, other)[0])
+	key, otherKey := c.KeyIn(lost, "k"), c.KeyIn(other, "k")
+	holder.Must("MSET", key, "old", otherKey, "old")
+
+	resumes := []func(){c.Node(away[0]).Stall(), c.Node(away[1]).Stall()}
+	holder.ExpectError("UNCERTAIN", "MSET", key, "new", otherKey, "new")
+	dead := without(lost.Members, holder.Addr)
+	for _, addr := range dead {
+		c.Node(addr).Kill()
+	}
+	for _, resume := range resumes {
+		resume()
+	}
+	abandon := []string{"RAFT", "ABANDON"}
+	for _, g := range groups {
+		if len(without(g.Members, dead...)) < 2 {
+			abandon = append(abandon, strconv.Itoa(g.Number))
+		}
+	}
+	c.Admin(abandon...)
+	holder.Salvage(lost.Number, "COPY")
+	holder.AwaitOutput("the salvaged copy has transactions that have not run there", 1)
+	holder.Expect([]string{key}, []string{"old"})
+}
+
 // TestRecoverSpread: two of four nodes are left. The new cluster must get the groups of the first, and the group that only the other has.
 func TestRecoverSpread(t *testing.T) { harness.Simulated(t, testRecoverSpread) }
 
