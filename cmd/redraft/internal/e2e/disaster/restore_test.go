@@ -43,7 +43,7 @@ func TestSubcommandsReadTheArchive(t *testing.T) {
 
 		// A trial restore beside the running cluster uploads nothing, even with the same flags.
 		trial := s.newNodes(1, "--backup-identity", s.identity)[0]
-		t.MustRun(trial.RestoreArgs(strings.Fields(before)...)...)
+		t.ExpectRun(0, strings.Join(trial.RestoreArgs("--nodes", "3"), " ")+before, "--nodes has no effect")
 		trial.Start().Ready()
 		expect(trial, "[1 2 <nil>]", "MGET", "a", "b", "c")
 		s.awaitProblem(trial, "give each cluster its own prefix")
