@@ -33,6 +33,9 @@ func (c *SpreadCluster) Settle() {
 	}
 }
 
+// ErrOtherEpoch is among the results of Unsettled. It does not prove that work was left, because the epoch also rises when a group reports its size.
+var ErrOtherEpoch = errors.New("the cluster map has another epoch")
+
 // Unsettled returns an error that says what Settle is still waiting for, or nil if the cluster has settled.
 func (c *SpreadCluster) Unsettled() error {
 	var epoch any
@@ -45,9 +48,11 @@ func (c *SpreadCluster) Unsettled() error {
 		if epoch == nil {
 			epoch = client.Field(moves, "epoch")
 		}
-		if client.Field(moves, "epoch") != epoch || client.Field(moves, "mode") == "gathering" || client.Field(moves, "balancing") != int64(0) ||
-			len(client.Field(moves, "moves").([]any)) > 0 {
-			return fmt.Errorf("%s: epoch %v is not final: %v", p.Name, epoch, moves)
+		if client.Field(moves, "mode") == "gathering" || client.Field(moves, "balancing") != int64(0) || len(client.Field(moves, "moves").([]any)) > 0 {
+			return fmt.Errorf("%s: slots are yet to move: %v", p.Name, moves)
+		}
+		if client.Field(moves, "epoch") != epoch {
+			return fmt.Errorf("%s: %w, want %v: %v", p.Name, ErrOtherEpoch, epoch, moves)
 		}
 		if client.Field(moves, "mode") == "single" {
 			continue

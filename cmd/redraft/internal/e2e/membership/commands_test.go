@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,7 +87,15 @@ func nodeID(p *harness.Node) string {
 func expectSettled(c *harness.SpreadCluster, gone ...*harness.Node) {
 	c.T.Helper()
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(p *harness.Node) bool { return slices.Contains(gone, p) })
-	if err := c.Unsettled(); err != nil {
+	before := fmt.Sprint(c.Groups())
+	err := c.Unsettled()
+	if errors.Is(err, harness.ErrOtherEpoch) {
+		c.Settle()
+		if fmt.Sprint(c.Groups()) == before {
+			return
+		}
+	}
+	if err != nil {
 		c.T.Fatalf("the command has ended too early: %v", err)
 	}
 }

@@ -42,7 +42,8 @@ func testOutageEvents(t *harness.T) {
 	a.Kill() // the leader
 	events = append(events, a.Addr+" is down")
 	expectOutages([]*harness.Node{b, c}, events...)
-	page := viewerOf(c, "").expect("", nil, 200, `class="election"`, "in term 3, after "+a.Addr+`"/>`, `<text x="`, `data-values="`)
+	label := fmt.Sprintf(`in term %d, after %s"/>`, c.Figure("raft", "raft_term"), a.Addr) // a split vote takes another term
+	page := viewerOf(c, "").expect("", nil, 200, `class="election"`, label, `<text x="`, `data-values="`)
 	if marks := strings.Count(page, `class="election"`); marks != 6 {
 		t.Errorf("the six charts have %d marks, want one each: the leader that a node finds at its start is not an election", marks)
 	}
