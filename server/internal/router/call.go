@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -216,6 +217,13 @@ func (c *Call) Overflowed() bool { return c.has(overflowed) }
 // failure is empty, the next round starts without a pause.
 func (c *Call) refuse(failure errs.Failure) { c.Failure, c.state = failure, retrying }
 
+// endAsRefused ends a call that has had no effect, and will not be retried in this request.
+func (c *Call) endAsRefused() {
+	c.state = answered
+	c.Refused = true
+	c.Failure = cmp.Or(c.Failure, errs.SlotMoving)
+}
+
 // writeTo passes the result of the call on to the buffer of a Task. Reply must not be used afterwards.
 func (c *Call) writeTo(out *output.Buffer) {
 	if c.Refused {
@@ -272,9 +280,14 @@ func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	return times[1:]
 }
 
-// reset puts a call back into the waiting state for a later round, unless it already has its result.
+// reset puts a call back into the waiting state for a later round, unless it already has its result. A part that was refused ends
+// instead. The other groups may have aborted its transaction by now, so it would run without them.
 func (c *Call) reset() {
-	if c.state != answered {
+	switch {
+	case c.state == answered:
+	case c.state == retrying && c.isLoggedPart():
+		c.endAsRefused()
+	default:
 		c.state = waiting
 		c.Failure = ""
 		c.batch = nil

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -80,10 +79,8 @@ func (c *Client) closePart(call *Call, group int) {
 	if !call.isLoggedPart() {
 		return
 	}
-	if call.state == retrying { // it must not be proposed again
-		call.Failure = cmp.Or(call.Failure, errs.SlotMoving)
-		call.state = answered
-		call.Refused = true
+	if call.state == retrying { // reset is not enough, because recoverPops gets here after the request has ended
+		call.endAsRefused()
 	}
 	c.router.groups.ClosePart(call.part.head.ID, group, call.part.head.Groups)
 }

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -104,9 +103,7 @@ func (r *Request) giveUp(group int) {
 func (r *Request) refuseRest() {
 	for i := r.next; i < len(r.calls); i++ {
 		if call := &r.calls[i]; call.state != answered {
-			call.state = answered
-			call.Refused = true
-			call.Failure = cmp.Or(call.Failure, errs.SlotMoving)
+			call.endAsRefused()
 		}
 	}
 }
