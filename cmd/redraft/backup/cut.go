@@ -97,10 +97,7 @@ func (r *Rebuild) makeWhole(ctx context.Context, s *State, isLatest bool) error 
 		return nil
 	}
 	for {
-		groups := all
-		if isLatest {
-			groups = slices.DeleteFunc(slices.Clone(all), func(g *groupState) bool { return g.isSuperseded(all) })
-		}
+		groups := slices.DeleteFunc(slices.Clone(all), func(g *groupState) bool { return (isLatest || g.endsEarly) && g.isSuperseded(all) })
 		changed := false
 		for i, limit := range latestCut(groups) {
 			if limit.Index == groups[i].Index {
@@ -123,14 +120,14 @@ func (r *Rebuild) makeWhole(ctx context.Context, s *State, isLatest bool) error 
 func (g *groupState) isSuperseded(all []*groupState) bool {
 	own := g.position()
 	left := g.slots
-	endsEarly := false
+	lacksEntries := false
 	for _, other := range all {
-		endsEarly = endsEarly || other.receipts.limit(other.position(), own) != other.position()
+		lacksEntries = lacksEntries || other.receipts.limit(other.position(), own) != other.position()
 		if other.Time.After(g.Time) {
 			left = left.Minus(other.slots)
 		}
 	}
-	return g.Group != 0 && endsEarly && left.IsEmpty()
+	return g.Group != 0 && lacksEntries && left.IsEmpty()
 }
 
 func (g *groupState) position() fsm.GroupPosition {

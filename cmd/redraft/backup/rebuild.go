@@ -58,6 +58,7 @@ type groupState struct {
 	handovers []handover // the handovers since the base backup, the oldest first
 
 	hasSpannedGroups bool
+	hasPending       bool
 	receipts         receipts
 }
 
@@ -81,7 +82,7 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 		return nil, err
 	}
 	s.groups = append(s.groups, initial)
-	if target.Group == 0 && initial.slots == slots.All() && !target.isLatest() {
+	if target.Group == 0 && initial.slots == slots.All() && !initial.hasPending && !target.isLatest() {
 		return s, nil
 	}
 	if target.Index != 0 {
@@ -101,6 +102,7 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	if err := r.makeWhole(ctx, s, target.isLatest()); err != nil {
 		return nil, err
 	}
+	s.groups = slices.DeleteFunc(s.groups, func(g *groupState) bool { return g.endsEarly }) // they prove nothing about moving slots
 	// A slot is taken from the first group that has it, so put the latest states first. Groups whose clock has jumped past the target come
 	// last (step 4 above).
 	_, limit := target.limits()
@@ -146,19 +148,23 @@ func (r *Rebuild) newState() *State {
 	return &State{catalog: r.Catalog, needsSlots: true, needsRoot: true}
 }
 
-// add adds the state of a group to s. After an error it returns nil. The error matters only if the group had slots; see State.Check.
+// add adds the state of a group to s, and returns it, or nil if there is none. An error matters only if the group had slots; see State.Check.
 func (r *Rebuild) add(ctx context.Context, s *State, target Target, flush *cluster.KeptFlush) *groupState {
 	g, err := r.replay(ctx, target, flush)
 	if err != nil {
 		s.failures = append(s.failures, fmt.Errorf("group %d: %w", target.Group, err))
-		return nil
 	}
-	s.groups = append(s.groups, g)
+	if g != nil {
+		s.groups = append(s.groups, g)
+	}
 	return g
 }
 
 // replay brings a new machine of a group to a target, and writes its snapshot. flush is passed on to Replay.
-func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.KeptFlush) (_ *groupState, err error) {
+//
+// If a data group has no slots when its files end, it has probably been dropped. replay then returns its last state together with the error,
+// because only that state tells the outcome of transactions that are still pending in other groups.
+func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.KeptFlush) (*groupState, error) {
 	runtime.GC() // free the memory of the previous machine for this one
 	m := r.NewMachine(target.Group)
 	g := new(groupState)
@@ -168,16 +174,23 @@ func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.Kept
 			g.receipts.note(m, fsm.GroupPosition{Group: target.Group, Index: index, Clock: m.Clock()})
 			r.Applied(target.Group, index, m.Clock())
 		}}
-	g.Result, err = replay.run(ctx)
-	if err != nil {
-		return nil, err
+	result, replayErr := replay.run(ctx)
+	isDropped := result.endsEarly && result.Index > 0 && target.Index == 0 && target.Group != 0 && m.Ownership().Owned.IsEmpty()
+	if replayErr != nil && !isDropped {
+		return nil, replayErr
 	}
+	g.Result = result
 	g.ownership, g.slots = m.Ownership(), m.Ownership().Owned
 	g.noteHandover(g.ownership, g.Index)
 	g.receipts.note(m, fsm.GroupPosition{Group: target.Group, Index: g.Index, Clock: m.Clock()})
 	g.hasSpannedGroups = m.HasSpannedGroups()
-	g.path, err = writeSnapshot(m, r.Dir)
-	return g, err
+	g.hasPending = len(m.Unsettled().Groups) > 0
+	path, err := writeSnapshot(m, r.Dir)
+	if err != nil {
+		return nil, err
+	}
+	g.path = path
+	return g, replayErr
 }
 
 // skipIn returns the names in Skip that belong to a group, without the prefix GROUP/. For group 0 it also returns the names of other

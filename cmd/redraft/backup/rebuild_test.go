@@ -63,12 +63,17 @@ func archiveMove(t *testing.T, empty *fsm.Machine, skew int64) (dir string) {
 	target.apply(1050+skew, fsm.Take(a, source.Ownership().Receipt))
 	source.apply(1060, fsm.Drop(a))
 	target.apply(1200, setItem("third"))
+	source.apply(2000)
+	target.apply(2000)
+	return archiveGroups(t, source, target)
+}
 
+// archiveGroups writes the archives of the groups 0, 1 and so on.
+func archiveGroups(t *testing.T, groups ...*recordedGroup) (dir string) {
 	dir = t.TempDir()
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	for number, g := range []*recordedGroup{source, target} {
-		g.apply(2000)
+	for number, g := range groups {
 		archive.NewWriter(filepath.Join(dir, strconv.Itoa(number)), logName("c", number), "a", g, slog.New(slog.DiscardHandler)).Run(ended)
 	}
 	return dir

@@ -58,7 +58,8 @@ type Result struct {
 	Time  time.Time // its timestamp
 	Group int
 
-	reach int64 // the group is known to have no entry after Index up to this time, in ms since the epoch
+	reach     int64 // the group is known to have no entry after Index up to this time, in ms since the epoch
+	endsEarly bool  // the files end before the target. The state is valid, although there is an error
 }
 
 // Run loads the newest undamaged base backup that is not after the target, and applies the entries from there up to the target. It returns
@@ -102,6 +103,7 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	if errors.Is(err, io.EOF) && (isAtListedEnd || wanted <= entries.reach(result.Index)) {
 		err = nil
 	}
+	result.endsEarly = errors.Is(err, io.EOF) && !r.Target.isLatest()
 	return result, r.explain(result, err)
 }
 
