@@ -68,6 +68,9 @@ func (w *directoryWriter) writeSpread(store string) {
 	}
 	s.cluster.Drain(other)
 	s.passOn(other)
+	if w.level >= 12 {
+		s.voidTicket(other)
+	}
 	s.cluster.Remove(other)
 	if w.level >= 11 {
 		w.writeOnce("third")
@@ -91,13 +94,31 @@ func (s spreadWriter) finish(content string) {
 		more = append(more, questionsOnPieces()...)
 	}
 	if s.level >= 12 {
-		more = append(more, []string{"KEYS", "across:renamed*"}, []string{"KEYS", "across:target*"})
+		more = append(more, []string{"KEYS", "across:renamed*"}, []string{"KEYS", "across:target*"}, []string{"LRANGE", "relayed", "0", "-1"})
 	}
 	for _, words := range more {
 		questions = append(questions, question{words, harness.AsText(s.node.Must(words...))})
 	}
 	s.node.Kill()
 	s.archive(content, questions)
+}
+
+// voidTicket restarts the node while it runs a blocking command for another one, which has no copy of the data group. That node voids the
+// command's ticket, and relays the command again with a new one.
+func (s spreadWriter) voidTicket(other *harness.Node) {
+	popped := make(chan error, 1)
+	go func() {
+		_, err := other.Ask("BLPOP", "relayed", "0")
+		popped <- err
+	}()
+	other.AwaitInfo("blocked_clients", "1")
+	s.node.Kill()
+	s.node.Start().Ready()
+	s.connect()
+	s.cluster.Admin("RAFT", "ONCE", "push", "RPUSH", "relayed", "popped", "kept")
+	if err := <-popped; err != nil {
+		s.t.Fatalf("BLPOP did not survive the restart: %v", err)
+	}
 }
 
 // acrossGroups runs each kind of step of a transaction that spans groups, in both directions, and takes a backup.

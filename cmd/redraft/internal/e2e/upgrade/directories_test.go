@@ -213,9 +213,11 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 	case "spread-log":
 		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread,
 			11: {"redraft-once", "redraft-move-tokens"},
-			12: {"redraft-propose-part", "redraft-deliver", "redraft-trim-outbox", "redraft-pause-messages", "redraft-resume-messages"}}
+			12: {"redraft-propose-part", "redraft-deliver", "redraft-trim-outbox", "redraft-pause-messages", "redraft-resume-messages",
+				"redraft-void-ticket"}}
 	case "spread-snapshot":
-		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules, 11: snapshotSinceLevel11, 12: {"redraft-cross-group"}}
+		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules, 11: snapshotSinceLevel11,
+			12: {"redraft-cross-group", "redraft-ticket-horizon"}}
 	}
 	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
 		if !slices.ContainsFunc(files, func(b []byte) bool { return bytes.Contains(b, []byte(name)) }) {
