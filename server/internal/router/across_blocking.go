@@ -5,13 +5,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/server/internal/coordinator"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -28,9 +26,7 @@ type crossWait struct {
 func (f fanOut) block(out *output.Buffer) {
 	c, call := f.client, f.call
 	w := crossWait{fanOut: f}
-	if call.waitingSince.IsZero() {
-		call.waitingSince = time.Now()
-	}
+	call.startTimeout()
 	if !call.has(writes) && !w.resolveLatestIDs(out) {
 		return
 	}
@@ -52,13 +48,12 @@ func (f fanOut) block(out *output.Buffer) {
 		if call.has(writes) && call.Failure.IsUncertain() {
 			c.conn.HangUp() // as in blockingWrite
 		}
-		timeout, blocks := timeoutOf(call)
-		if !foundNothing || !blocks {
+		if !foundNothing || call.timeoutIndex() == 0 {
 			return
 		}
 		out.Reset()
 		w.joinLine(x, since)
-		if !w.awaitSignal(timeout, out) {
+		if !w.awaitSignal(out) {
 			return
 		}
 	}
@@ -103,13 +98,10 @@ func (w *crossWait) joinLine(x *crossing, since map[int]uint64) {
 const claimPoll = 100 * time.Millisecond
 
 // awaitSignal reports whether the command should be tried again. If not, it writes the reply.
-func (w *crossWait) awaitSignal(timeout time.Duration, out *output.Buffer) (retries bool) {
+func (w *crossWait) awaitSignal(out *output.Buffer) (retries bool) {
 	c, call := w.client, w.call
-	left := time.Duration(math.MaxInt64)
-	if timeout > 0 {
-		left = timeout - time.Since(call.waitingSince)
-	}
-	polls := left > claimPoll && readsStreams(call) && streamOption(call.Args, "CLAIM") != nil
+	left := call.timeLeft()
+	polls := left > claimPoll && readsStreams(call) && streamOption(call.Args, "CLAIM") > 0
 	if polls {
 		left = claimPoll
 	}
@@ -128,36 +120,6 @@ func (w *crossWait) awaitSignal(timeout time.Duration, out *output.Buffer) (retr
 		out.NullArray()
 	}
 	return false
-}
-
-func readsStreams(call *Call) bool { return call.Spec.Spread.Join == command.JoinStreams }
-
-// streamOption returns the value of an option of XREAD or XREADGROUP, or nil.
-func streamOption(args [][]byte, name string) (value []byte) {
-	for i := 1; i+1 < len(args) && !command.IsWord(args[i], "STREAMS"); i++ {
-		switch {
-		case command.IsWord(args[i], name):
-			value = args[i+1]
-		case command.IsWord(args[i], "GROUP"):
-			i += 2 // the group and the consumer may have any name
-		}
-	}
-	return value
-}
-
-// timeoutOf returns the timeout of a valid blocking command, which is 0 if it waits forever. blocks is false if it does not wait at all.
-func timeoutOf(call *Call) (timeout time.Duration, blocks bool) {
-	arg, unit := call.Args[len(call.Args)-1], time.Second
-	if readsStreams(call) {
-		arg, unit = streamOption(call.Args, "BLOCK"), time.Millisecond
-	} else if call.Spec.Keys[0].Find.Kind == command.FindKeyNum {
-		arg = call.Args[1]
-	}
-	n, _ := number.Strtod(arg)
-	if ns := math.Ceil(n * float64(unit)); ns < math.MaxInt64 {
-		timeout = time.Duration(ns)
-	}
-	return timeout, arg != nil
 }
 
 // resolveLatestIDs replaces each "$" of an XREAD with the ID of its stream's last entry, so that no entry is missed between two attempts.

@@ -96,7 +96,7 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	began := time.Now()
 	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, c.nextSerial()), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
 	m.Await(w)
-	pop := logitem.Header{DB: call.DB, Ticket: call.ticket}.Append(nil, call.Args)
+	pop := logitem.Header{DB: call.DB, Ticket: call.ticket}.Append(nil, call.attemptArgs())
 	item := itemCall(call.Info, call.Args, fsm.BlockingItem(w.Origin, pop))
 	item.traits |= call.traits & queues
 	proposal := c.do(rules{in: g}, item)
@@ -139,6 +139,7 @@ func WantsToWait(args [][]byte) bool {
 
 // blockingRead is the Task of a read that may wait, such as XREAD BLOCK. It waits on this node only.
 func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	call.startTimeout()
 	if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
 		out.Error(problem)
 		return
@@ -146,7 +147,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	m, done := g.Machine, make(chan struct{})
 	t := &fsm.Tail{Wake: func() { c.Outbox.Fence(); close(done) }}
 	c.setRead(&t.Call, call, out)
-	ms, waits := m.Follow(t, 0, rand.Uint64())
+	_, waits := m.Follow(t, 0, rand.Uint64())
 	if !waits && t.Call.Refused && !t.Call.IgnoresHolds {
 		// A key may be held. An ordinary read takes its turn then, and the transactions after that turn need not hold up this command.
 		read := c.do(rules{in: g}, Call{Info: call.Info, Args: call.Args, DB: call.DB, Remember: call.Remember, slot: unknownSlot})
@@ -155,7 +156,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 			return
 		}
 		t.Call.IgnoresHolds = true
-		ms, waits = m.Follow(t, 0, rand.Uint64())
+		_, waits = m.Follow(t, 0, rand.Uint64())
 	}
 	if !waits {
 		if t.Call.Refused {
@@ -166,11 +167,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	if g.IsGone() { // the copy was dropped after the command started
 		m.RefuseTails()
 	}
-	limit := time.Duration(math.MaxInt64)
-	if ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
-		limit = time.Duration(ms) * time.Millisecond
-	}
-	why := c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, done, nil)
+	why := c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, call.timeLeft(), done, nil)
 	answered := m.Unfollow(t)
 	switch {
 	case t.Call.Refused:

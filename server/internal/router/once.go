@@ -36,7 +36,7 @@ func TokenRefusal(e *commands.Info, db int, args [][]byte) string {
 		return errs.OnceCommand(e.Name)
 	case DeletesDocuments(e, db, args):
 		return errs.OnceDocuments
-	case e.Route == commands.AsBlockingWrite && (e.Spec.Group != "stream" || streamOption(args, "BLOCK") != nil):
+	case e.Route == commands.AsBlockingWrite && (e.Spec.Group != "stream" || streamOption(args, "BLOCK") > 0):
 		return errs.OnceBlocking
 	}
 	return ""

@@ -43,7 +43,7 @@ func relayedCommands(calls []*Call, ticket logitem.Ticket) relay.Commands {
 		if call.part != nil {
 			commands = append(commands, [][]byte{[]byte(relayedPart), call.part.append(nil)})
 		}
-		commands = append(commands, call.Args)
+		commands = append(commands, call.attemptArgs())
 	}
 	return commands
 }
