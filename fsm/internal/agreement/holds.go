@@ -154,10 +154,8 @@ func (q *Queue) HoldsKey(slot uint16, key []byte, write bool) bool {
 	return slices.ContainsFunc(q.holders[slot], func(h holder) bool { return (write || h.Use&Writes != 0) && h.has(key) })
 }
 
-// HoldsSlot is like HoldsKey, but for any key of a slot.
-func (q *Queue) HoldsSlot(slot uint16, write bool) bool {
-	return slices.ContainsFunc(q.holders[slot], func(h holder) bool { return write || h.Use&Writes != 0 })
-}
+// HoldsSlot reports whether a pending transaction holds any key of a slot, for any use.
+func (q *Queue) HoldsSlot(slot uint16) bool { return len(q.holders[slot]) > 0 }
 
 // Holders yields the pending transactions that hold a key, in order, each with its use of the key.
 func (q *Queue) Holders(slot uint16, key []byte) iter.Seq2[*Transaction, Use] {

@@ -406,7 +406,7 @@ func (e *explorer) exploreFaults(w *world) {
 	}
 	for key := 0; key < maxKeys && w.faults.moves > 0; key++ {
 		source := int(w.groupOf[key])
-		if w.queue(source).HoldsSlot(uint16(key), true) && e.flaw != unheldMoves {
+		if w.queue(source).HoldsSlot(uint16(key)) && e.flaw != unheldMoves {
 			continue
 		}
 		e.try(w, "key "+string(rune('0'+key))+" moves on", source, func(s *step) {

@@ -111,7 +111,7 @@ func (f *Footprint) checkHolds(u KeyUse) {
 
 func isHeld(st *state.State, u KeyUse) bool {
 	if u.WholeSlot {
-		return st.Holds.HoldsSlot(u.Slot, u.Writes)
+		return st.Holds.HoldsSlot(u.Slot)
 	}
 	if !st.Holds.HoldsKey(u.Slot, u.Key, true) {
 		return false

@@ -8,8 +8,9 @@ type Holds interface {
 	// HoldsKey reports whether a command must wait before it uses a key: before it changes the key if write is set, and otherwise before it
 	// reads the key.
 	HoldsKey(slot uint16, key []byte, write bool) bool
-	// HoldsSlot is like HoldsKey, but for any key of a slot.
-	HoldsSlot(slot uint16, write bool) bool
+	// HoldsSlot reports whether a command must wait before it uses keys of a slot that it has not named. Even a key that is held only for
+	// reading makes it wait: that key may have expired, and a script cannot be refused once it has begun.
+	HoldsSlot(slot uint16) bool
 	// Pins reports whether a pending transaction has already looked at a key, so that not even a blocked client may change it.
 	Pins(slot uint16, key []byte) bool
 }

@@ -313,6 +313,6 @@ func (o othersHolds) HoldsKey(slot uint16, key []byte, write bool) bool {
 }
 
 // HoldsSlot implements state.Holds.
-func (o othersHolds) HoldsSlot(slot uint16, write bool) bool {
-	return !o.running.HasSlot(slot) && o.section.HoldsSlot(slot, write)
+func (o othersHolds) HoldsSlot(slot uint16) bool {
+	return !o.running.HasSlot(slot) && o.section.HoldsSlot(slot)
 }

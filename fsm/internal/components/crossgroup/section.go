@@ -86,7 +86,7 @@ func (s *section) HoldsKey(slot uint16, key []byte, write bool) bool {
 }
 
 // HoldsSlot implements state.Holds.
-func (s *section) HoldsSlot(slot uint16, write bool) bool { return s.queue.HoldsSlot(slot, write) }
+func (s *section) HoldsSlot(slot uint16) bool { return s.queue.HoldsSlot(slot) }
 
 // Pins implements state.Holds.
 func (s *section) Pins(slot uint16, key []byte) bool {

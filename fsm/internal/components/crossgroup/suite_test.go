@@ -10,8 +10,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/moves"
 	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
@@ -120,6 +122,28 @@ func checkShardChannel(t *testing.T, p pair) {
 	p[0].Apply(moves.Abort(a), crossgroup.Closing(headOf(105).ID, 1))
 }
 
+// checkExpiredHeldKey: a transaction holds a key for reading, and the key expires. GET is refused then. So a script must not even begin,
+// because a refusal within it would be an error.
+func checkExpiredHeldKey(t *testing.T, p pair) {
+	l := p[0]
+	l.Do("SET {a}short value PX 100")
+	p.propose(0, headOf(106), "GET {a}short")
+	l.Wait(200 * time.Millisecond)
+	for _, line := range []string{
+		"GET {a}short",
+		`EVAL "return redis.call('GET', KEYS[1])" 1 {a}short`,
+		`EVAL_RO "return redis.call('GET', '{a}short')" 1 a`,
+	} {
+		spec, args, _, _ := l.Machine().ReadItem(logitem.Append(nil, 0, componenttest.Words(line)), nil)
+		var out reply.Recorder
+		calls := []machine.Call{{Spec: spec, Args: args, Out: &out, User: "default"}}
+		if l.Machine().Read(0, 1, calls); !calls[0].Refused {
+			t.Errorf("%s answers %s, want a refusal", line, out.String())
+		}
+	}
+	l.Apply(crossgroup.Closing(headOf(106).ID, 1))
+}
+
 func TestSuite(t *testing.T) {
 	t.Parallel()
 	componenttest.Run(t, crossgroup.Component(), func(l *componenttest.Log) {
@@ -156,6 +180,7 @@ func TestSuite(t *testing.T) {
 
 		checkRefusedFlush(p)
 		checkShardChannel(t, p)
+		checkExpiredHeldKey(t, p)
 
 		// One part is missing: the coordinator says so, or has died, or the group is gone.
 		p.propose(0, headOf(205), "DEL a")

@@ -59,7 +59,7 @@ func (t *trial) HoldsKey(_ uint16, key []byte, _ bool) bool {
 }
 
 // HoldsSlot implements state.Holds. The script itself may begin, but it cannot call a command that finds further keys in the data.
-func (t *trial) HoldsSlot(uint16, bool) bool { return t.stage == running }
+func (t *trial) HoldsSlot(uint16) bool { return t.stage == running }
 
 // Pins implements state.Holds.
 func (t *trial) Pins(uint16, []byte) bool { return true }
