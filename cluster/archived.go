@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/apply"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 // This file provides what backups and the archive need: the newest snapshot, the applied entries, and a way to replay those entries.
@@ -29,7 +30,22 @@ func (n *Node) OpenSnapshot(ctx context.Context, groupNumber int) (io.ReadCloser
 			return nil, 0, fmt.Errorf("taking a snapshot: %w", err)
 		}
 	}
-	return g.stores.Snapshots.OpenNewest(applied)
+	return g.openNewestSnapshot(applied)
+}
+
+// openNewestSnapshot opens the newest snapshot, which must reach up to index. It does so on one of the group's goroutines, so that the
+// group cannot be dropped meanwhile: the store would mistake the deleted files for damage.
+func (g *group) openNewestSnapshot(index uint64) (file io.ReadCloser, size int64, err error) {
+	err = protocol.ErrNoGroup
+	done := make(chan struct{})
+	open := func() {
+		defer close(done)
+		file, size, err = g.stores.Snapshots.OpenNewest(index)
+	}
+	if g.tasks.Spawn(open) {
+		<-done
+	}
+	return file, size, err
 }
 
 // AppliedLog returns the entries of a group that this node has applied and that are still in its log.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -132,6 +135,31 @@ func TestAppliedLogAfterInstall(t *testing.T) {
 		}
 		if first, _ := g.appliedLog.Range(); first <= index || n.machine.get("a") != "1" {
 			t.Errorf("after a snapshot with entry %d, the applied entries begin with %d", index, first)
+		}
+	})
+}
+
+// TestOpenSnapshotDuringDrop: a backup has taken a snapshot, and opens it while the group's files are being deleted. That is no damage.
+func TestOpenSnapshotDuringDrop(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := newTestGroup(t, 1, c.nodes...).put(c, "a=1")
+		g, err := n.group(1)
+		check(t, err)
+		check(t, g.snapshotter.Take(testContext(t)))
+		taken := g.stores.Snapshots.Newest()
+		check(t, n.closeGroup(1, func() error {
+			files, err := snapshots.StateFiles(g.dir.Stores())
+			for _, file := range files {
+				err = errors.Join(err, os.Remove(filepath.Join(g.dir.Stores(), file.Path)))
+			}
+			return err
+		}))
+		if _, _, err := g.openNewestSnapshot(taken.Index); !errors.Is(err, protocol.ErrNoGroup) {
+			t.Errorf("opening the snapshot returned %v, want %v", err, protocol.ErrNoGroup)
+		}
+		if g.stores.Snapshots.Newest() != taken {
+			t.Error("the snapshot was discarded as damaged")
 		}
 	})
 }
