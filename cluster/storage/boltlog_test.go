@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -34,6 +35,20 @@ func TestClosingReadOnlyBoltLogUnlocksIt(t *testing.T) {
 	}
 	defer syscall.Close(inherited)
 	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	openForWriting()
+
+	probed, err := os.Open(path) // stays open, like a child's copy
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer probed.Close()
+	reader, err := openBoltReader(probed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
 	openForWriting()

@@ -95,6 +95,7 @@ func openBoltReader(file *os.File) (*Reader, error) {
 	if syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) != nil {
 		return nil, errors.New("a log of the kind boltdb can be read only while its node is stopped")
 	}
+	defer func() { _ = syscall.Flock(int(file.Fd()), syscall.LOCK_UN) }() // closing is not enough; see readOnlyBoltLog.Close
 	log, _, why, err := openDamagedBoltLog(file.Name())
 	switch {
 	case err != nil:

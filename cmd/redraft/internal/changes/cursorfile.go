@@ -106,6 +106,8 @@ func (f *cursorFile) save(cursor string) error {
 
 func (f *cursorFile) close() {
 	if f.lock != nil {
+		// Closing alone would not unlock while a child process, between fork and exec, has a copy of the descriptor.
+		_ = syscall.Flock(int(f.lock.Fd()), syscall.LOCK_UN)
 		_ = f.lock.Close() // nothing was written to it
 	}
 }
