@@ -139,7 +139,7 @@ func TestAppliedLogAfterInstall(t *testing.T) {
 	})
 }
 
-// TestOpenSnapshotDuringDrop: a backup has taken a snapshot, and opens it while the group's files are being deleted. That is no damage.
+// TestOpenSnapshotDuringDrop: a backup opens a snapshot while the group's files are being deleted. It must not be reported as damaged.
 func TestOpenSnapshotDuringDrop(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 1, nil)
