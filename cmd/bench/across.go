@@ -24,11 +24,11 @@ func crossWorkloads() []crossWorkload {
 		}},
 		{"X1", "the same with keys in two groups", 50, func(k keyPicker) load.Exchange { return incrementing(k.pair()...) }},
 		{"X2", "X1, and INCR of two counters that all share", 50, func(k keyPicker) load.Exchange {
-			return incrementing(append(k.pair(), k.counters...)...)
+			return incrementing(append(k.pair(), k.shared...)...)
 		}},
 		{"X3", "X2, after WATCH of its first key", 50, func(k keyPicker) load.Exchange {
 			keys := k.pair()
-			e := incrementing(append(keys, k.counters...)...)
+			e := incrementing(append(keys, k.shared...)...)
 			e.Opening = load.AppendRequest(nil, "WATCH", keys[0])
 			return e
 		}},
@@ -55,14 +55,20 @@ func onTenKeys(k keyPicker, name string, afterKey ...string) load.Exchange {
 	return load.Exchange{Commands: load.AppendRequest(nil, name, args...), Replies: 1}
 }
 
-// A keyPicker picks random keys for counters.
+// A keyPicker picks random keys for one connection.
 type keyPicker struct {
-	cluster  *cluster
-	keys     int
-	counters []string // two keys in different groups
+	cluster    *cluster
+	keys       int      // how many keys MGET and MSET pick from
+	connection int      // the index of the connection
+	own        int      // how many counters the connection has to itself
+	shared     []string // two counters in different groups, which all connections use
 }
 
-func (k keyPicker) any() string { return fmt.Sprint("num:", rand.IntN(k.keys)) }
+// minOwn is the smallest number of counters for a connection. They must fall into several groups.
+const minOwn = 100
+
+// any returns a counter that no other connection uses, so that a WATCH on it never aborts a transaction.
+func (k keyPicker) any() string { return fmt.Sprint("num:", k.connection*k.own+rand.IntN(k.own)) }
 
 // pair returns two keys in different groups.
 func (k keyPicker) pair() []string {
@@ -116,11 +122,15 @@ func across(o *options, names, chosen []string) error {
 }
 
 func (w crossWorkload) loadOn(o *options, c *cluster) load.Options {
-	k := keyPicker{cluster: c, keys: o.keys}
-	k.counters = k.pair()
-	exchanges := make([]load.Exchange, o.keys)
-	for i := range exchanges {
-		exchanges[i] = w.next(k)
+	k := keyPicker{cluster: c, keys: o.keys, own: max(minOwn, o.keys/w.connections)}
+	k.connection = w.connections // the shared counters come after those of the last connection
+	k.shared = k.pair()
+	var exchanges []load.Exchange
+	for i := range w.connections {
+		k.connection = i
+		for range k.own {
+			exchanges = append(exchanges, w.next(k))
+		}
 	}
 	return load.Options{Addrs: c.addrs(), Connections: w.connections, Pipeline: 1, Mix: []load.Share{{Command: load.Exchanged, Weight: 1}},
 		Keys: o.keys, Duration: o.length, Exchanges: exchanges}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,11 +81,11 @@ func listWorkloads() string {
 type sample struct {
 	rate     float64 // commands per second
 	p50, p99 time.Duration
-	cpu      float64 // µs of server CPU time per command
-	cpuFirst float64 // the part of cpu that is spent on the first node, which leads group 0
-	errors   int
-	total    int       // successful commands, including those outside the measured time
-	ended    time.Time // when the last reply arrived
+	cpu      float64        // µs of server CPU time per command
+	cpuFirst float64        // the part of cpu that is spent on the first node, which leads group 0
+	errors   map[string]int // error replies by their text
+	total    int            // successful commands, including those outside the measured time
+	ended    time.Time      // when the last reply arrived
 }
 
 // chooseWorkloads returns the workloads with the given names, or all workloads if chosen is empty.
@@ -173,9 +174,7 @@ func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
 	s := sample{rate: r.Rate(), p50: time.Duration(r.Latency.Percentile(50)), p99: time.Duration(r.Latency.Percentile(99))}
 	s.total = r.Total
 	s.ended = time.Now()
-	for _, n := range r.Errors {
-		s.errors += n
-	}
+	s.errors = r.Errors
 	if r.Commands > 0 {
 		commands := r.Rate() * (load.WarmUp + o.length).Seconds()
 		s.cpu = float64((c.cpuTime() - cpuBefore).Microseconds()) / commands
@@ -199,11 +198,15 @@ func printHeading(width int) {
 		"errors", "ratio")
 }
 
-// printSamples prints the medians of samples, and the median ratio of their rate to the baseline's rate in the same round.
+// printSamples prints the medians of samples, and the median ratio of their rate to the baseline's rate in the same round. If
+// there were errors, the most frequent one follows.
 func printSamples(workload string, width int, label string, samples, baseline []sample) {
-	errors := 0
+	errors, byText := 0, map[string]int{}
 	for _, s := range samples {
-		errors += s.errors
+		for text, n := range s.errors {
+			errors += n
+			byText[text] += n
+		}
 	}
 	fmt.Printf("%-4s%-*s%12.0f%10.2f%10.2f%12.1f%12.1f%8d%8.2f\n", workload, width, label,
 		median(len(samples), func(i int) float64 { return samples[i].rate }),
@@ -212,4 +215,8 @@ func printSamples(workload string, width int, label string, samples, baseline []
 		median(len(samples), func(i int) float64 { return samples[i].cpu }),
 		median(len(samples), func(i int) float64 { return samples[i].cpuFirst }), errors,
 		median(len(samples), func(i int) float64 { return samples[i].rate / max(1, baseline[i].rate) }))
+	if errors > 0 {
+		text := slices.MaxFunc(slices.Sorted(maps.Keys(byText)), func(a, b string) int { return byText[a] - byText[b] })
+		fmt.Printf("%-4s%d of the errors: %s\n", "", byText[text], text)
+	}
 }

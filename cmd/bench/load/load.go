@@ -31,7 +31,8 @@ type Options struct {
 	// Requests holds the requests that [Prepared] picks from. Each is one command, encoded in RESP.
 	Requests [][]byte
 
-	// Exchanges holds what [Exchanged] picks from. Pipeline must then be 1, and Outstanding 0.
+	// Exchanges holds what [Exchanged] picks from. The list is cut into equal parts, one for each connection, which do not overlap if its length
+	// is a multiple of Connections. Pipeline must be 1, and Outstanding 0.
 	Exchanges []Exchange
 
 	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.

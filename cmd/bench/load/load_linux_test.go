@@ -59,7 +59,6 @@ func serve(conn net.Conn, replies map[string]string, seen chan<- string) {
 }
 
 // listen starts a server that answers with the given replies. seen receives the requests.
-
 func listen(t *testing.T, replies map[string]string) (addr string, seen chan string) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -173,5 +172,32 @@ func TestWhile(t *testing.T) {
 	o.While = func() error { return failure }
 	if _, err := Run(o); !errors.Is(err, failure) {
 		t.Errorf("error %v, want that of the function", err)
+	}
+}
+
+func TestConnectionsSendOwnExchanges(t *testing.T) {
+	t.Parallel()
+	keys := []string{"a", "b"}
+	o := Options{Connections: len(keys), Pipeline: 1, Mix: []Share{{Exchanged, 1}}, Keys: 1}
+	var seen []chan string
+	for _, key := range keys {
+		addr, requests := listen(t, map[string]string{"WATCH": "+OK\r\n", "INCR": ":1\r\n"})
+		seen = append(seen, requests)
+		o.Addrs = append(o.Addrs, addr)
+		e := Exchange{Opening: AppendRequest(nil, "WATCH", key), Commands: AppendRequest(nil, "INCR", key), Replies: 1}
+		o.Exchanges = append(o.Exchanges, e, e, e)
+	}
+	o.While = func() error {
+		for i, key := range keys {
+			for range 20 {
+				if opening, command := <-seen[i], <-seen[i]; opening != "WATCH "+key || command != "INCR "+key {
+					t.Errorf("connection %d sent %q and %q, want WATCH and INCR of %q", i, opening, command, key)
+				}
+			}
+		}
+		return nil
+	}
+	if r, err := Run(o); err != nil || len(r.Errors) > 0 {
+		t.Errorf("the result is %+v, %v, want no errors", r, err)
 	}
 }

@@ -32,10 +32,11 @@ type loop struct {
 
 // connection is a connection to a server, with the batches that it is working on.
 type connection struct {
-	fd   int
-	addr string
-	out  []byte // bytes that have not been sent yet
-	in   []byte // received bytes of an incomplete reply
+	fd    int
+	index int // from 0 to Options.Connections-1
+	addr  string
+	out   []byte // bytes that have not been sent yet
+	in    []byte // received bytes of an incomplete reply
 
 	awaited  []awaitedReply // in the order of the requests
 	open     int            // commands that are not complete
@@ -96,7 +97,7 @@ func newLoop(o Options) (*loop, error) {
 	}
 	l := &loop{o: &o, requests: newRequests(&o), epoll: epoll, connections: map[int32]*connection{}, left: o.Keys, errors: map[string]int{}}
 	for i := range o.Connections {
-		if err := l.connect(o.Addrs[i%len(o.Addrs)]); err != nil {
+		if err := l.connect(i, o.Addrs[i%len(o.Addrs)]); err != nil {
 			l.close()
 			return nil, err
 		}
@@ -104,7 +105,7 @@ func newLoop(o Options) (*loop, error) {
 	return l, nil
 }
 
-func (l *loop) connect(addr string) error {
+func (l *loop) connect(index int, addr string) error {
 	a, err := net.ResolveTCPAddr("tcp4", addr)
 	if err != nil {
 		return err
@@ -113,7 +114,7 @@ func (l *loop) connect(addr string) error {
 	if err != nil {
 		return err
 	}
-	l.connections[int32(fd)] = &connection{fd: fd, addr: addr}
+	l.connections[int32(fd)] = &connection{fd: fd, index: index, addr: addr}
 	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: a.Port, Addr: [4]byte(a.IP.To4())}); err != nil {
 		return fmt.Errorf("connecting to %s: %w", addr, err)
 	}
@@ -224,7 +225,7 @@ func (l *loop) sendBatch(c *connection, size int) error {
 		}
 		command := l.requests.choose()
 		if command == Exchanged {
-			return l.sendExchange(c, &l.o.Exchanges[l.requests.random.IntN(len(l.o.Exchanges))], sent)
+			return l.sendExchange(c, l.pickExchange(c), sent)
 		}
 		needsWait := command != Get && l.o.Replicas > 0
 		waits = waits || needsWait
@@ -240,6 +241,12 @@ func (l *loop) sendBatch(c *connection, size int) error {
 	c.awaited[len(c.awaited)-1].endsBatch = true
 	c.open += size
 	return l.send(c)
+}
+
+// pickExchange returns a random exchange from the connection's part of the list.
+func (l *loop) pickExchange(c *connection) *Exchange {
+	n := len(l.o.Exchanges)
+	return &l.o.Exchanges[(c.index*n+l.requests.random.IntN(n))/l.o.Connections]
 }
 
 // sendExchange begins an exchange.
