@@ -68,8 +68,13 @@ func (e *proposalError) OutOfSpace() bool {
 // replies, and the index of the entry. While no leader accepts the items, it is certain that they were not applied, so it retries until ctx
 // ends. The error is a *proposalError or clustermap.ErrNoGroup.
 func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
+	leader := ""
 	for attempt := 0; ; attempt++ {
 		changed := s.MapChanged()
+		if current := s.leaderInMap(number); current != leader {
+			leader = current
+			attempt = 0 // ask a new leader first, because the next member may be the one that has failed
+		}
 		a, err := s.tryProposeTo(ctx, s.ownFrame(number, items), attempt)
 		switch {
 		case err != nil:
@@ -83,7 +88,7 @@ func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (repli
 }
 
 // tryProposeTo makes one attempt for ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
-// members in turn.
+// members in turn. It stops waiting for the answer if the group gets another leader; the outcome is then uncertain.
 func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
 	if g := s.Hosted(f.Group); g != nil && (!g.Use.Closed.Load() || g.Leads()) {
 		return g.submit(ctx, f.Items), nil
@@ -99,6 +104,12 @@ func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (
 	if id == s.node.ID {
 		return forward.Answer{Outcome: forward.NotApplied}, nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		s.awaitOtherLeader(ctx, g.Number, g.Status.Leader, id)
+		cancel() // the member may hang, and would keep the caller waiting until its timeout
+	}()
 	answer, failure := s.node.Cluster().ForwardTo(ctx, f.Group, id, f.Append(nil))
 	switch {
 	case failure != nil:
@@ -107,6 +118,29 @@ func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (
 		a.Outcome = forward.Uncertain
 	}
 	return a, nil
+}
+
+// leaderInMap returns the ID of the leader that the map names for a group, or an empty string.
+func (s *Set) leaderInMap(number int) string {
+	if g := s.node.ClusterMap().Group(number); g != nil {
+		return g.Status.Leader
+	}
+	return ""
+}
+
+// awaitOtherLeader waits until the map names a leader for a group that is not among the known nodes, or until ctx ends.
+func (s *Set) awaitOtherLeader(ctx context.Context, number int, known ...string) {
+	for {
+		changed := s.MapChanged()
+		if leader := s.leaderInMap(number); leader != "" && !slices.Contains(known, leader) {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // The pauses of AwaitRoute.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestRelayedWrites: the member to which writes are relayed dies, or hangs and returns. Each write is applied once, and gets its own reply.
@@ -28,20 +29,35 @@ func testRelayedWrites(t *harness.T) {
 		{"RPUSH #list N", "1", "LMOVE #list @list LEFT LEFT", "N", "BLPOP @list #other 0", "[@list N]"},
 	}
 	var done atomic.Bool
+	rounds := make([]atomic.Int64, len(writers))
 	harness.RunConcurrently(t, len(writers)+1, func(i int) error {
 		if i == len(writers) {
 			defer done.Store(true)
-			p.failFarMember()
+			p.failFarMember(func() { awaitRounds(t, rounds) })
 			return nil
 		}
 		conn := p.connect(p.node)
 		for round := 1; !done.Load(); round++ {
 			conn.run(inRound(writers[i], round)...)
+			rounds[i].Add(1)
 			time.Sleep(time.Duration(i) * time.Millisecond)
 		}
 		return nil
 	})
 	harness.Agree(t, c.Nodes)
+}
+
+// awaitRounds waits until each writer has completed another round.
+func awaitRounds(t *harness.T, rounds []atomic.Int64) {
+	for i := range rounds {
+		before := rounds[i].Load()
+		redistest.Eventually(t, "the writers to recover", func() error {
+			if rounds[i].Load() == before {
+				return fmt.Errorf("writer %d is still in round %d", i, before+1)
+			}
+			return nil
+		})
+	}
 }
 
 func inRound(pairs []string, round int) []string {
@@ -54,19 +70,22 @@ func inRound(pairs []string, round int) []string {
 	return replaced
 }
 
-// failFarMember kills the leader of the far group, and then lets it hang, twice each.
-func (p *place) failFarMember() {
+// failFarMember kills the leader of the far group, and then lets it hang, twice each. It calls awaitRecovery after each failure,
+// because a command that lived through several of them could exceed request-timeout.
+func (p *place) failFarMember(awaitRecovery func()) {
 	for range 2 {
 		pause()
 		p.far.Kill()
 		time.Sleep(2 * time.Second)
 		p.far.Start().Ready()
 		p.cluster.Settle()
+		awaitRecovery()
 		pause()
 		resume := p.far.Stall()
 		time.Sleep(3 * time.Second)
 		resume()
 		p.cluster.Settle()
+		awaitRecovery()
 	}
 }
 
@@ -92,4 +111,24 @@ func testRelayedPopsWhileMemberHangs(t *harness.T) {
 	released.expect("UNBLOCKED")
 	other.run("RPUSH #queue job", "1")
 	waiter.expect("[#queue job]")
+}
+
+// TestDeliveryToHungLeader: transactions with a group work again as soon as it has a new leader, even if a delivery is still waiting for the
+// old one.
+func TestDeliveryToHungLeader(t *testing.T) { harness.AlwaysSimulated(t, testDeliveryToHungLeader) }
+
+func testDeliveryToHungLeader(t *harness.T) {
+	p := newPlace(t, t.StartSpread(4, "--heartbeat-timeout", "3000", "--request-timeout", "30000"), "hangs")
+	first, second := p.connect(p.node), p.connect(p.node)
+	first.run("MSET @a 0 #a 0", "OK")
+	defer p.far.Stall()()
+	first.send("MSET @a 1 #a 1")
+	second.run("SET #plain 1", "OK")
+	elected := time.Now()
+	second.run("MSET @b 1 #b 1", "OK")
+	const limit = 600 * time.Millisecond // the outbox is trimmed every 200 ms, and that may be needed twice
+	if took := time.Since(elected); took > limit {
+		t.Errorf("a transaction ended %v after the group had taken a write again", took)
+	}
+	first.expect("OK")
 }
