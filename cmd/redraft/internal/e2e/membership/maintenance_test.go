@@ -24,6 +24,7 @@ func testRecoverInMaintenance(t *harness.T) {
 	}
 	survivor := nodes[0].Ready()
 	survivor.MustEventually("SET", "key", "value")
+	survivor.Expect([]string{"key"}, []string{"value"}) // the two others may have acknowledged the write without it
 	survivor.Env = []string{"REDRAFT_MAINTENANCE=true"}
 	survivor.Stop()
 	survivor.Start()
