@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +62,11 @@ func (n *Node) abandonLoad() error {
 //  3. It creates the stores: a snapshot of the Machine with this node as the only member, an empty log, and a term.
 //  4. It writes the id of the new cluster to node.json, and removes the record of step 1.
 //
-// Before step 4, no client and no other node has seen the data. So a start after a crash begins with step 1 again.
-func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
-	if err := n.loadFirstData(ctx, data); err != nil {
+// Before step 4, no client and no other node has seen the data. So a start after a crash begins with step 1 again. mayFinish is
+// called before step 4, and may wait. If it returns an error, the earlier steps are undone.
+func (n *Node) createFromData(ctx context.Context, data *FirstData, mayFinish func() error) error {
+	undo, err := n.loadFirstData(ctx, data)
+	if err != nil {
 		return err
 	}
 	if err := n.dir.RemoveStores(); err != nil {
@@ -72,7 +75,13 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	if err := n.dir.ReplaceStores(n.log, n.createFirstStores); err != nil {
 		return fmt.Errorf("writing the first snapshot of the cluster: %w", err)
 	}
-	err := n.dir.Save(func(id *datadir.Identity) {
+	if refusal := mayFinish(); refusal != nil {
+		if err := n.dir.RemoveStores(); err != nil {
+			return err
+		}
+		return cmp.Or(undo(), refusal)
+	}
+	err = n.dir.Save(func(id *datadir.Identity) {
 		n.becomeFirstMember(id)
 		id.Origin = &data.Origin
 		id.Loading = nil
@@ -87,23 +96,26 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	return n.options.onRecoveryStep("done")
 }
 
-// loadFirstData performs steps 1 and 2 of createFromData.
-func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
-	undo, err := n.dir.SaveWithUndo(func(id *datadir.Identity) { id.Loading = &data.Origin })
+// loadFirstData performs steps 1 and 2 of createFromData. It returns a function that undoes step 1.
+func (n *Node) loadFirstData(ctx context.Context, data *FirstData) (undo func() error, err error) {
+	undo, err = n.dir.SaveWithUndo(func(id *datadir.Identity) { id.Loading = &data.Origin })
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := n.options.onRecoveryStep("recorded"); err != nil {
-		return err
+		return nil, err
 	}
 	if err := data.Load(ctx); err != nil {
 		if ctx.Err() != nil { // the node was stopped, and nothing is wrong with the data
-			return err
+			return nil, err
 		}
-		return errors.Join(err, undo())
+		return nil, errors.Join(err, undo())
 	}
-	return n.options.onRecoveryStep("loaded")
+	return undo, n.options.onRecoveryStep("loaded")
 }
+
+// atOnce is the argument mayFinish of createFromData for a node that has nothing to wait for.
+func atOnce() error { return nil }
 
 // createFirstStores performs step 3 of createFromData, in dir. First it applies an entry that tells the Machine this node's address.
 func (n *Node) createFirstStores(dir string) error {

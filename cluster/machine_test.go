@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -17,6 +19,8 @@ import (
 // testMachine is a Machine that keeps a map and the history of its changes. An item has the form KEY=VALUE. An item that begins
 // with "!" makes Apply panic. A sink is a *testSink.
 type testMachine struct {
+	applyTime atomic.Int64 // how long each entry takes, in ns
+
 	mu            sync.Mutex
 	state         testState
 	due           int64
@@ -138,6 +142,9 @@ func newTestMachine() *testMachine {
 func (m *testMachine) Apply(index, term uint64, timestamp int64, _ uint64, items [][]byte, local []any) int {
 	m.applying.Lock()
 	defer m.applying.Unlock()
+	if d := m.applyTime.Load(); d > 0 {
+		time.Sleep(time.Duration(d))
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.step(index, term)

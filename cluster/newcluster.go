@@ -57,13 +57,16 @@ func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 	defer watch.Close()
 	n.setAddr(watch.Addr())
 	empty := data == nil && n.dir.Identity().ClusterID == ""
-	if err := n.awaitClaim(ctx, watch, empty); err != nil {
+	if data == nil { // otherwise the node loads the data while it listens
+		if err := n.awaitClaim(ctx, watch, empty); err != nil {
+			return err
+		}
+	}
+	err = n.prepareStores(ctx, data, func() error { return unclaimed(ctx, watch) })
+	if err != nil && !errors.Is(err, errRecalled) {
 		return err
 	}
-	if err := n.prepareStores(ctx, data); err != nil {
-		return err
-	}
-	if err := n.awaitClaim(ctx, watch, empty); err != nil { // loading may have taken long
+	if err := n.awaitClaim(ctx, watch, empty); err != nil { // preparing the stores may have taken long
 		return err
 	}
 	if host := watch.Caller(); host != "" {
@@ -74,6 +77,15 @@ func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 		return n.createCluster()
 	}
 	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })
+}
+
+// unclaimed waits until the node has listened long enough. It returns errRecalled if a leader claims this node.
+func unclaimed(ctx context.Context, watch *recall.Watch) error {
+	claim, err := watch.Await(ctx)
+	if err == nil && claim != nil {
+		return errRecalled
+	}
+	return err
 }
 
 // awaitClaim returns nil if no leader claims this node. Otherwise it returns errRecalled if the node is empty, or waits until ctx ends.
@@ -189,8 +201,9 @@ func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	}
 }
 
-// prepareStores creates a cluster from data, or from what is left in the directory, if the options ask for that.
-func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
+// prepareStores creates a cluster from data, or from what is left in the directory, if the options ask for that. mayFinish is as for
+// createFromData.
+func (n *Node) prepareStores(ctx context.Context, data *FirstData, mayFinish func() error) error {
 	root := n.rootBase()
 	if err := root.saveSkipEntries(); err != nil {
 		return err
@@ -198,5 +211,5 @@ func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
 	if err := n.forceNewCluster(); err != nil || data == nil {
 		return err
 	}
-	return n.createFromData(ctx, data)
+	return n.createFromData(ctx, data, mayFinish)
 }

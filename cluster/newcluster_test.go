@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -202,7 +205,10 @@ func TestClaimWhileLoading(t *testing.T) {
 		o.FirstWait = time.Nanosecond
 		o.WrapConn = func(conn net.Conn) net.Conn { return membersCounter{conn, &answers} }
 		expectRefusal(o)
-		o = n.options
+		if _, err := os.Stat(filepath.Join(o.Dir, "group-0")); !os.IsNotExist(err) {
+			t.Errorf("the node has kept the stores of its new cluster (%v)", err)
+		}
+		o = withFirstData(n.options, loads)
 		o.Machine, o.FirstWait = newTestMachine(), untilClaimed
 		expectRefusal(o)
 	})
@@ -264,4 +270,31 @@ func TestOnlyFirstStartWaits(t *testing.T) {
 		n.kill()
 		c.restart(n, func(o *Options) { o.FirstWait = 2 * testWait })
 	})
+}
+
+// TestLoadWhileListening: the wait for a running cluster passes while the first data is loaded, and is never cut short.
+func TestLoadWhileListening(t *testing.T) {
+	t.Parallel()
+	for _, loading := range []time.Duration{0, 2 * time.Second, 5 * time.Second} {
+		t.Run(fmt.Sprint(loading), func(t *testing.T) {
+			simtest.Run(t, func(t *simtest.T) {
+				const wait = 3 * time.Second
+				c := newTestCluster(t, 1, nil)
+				n := c.leader()
+				n.kill()
+				losses()["everything"](t, n)
+				began := time.Now()
+				c.restart(n, func(o *Options) {
+					*o = withFirstData(*o, func() error {
+						time.Sleep(loading)
+						return nil
+					})
+					o.FirstWait = wait
+				})
+				if took, least := time.Since(began), max(wait, loading); took < least || took > least+time.Second {
+					t.Errorf("with a wait of %v and a load of %v, the start has taken %v", wait, loading, took)
+				}
+			})
+		})
+	}
 }

@@ -20,11 +20,16 @@ type indexCase struct {
 func indexCases(o *options) []indexCase {
 	hashes := vectorHashes(embeddings(o.keys, o.dim))
 	return []indexCase{
-		{"TEXT, TAG, NUMERIC, GEO", "body TEXT kind TAG price NUMERIC place GEO", article},
+		{"TEXT, TAG, NUMERIC, GEO", articleSchema, article},
 		{fmt.Sprintf("FLAT, %d floats", o.dim), flatSchema(o.dim), hashes},
 		{fmt.Sprintf("HNSW, %d floats", o.dim), hnswSchema(o.dim), hashes},
 	}
 }
+
+const articleSchema = "body TEXT kind TAG price NUMERIC place GEO"
+
+// wordOfRank returns a word of the articles. The most common one has rank 1.
+func wordOfRank(rank uint64) string { return "word" + strconv.FormatUint(rank-1, 36) }
 
 // article returns the command that writes document i. Its text has 50 words, which are distributed as in a natural language.
 func article(i int) []string {
@@ -32,7 +37,7 @@ func article(i int) []string {
 	ranks := rand.NewZipf(random, 1.1, 2, 50_000)
 	words := make([]string, 50)
 	for k := range words {
-		words[k] = "word" + strconv.FormatUint(ranks.Uint64(), 36)
+		words[k] = wordOfRank(1 + ranks.Uint64())
 	}
 	return []string{"HSET", load.Key(i), "body", strings.Join(words, " "), "kind", fmt.Sprint("kind", random.IntN(100)),
 		"price", strconv.Itoa(random.IntN(1_000_000)), "place", fmt.Sprintf("%.4f,%.4f", 100*random.Float64(), 60*random.Float64())}
@@ -88,10 +93,11 @@ func (x indexCase) measure(o *options, name string, documents int) (s indexSampl
 	return indexSample{took.Seconds(), (after.used - before.used) / 1e6, (after.resident - before.resident) / 1e6}, err
 }
 
-// buildIndex creates an index of all hashes, and returns the time until it is complete.
-func buildIndex(n *node.Node, name, schema string) (time.Duration, error) {
+// buildIndex creates an index, and returns the time until it is complete. head is the name, followed by any options.
+func buildIndex(n *node.Node, head, schema string) (time.Duration, error) {
+	name, _, _ := strings.Cut(head, " ")
 	began := time.Now()
-	if _, err := n.Ask(time.Minute, strings.Fields("FT.CREATE "+name+" SCHEMA "+schema)...); err != nil {
+	if _, err := n.Ask(time.Minute, strings.Fields("FT.CREATE "+head+" SCHEMA "+schema)...); err != nil {
 		return 0, err
 	}
 	for {

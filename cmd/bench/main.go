@@ -2,9 +2,9 @@
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 //	bench [flags] across SYSTEM[,…] [WORKLOAD…]
-//	bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
+//	bench [flags] memory|node-memory|files|latency|sizes|ranking SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
-//	bench [flags] json|json-memory|vectors|indexing SYSTEM
+//	bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
 //	bench [flags] changes|once SYSTEM WORKLOAD…
 //	bench [flags] changes-delay SYSTEM
 //
@@ -24,9 +24,9 @@ import (
 
 const usage = `bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 bench [flags] across SYSTEM[,…] [WORKLOAD…]
-bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
+bench [flags] memory|node-memory|files|latency|sizes|ranking SYSTEM,SYSTEM[,…]
 bench [flags] restart|failover|join|idle SYSTEM
-bench [flags] json|json-memory|vectors|indexing SYSTEM
+bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
 bench [flags] changes|once SYSTEM WORKLOAD…
 bench [flags] changes-delay SYSTEM
 
@@ -69,7 +69,7 @@ func run(args []string) error {
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
-		"0: 100000 for throughput, changes, tokens and documents, 10000000 for sizes, 1000000 otherwise")
+		"0: 100000 for throughput, changes, tokens and documents, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
 	flags.IntVar(&o.dim, "dim", 768, "floats in a vector, for vectors and indexing")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
@@ -107,6 +107,8 @@ func defaultKeys(what string) int {
 	switch what {
 	case "throughput", "across", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "once":
 		return 100_000
+	case "ranking", "index-recovery":
+		return 300_000
 	case "sizes":
 		return fullKeys
 	}
@@ -146,6 +148,10 @@ func dispatch(o *options, what string, systems, workloads []string) error {
 		return vectors(o, systems[0])
 	case "indexing":
 		return indexing(o, systems[0])
+	case "index-recovery":
+		return indexRecovery(o, systems[0])
+	case "ranking":
+		return ranking(o, systems)
 	case "changes":
 		return changes(o, systems[0], workloads)
 	case "changes-delay":

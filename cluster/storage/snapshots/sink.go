@@ -53,7 +53,7 @@ func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 	if err != nil {
 		return nil, errors.Join(err, sink.discard())
 	}
-	sink.buffered = bufio.NewWriterSize(io.MultiWriter(sink.state, sink.sum), 64<<10)
+	sink.buffered = bufio.NewWriterSize(io.MultiWriter(fileutil.WriteBehind(sink.state), sink.sum), 64<<10)
 	s.written.Store(0)
 	return sink, nil
 }

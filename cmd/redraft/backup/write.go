@@ -149,7 +149,7 @@ func writeVia(disk fileutil.Disk, temporary temporaryFile, src io.Reader, recipi
 		}
 	}()
 	written := crc32.NewIEEE()
-	info, err = deliverTo(io.MultiWriter(temporary, written), src, recipients)
+	info, err = deliverTo(io.MultiWriter(fileutil.WriteBehind(temporary), written), src, recipients)
 	if err == nil {
 		err = temporary.Sync()
 	}

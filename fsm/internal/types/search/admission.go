@@ -17,16 +17,23 @@ func affordWork(ctx *call.Context) {
 	}
 	var work int64
 	ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) {
-		spendMatching(ctx, key)
-		work += indexesFor(ctx).Estimate(key)
+		if ctx.State.Level < call.LevelProduction {
+			work += indexesFor(ctx).Prefixes()
+		}
+		for _, x := range covering(ctx, key) {
+			work += x.Estimate()
+		}
 		ctx.Afford(work)
 	})
 }
 
-func spendMatching(ctx *call.Context, key []byte) {
+// covering returns the indexes that cover a key.
+func covering(ctx *call.Context, key []byte) []*catalog.Index {
+	indexes, work := indexesFor(ctx).Covering(key)
 	if ctx.State.Level >= call.LevelProduction {
-		ctx.Spend(indexesFor(ctx).WorkMatching(key))
+		ctx.Spend(work)
 	}
+	return indexes
 }
 
 // The values of command.Spec.Group for the commands that write documents.
@@ -92,14 +99,11 @@ func affordMemory(ctx *call.Context, room int64) {
 	}
 	var need int64
 	for i, key := range keys {
-		spendMatching(ctx, key)
 		step := (len(ctx.Args) - 1) / len(keys) // each key is followed by its own arguments
 		args := ctx.Args[1+i*step:][1:step]
-		for _, x := range indexesFor(ctx).All() {
-			if x.Definition().Covers(key) {
-				need += estimateGrowth(ctx, x, args, room-need)
-				ctx.NeedRoom(size + need)
-			}
+		for _, x := range covering(ctx, key) {
+			need += estimateGrowth(ctx, x, args, room-need)
+			ctx.NeedRoom(size + need)
 		}
 	}
 }

@@ -129,16 +129,19 @@ func TestDefinitionsCountAsMemory(t *testing.T) {
 	}
 }
 
-// TestIndexOverheadCountsAsWork: commands pay for indexes that do not cover their keys.
+// TestIndexOverheadCountsAsWork: commands pay for comparing their keys with prefixes, and for emptying indexes.
 func TestIndexOverheadCountsAsWork(t *testing.T) {
 	t.Parallel()
-	long := strings.Repeat("x", 640)
+	long, prefixes := strings.Repeat("x", 640), ""
+	for i := range long { // the worst case: a key that begins with long has to be compared with each of these
+		prefixes += " " + long[:i] + "0"
+	}
 	for _, level := range []uint64{fsm.LevelOnce, fsm.LevelProduction} {
 		l := machinetest.NewLog(t)
 		l.Apply(nil, fsm.SetLevel(level))
-		l.Says("OK", "FT.CREATE i PREFIX 1000"+machinetest.Repeated(long+"#", 1000)+" SCHEMA"+machinetest.Repeated("f# NUMERIC", 1000))
+		l.Says("OK", "FT.CREATE i PREFIX 640"+prefixes+" SCHEMA"+machinetest.Repeated("f# NUMERIC", 1000))
 		l.Ask("SCRIPT", "LOAD", "redis.call(unpack(ARGV))") // or the first command would pay for compiling it
-		for line, least := range map[string]int64{"SET k 1": 1000, "SET " + long + "key 1": 10_000, "DEL a b c": 3000, "SWAPDB 0 1": 10_000} {
+		for line, least := range map[string]int64{"SET " + long + " 1": 10_000, "DEL " + long + "a " + long + "b": 20_000, "SWAPDB 0 1": 10_000} {
 			l.Admit(fsm.ForScript("default", machine.Item(strings.Fields("EVAL redis.call(unpack(ARGV)) 0 "+line)...)), 1<<30)
 			if (l.Work() >= least) != (level == fsm.LevelProduction) {
 				t.Errorf("%.20s at level %d: %d units", line, level, l.Work())

@@ -21,17 +21,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// MaxIndexes limits the number of indexes, and the number of aliases. Each write compares its key with the prefixes of all indexes.
+// MaxIndexes limits the number of indexes, and the number of aliases.
 const MaxIndexes = 1000
 
 // A Catalog is a set of indexes. The zero value is empty. It has one writer, or any number of readers.
 type Catalog struct {
-	indexes  []*Index // sorted by name
-	aliases  []Alias  // sorted by name
-	revision uint64   // incremented whenever an index is created or altered
-	changed  [][]byte // changed keys that Update has yet to index
-	overhead int64    // units of work that the next Update reports; see Limits.CountsOverhead
-	total    sizes    // of all indexes and aliases
+	indexes  []*Index  // sorted by name
+	aliases  []Alias   // sorted by name
+	revision uint64    // incremented whenever an index is created or altered
+	changed  [][]byte  // changed keys that Update has yet to index
+	overhead int64     // units of work that the next Update reports; see Limits.CountsOverhead
+	prefixes *prefixes // of all indexes; nil in a frozen copy, and if there has been no index
+	covering []*Index  // a buffer for the result of prefixes.appendCovering
+	building int       // number of indexes whose scans are running
+	total    sizes     // of all indexes and aliases
 }
 
 // An Index is an index.Index together with the catalog's bookkeeping for it.
@@ -102,9 +105,18 @@ func (c *Catalog) Create(def *schema.Definition) {
 	c.revise(x, !def.SkipInitialScan)
 	x.created = x.altered
 	i, _ := c.findIndex(def.Name)
-	c.indexes = slices.Insert(c.indexes, i, x)
+	c.insert(i, x)
 	x.measure()
 	c.addUp()
+}
+
+// insert adds x at position i of c.indexes. The caller must call addUp.
+func (c *Catalog) insert(i int, x *Index) {
+	c.indexes = slices.Insert(c.indexes, i, x)
+	if c.prefixes == nil {
+		c.prefixes = new(prefixes)
+	}
+	c.prefixes.add(x)
 }
 
 // Alter gives an index a definition with more fields. Without rescan, a key's new fields are indexed only when it next changes.
@@ -120,12 +132,13 @@ func (c *Catalog) revise(x *Index, rescan bool) {
 	x.altered = c.revision
 	if rescan {
 		x.scanned = c.revision
-		x.scan = scan{running: true}
+		c.setScan(x, scan{running: true})
 	}
 }
 
 // Drop removes an index and its aliases.
 func (c *Catalog) Drop(x *Index) {
+	c.prefixes.remove(x)
 	c.indexes = slices.DeleteFunc(c.indexes, func(other *Index) bool { return other == x })
 	c.aliases = slices.DeleteFunc(c.aliases, func(a Alias) bool { return a.Index == x.Name() })
 	c.addUp()
@@ -150,7 +163,7 @@ func (c *Catalog) DeleteAlias(alias string) {
 
 // Freeze returns a copy that may be read while c changes. Other goroutines may read c during the call, but must not call Freeze.
 func (c *Catalog) Freeze() Catalog {
-	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision, total: c.total}
+	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision, building: c.building, total: c.total}
 	for _, x := range c.indexes {
 		frozen.indexes = append(frozen.indexes, &Index{x.Freeze(), x.revisions, x.scan, x.sizes})
 	}

@@ -57,7 +57,7 @@ func Decode(b []byte) (c Catalog, err error) {
 		if i, _ := c.findIndex(x.Name()); i < len(c.indexes) { // a duplicate, or out of order
 			return Catalog{}, errFormat
 		}
-		c.indexes = append(c.indexes, x)
+		c.insert(len(c.indexes), x)
 	}
 	for n := r.Uvarint(); n > 0; n-- {
 		a := Alias{string(r.Bytes()), string(r.Bytes())}
@@ -105,7 +105,7 @@ func (c *Catalog) Adopt(next Catalog) {
 		x.Index = old.Index
 		next.resized(x)
 		if old.scanned == x.scanned {
-			x.scan = old.scan
+			next.setScan(x, old.scan)
 		}
 	}
 	*c = next
@@ -146,6 +146,7 @@ func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 		}
 		c.resized(x)
 	}
+	c.addUp()
 	return nil
 }
 

@@ -10,7 +10,8 @@ import (
 type sizes struct {
 	contents, definitions int64 // bytes
 	fields                int64
-	prefixes, prefixBytes int64
+	prefixes              int64
+	prefixBytes           int64 // only of an index
 }
 
 // measure updates x.sizes after a change of the definition.
@@ -22,16 +23,19 @@ func (x *Index) measure() {
 	}
 }
 
-// addUp updates c.total from the sizes of the indexes.
+// addUp updates c.total and c.building.
 func (c *Catalog) addUp() {
 	const perAlias = 48
 	c.total = sizes{}
+	c.building = 0
 	for _, x := range c.indexes {
+		if x.Building() {
+			c.building++
+		}
 		c.total.contents += x.sizes.contents
 		c.total.definitions += x.sizes.definitions
 		c.total.fields += x.sizes.fields
 		c.total.prefixes += x.sizes.prefixes
-		c.total.prefixBytes += x.sizes.prefixBytes
 	}
 	for _, a := range c.aliases {
 		c.total.definitions += int64(perAlias + len(a.Name) + len(a.Index))
@@ -58,9 +62,10 @@ func (c *Catalog) WorstGrowth(documents int, size int64) int64 {
 	return min(size, int64(documents)*index.MaxBytes) * index.WorstGrowth * c.total.fields
 }
 
-// WorkMatching returns the work of comparing a key with the prefixes of all indexes.
-func (c *Catalog) WorkMatching(key []byte) int64 { return c.total.workMatching(key) }
+// Prefixes returns the number of prefixes of all indexes.
+func (c *Catalog) Prefixes() int64 { return c.total.prefixes }
 
+// workMatching returns the work of comparing a key with the prefixes of an index.
 func (s *sizes) workMatching(key []byte) int64 {
 	return s.prefixes + min(s.prefixBytes, s.prefixes*int64(len(key)))/call.BytesPerUnit
 }

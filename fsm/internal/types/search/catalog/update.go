@@ -51,11 +51,23 @@ func (c *Catalog) KeyChanged(key []byte) {
 }
 
 func (c *Catalog) note(key []byte) {
-	c.overhead += c.WorkMatching(key)
+	var work int64
+	c.covering, work = c.prefixes.appendCovering(c.covering[:0], key)
+	c.overhead += work
 	repeated := len(c.changed) > 0 && bytes.Equal(c.changed[len(c.changed)-1], key)
-	if !repeated && slices.ContainsFunc(c.indexes, func(x *Index) bool { return x.Definition().Covers(key) }) {
+	if !repeated && len(c.covering) > 0 {
 		c.changed = append(c.changed, bytes.Clone(key))
 	}
+	clear(c.covering)
+}
+
+// Covering returns the indexes that cover a key, sorted by name, and the work of finding them. c must not be a frozen copy.
+func (c *Catalog) Covering(key []byte) (_ []*Index, work int64) {
+	if len(c.indexes) == 0 {
+		return nil, 0
+	}
+	found, work := c.prefixes.appendCovering(nil, key)
+	return distinct(found), work
 }
 
 // Outdated reports whether Update has something to do.
@@ -78,20 +90,39 @@ func (c *Catalog) Update(db *keyspace.Database, l Limits) (work int64) {
 
 func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (work int64) {
 	p := pass{catalog: c, db: db, Limits: l}
-	for _, x := range c.indexes {
-		for _, key := range c.changed {
+	indexes, keysOf := c.indexes, func(*Index) [][]byte { return c.changed }
+	if l.CountsOverhead { // earlier levels count work for each key in each index
+		indexes, keysOf = c.changesByIndex()
+	}
+	for _, x := range indexes {
+		for _, key := range keysOf(x) {
 			if p.work > maxWork && x.Definition().Covers(key) {
 				c.rebuild(x, db)
 				break
 			}
 			fits := p.update(x, key)
 			if !fits && !x.scan.willVisit(db, key) {
-				x.scan = scan{running: true}
+				c.setScan(x, scan{running: true})
 			}
 		}
 	}
 	c.changed = nil
 	return p.work
+}
+
+// changesByIndex returns the indexes that cover a changed key, sorted by name, and a function that lists those keys.
+func (c *Catalog) changesByIndex() (indexes []*Index, keysOf func(*Index) [][]byte) {
+	keys := map[*Index][][]byte{}
+	for _, key := range c.changed {
+		covering, _ := c.Covering(key) // note has counted the work
+		for _, x := range covering {
+			if keys[x] == nil {
+				indexes = append(indexes, x)
+			}
+			keys[x] = append(keys[x], key)
+		}
+	}
+	return distinct(indexes), func(x *Index) [][]byte { return keys[x] }
 }
 
 // A pass is one call of Update or Build. Its Room shrinks as the indexes grow.
@@ -118,23 +149,28 @@ func (p *pass) update(x *Index, key []byte) (fits bool) {
 	return fits
 }
 
-// Estimate returns the work of Update for a typical document stored under key.
-func (c *Catalog) Estimate(key []byte) (work int64) {
+// Estimate returns the work of Update for a typical document in the index.
+func (x *Index) Estimate() (work int64) {
 	const perField, perGraph = 100, 20_000
-	for _, x := range c.indexes {
-		def := x.Definition()
-		work += int64(len(def.Prefixes))
-		if !def.Covers(key) {
-			continue
-		}
-		for i := range def.Fields {
-			work += perField
-			if def.Fields[i].Kind == schema.Vector && def.Fields[i].Vector.Algorithm != vector.Flat {
-				work += perGraph
-			}
+	def := x.Definition()
+	for i := range def.Fields {
+		work += perField
+		if def.Fields[i].Kind == schema.Vector && def.Fields[i].Vector.Algorithm != vector.Flat {
+			work += perGraph
 		}
 	}
 	return work
+}
+
+// setScan changes the scan of x, and keeps c.building current.
+func (c *Catalog) setScan(x *Index, s scan) {
+	if x.Building() {
+		c.building--
+	}
+	x.scan = s
+	if x.Building() {
+		c.building++
+	}
 }
 
 // Building reports whether the index is incomplete, that is, whether its scan is running. A scan starts when the index is created, altered
@@ -150,7 +186,7 @@ func (x *Index) Progress(db *keyspace.Database) float64 {
 }
 
 // Building reports whether Build has something to do.
-func (c *Catalog) Building() bool { return slices.ContainsFunc(c.indexes, (*Index).Building) }
+func (c *Catalog) Building() bool { return c.building > 0 }
 
 // A Stall names an index whose scan cannot advance, and the key for which there is no room.
 type Stall struct{ Index, Key string }
@@ -192,7 +228,7 @@ func (p *pass) build(x *Index, share int64) (stall *Stall) {
 			}
 		})
 		if stall == nil {
-			x.scan = scan{running: cursor != 0, cursor: cursor, visited: visited}
+			p.catalog.setScan(x, scan{running: cursor != 0, cursor: cursor, visited: visited})
 		}
 	}
 	return stall
@@ -208,7 +244,7 @@ func (c *Catalog) Rebuild(db *keyspace.Database) {
 
 func (c *Catalog) rebuild(x *Index, db *keyspace.Database) {
 	x.Index = index.New(x.Definition())
-	x.scan = scan{running: db.Stored() > 0}
+	c.setScan(x, scan{running: db.Stored() > 0})
 	c.overhead += call.WorkStore * (1 + x.sizes.fields)
 	c.resized(x)
 }

@@ -152,3 +152,13 @@ func BenchmarkSearch(b *testing.B) {
 		})
 	}
 }
+
+func BenchmarkLoad(b *testing.B) {
+	f, keys := products(b, productSchema, 100_000)
+	f.build(keys)
+	pieces := f.pieces()
+	for b.Loop() {
+		must(Load(f.def, f.db, pieces))
+	}
+	b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(keys)), "ns/document")
+}

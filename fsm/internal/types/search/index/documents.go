@@ -129,7 +129,7 @@ func (d *documents) replace(id uint32, old, updated *record) (work int64) {
 		d.free.Add(id)
 	}
 	work = changePresence(d.all, id, old != nil, updated != nil)
-	return work + d.deadlines.Replace(id, deadlineTerms(oldDeadline), deadlineTerms(newDeadline))
+	return work + d.deadlines.Replace(id, deadlineTerms(oldDeadline), deadlineTerms(newDeadline), nil)
 }
 
 func deadlineTerms(at int64) posting.List {

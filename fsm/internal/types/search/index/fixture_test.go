@@ -70,7 +70,10 @@ func (f *fixture) parse(text string) (*query.Query, error) {
 
 func (f *fixture) search(text string, o SearchOptions) (hits []Hit, work int64) {
 	ctx := f.context()
-	hits = must(f.Search(ctx, must(f.parse(text)), o))
+	hits, total, err := f.Search(ctx, must(f.parse(text)), o)
+	if err != nil || (o.Best == 0 && total != len(hits)) {
+		f.t.Fatalf("%s: got %d of %d hits, and the error %v", text, len(hits), total, err)
+	}
 	return hits, call.UnboundedWork - ctx.Budget
 }
 

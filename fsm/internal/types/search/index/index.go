@@ -6,7 +6,7 @@
 //
 // [Index.Update] reads a key into a new record (read.go), and applies the difference from the old record to the columns.
 // [Index.Search] gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions
-// (positions.go) and scores (score.go).
+// (positions.go) and scores (score.go). If only the best hits are needed, it skips the documents that cannot be among them (best.go).
 //
 // An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go). An
 // index that is loaded from a snapshot gives the same results, counts the same work and reports the same Bytes as the original.
@@ -159,10 +159,17 @@ func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.
 // replace changes everything about a document except its vectors. Either record may be nil.
 func (x *Index) replace(id uint32, old, updated *record) (work int64) {
 	for i, c := range x.columns {
-		from, to := old.cell(i), updated.cell(i)
-		work += 1 + c.terms.Replace(id, from.terms, to.terms)
+		listOf := func(other uint32) posting.List { return x.documents.records.Get(other).cell(i).terms }
+		work += 1 + c.terms.Replace(id, old.cell(i).terms, updated.cell(i).terms, listOf)
+	}
+	return work + x.replaceRecord(id, old, updated)
+}
+
+// replaceRecord is the part of replace that does not concern terms.
+func (x *Index) replaceRecord(id uint32, old, updated *record) (work int64) {
+	for i, c := range x.columns {
 		if x.def.Fields[i].IndexMissing {
-			work += changePresence(c.missing, id, from.state == absent, to.state == absent)
+			work += changePresence(c.missing, id, old.cell(i).state == absent, updated.cell(i).state == absent)
 		}
 	}
 	return work + x.documents.replace(id, old, updated)

@@ -149,7 +149,7 @@ func TestSearchMemory(t *testing.T) {
 	for text, fits := range map[string]bool{`"x x" -y`: true, `"x x x x x x x"`: false, strings.Repeat("-y ", 60): false} {
 		s := &search{view: f.view(f.context())}
 		s.memory = quota.Quota{Limit: 10_000, Exceeded: errMaxMemory}
-		if err := quota.Run(func() { s.hits(must(f.parse(text)), SearchOptions{}) }); (err == nil) != fits {
+		if err := quota.Run(func() { s.find(must(f.parse(text)), nil) }); (err == nil) != fits {
 			t.Errorf("%.20s: got %v", text, err)
 		}
 	}

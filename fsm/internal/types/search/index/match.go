@@ -18,18 +18,22 @@ type match struct {
 	*query.Node
 	docs     *roaring.Bitmap // immutable
 	operands []*match        // the matches of the Children; Not keeps none, and Or omits the empty ones
+	tree     *branch         // over the operands if there are many; otherwise nil
 	words    []string        // for Words: the terms of the index that the node stands for, sorted
 }
 
-// bytes estimates the memory of a match without its operands. A set takes two bytes for each document, or one bit for each id up to its
-// highest, whichever is less.
+// bytes estimates the memory of a match without its operands.
 func (m *match) bytes() int64 {
 	const perWord = 16
-	n := perWord * int64(len(m.words))
-	if m.docs.IsEmpty() {
-		return n
+	return perWord*int64(len(m.words)) + setBytes(m.docs)
+}
+
+// setBytes estimates the memory of a set: two bytes for each document, or one bit for each id up to its highest, whichever is less.
+func setBytes(docs *roaring.Bitmap) int64 {
+	if docs.IsEmpty() {
+		return 0
 	}
-	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192) // a bitmap grows in steps of 8 KB
+	return min(2*int64(docs.GetCardinality()), int64(docs.Maximum())/8+8192) // a bitmap grows in steps of 8 KB
 }
 
 // match evaluates a node over the set within, or over all documents if within is nil. The result may include hidden and expired
@@ -46,13 +50,7 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	case query.And:
 		s.intersect(m, within)
 	case query.Or:
-		for _, child := range n.Children {
-			operand := s.match(child, within)
-			if !operand.docs.IsEmpty() {
-				m.operands = append(m.operands, operand)
-				s.add(m.docs, operand.docs)
-			}
-		}
+		s.unite(m, within)
 	case query.Not:
 		m.docs = s.without(s.all(within), s.match(n.Children[0], within).docs)
 	case query.Optional:
@@ -74,6 +72,35 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	return m
 }
 
+// unite evaluates the children of an Or.
+func (s *search) unite(m *match, within *roaring.Bitmap) {
+	usesTree := s.usesTree(m)
+	for _, child := range m.Children {
+		operand := s.match(child, within)
+		if operand.docs.IsEmpty() {
+			continue
+		}
+		m.operands = append(m.operands, operand)
+		if !usesTree {
+			s.add(m.docs, operand.docs)
+		}
+	}
+	if !usesTree {
+		return
+	}
+	// Adding thousands of sets to one takes quadratic time. The tree adds them up in groups.
+	m.tree = s.branchOver(m.operands)
+	s.add(m.docs, m.tree.docs)
+	for _, operand := range m.operands {
+		if operand.contributesTo() != operand.docs {
+			s.add(m.docs, operand.docs)
+		}
+	}
+}
+
+// usesTree reports whether m gets a tree over its operands.
+func (s *search) usesTree(m *match) bool { return s.saves && len(m.Children) > fanout }
+
 // intersect evaluates each child within the result of the previous children. Children that benefit from having few
 // candidates come last.
 func (s *search) intersect(m *match, within *roaring.Bitmap) {
@@ -87,6 +114,9 @@ func (s *search) intersect(m *match, within *roaring.Bitmap) {
 		}
 	}
 	m.docs = within
+	if s.usesTree(m) && slices.ContainsFunc(m.operands, func(operand *match) bool { return operand.contributesTo() != operand.docs }) {
+		m.tree = s.branchOver(m.operands)
+	}
 	if m.Proximity.Restricts() && !s.def.NoOffsets {
 		m.docs = s.filter(within, func(id uint32, rec *record) bool { return candidate{s.view, id, rec}.isClose(m) })
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/RoaringBitmap/roaring/v2"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
@@ -16,9 +18,11 @@ type candidate struct {
 	rec *record
 }
 
-func (c candidate) matches(m *match) bool {
+func (c candidate) matches(m *match) bool { return c.isIn(m.docs) }
+
+func (c candidate) isIn(docs *roaring.Bitmap) bool {
 	c.meter.Spend(2)
-	return m.docs.Contains(c.id)
+	return docs.Contains(c.id)
 }
 
 // workFind returns the work of finding a term in a list.
@@ -50,9 +54,7 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 	if !c.matches(m) {
 		return dst
 	}
-	for _, operand := range m.operands {
-		dst = c.appendPositions(dst, operand)
-	}
+	c.eachOperand(m, func(operand *match) { dst = c.appendPositions(dst, operand) })
 	if m.Op != query.Words {
 		return dst
 	}
@@ -78,13 +80,13 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 // positions returns the sorted positions for each operand of m that has any.
 func (c candidate) positions(m *match) (lists [][]int) {
 	used := c.memory.Used
-	for _, operand := range m.operands {
+	c.eachOperand(m, func(operand *match) {
 		if list := c.appendPositions(nil, operand); len(list) > 0 {
 			c.meter.SpendSorting(len(list), 0)
 			slices.Sort(list)
 			lists = append(lists, list)
 		}
-	}
+	})
 	c.memory.Used = used // release the memory now: the caller drops the lists before it allocates more
 	return lists
 }

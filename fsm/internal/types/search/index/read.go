@@ -35,6 +35,8 @@ type reader struct {
 	slot     uint16
 	quota    quotas
 
+	vocabulary *vocabulary // nil until a text is read, unless readers share one
+
 	maxKept   int64 // how many distinct terms fit in memory; at most MaxTerms
 	checkOnly bool  // terms are counted but not kept, so the record is unusable
 

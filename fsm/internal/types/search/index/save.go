@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -76,12 +77,16 @@ func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Inde
 
 type loader struct {
 	*Index
-	db     *keyspace.Database
-	fields []loadedField
+	db         *keyspace.Database
+	fields     []loadedField
+	vocabulary vocabulary // shared by all documents
 }
 
-// A loadedField holds what vector.Load needs.
+// A loadedField collects what a column is built from.
 type loadedField struct {
+	terms posting.Builder
+
+	// For vector.Load.
 	pieces [][]byte
 	byID   map[uint32][]vector.Vector
 }
@@ -102,7 +107,9 @@ func (l *loader) load(pieces [][]byte) error {
 	if !agrees || !header.Done() {
 		return errDamaged
 	}
-	for i, f := range l.fields {
+	for i := range l.fields {
+		f := &l.fields[i]
+		l.columns[i].terms = f.terms.Table()
 		if l.columns[i].vectors == nil {
 			continue
 		}
@@ -163,13 +170,16 @@ func (l *loader) document(piece *wire.Reader) error {
 	if !ok {
 		return fmt.Errorf("key %.100q is missing or has another type", key)
 	}
+	r.vocabulary = &l.vocabulary
 	rec, err := r.record(string(key), int(fields), nil)
 	if err != nil {
 		return fmt.Errorf("key %.100q: %w", key, err)
 	}
-	l.replace(id, nil, rec)
+	l.replaceRecord(id, nil, rec)
 	for i := range l.fields {
-		if f := &l.fields[i]; r.vectors[i] != nil {
+		f := &l.fields[i]
+		f.terms.Add(id, rec.cell(i).terms)
+		if r.vectors[i] != nil {
 			if f.byID == nil {
 				f.byID = map[uint32][]vector.Vector{}
 			}

@@ -113,28 +113,33 @@ func (s *scoring) sum(m *match, c candidate) (sum float64) {
 			terms := c.rec.cell(f.Position).terms
 			c.eachWord(m, terms, func(i int) { sum = max(sum, s.word(terms.Term(i), c)) })
 		}
-	case m.Op == query.All, len(m.operands) == 0 && !s.Scorer.isStandardBM25():
-		sum = s.formula(1, 1, c.rec)
+	case s.scoresWithoutWords(m):
+		sum = s.formula(1, 1, float64(c.rec.length))
 	}
-	for _, operand := range m.operands {
+	c.eachOperand(m, func(operand *match) {
 		if m.Op == query.Or && s.Scorer == DisMax {
 			sum = max(sum, s.sum(operand, c))
 		} else {
 			sum += s.sum(operand, c)
 		}
-	}
+	})
 	return float64(m.Weight * sum)
+}
+
+// scoresWithoutWords reports whether a node other than Words and Not scores like a word that occurs once.
+func (s *scoring) scoresWithoutWords(m *match) bool {
+	return m.Op == query.All || (len(m.operands) == 0 && !s.Scorer.isStandardBM25())
 }
 
 func (s *scoring) word(term string, c candidate) float64 {
 	if s.def.NoFrequencies {
-		return s.formula(1, s.idf(term), c.rec)
+		return s.formula(1, s.idf(term), float64(c.rec.length))
 	}
-	return s.formula(c.frequency(term), s.idf(term), c.rec)
+	return s.formula(c.frequency(term), s.idf(term), float64(c.rec.length))
 }
 
-// formula returns the score of one term.
-func (s *scoring) formula(frequency, idf float64, rec *record) float64 {
+// formula returns the score of one term in a document of the given length. It grows with frequency, which bounds relies on.
+func (s *scoring) formula(frequency, idf, length float64) float64 {
 	switch s.Scorer {
 	case DisMax:
 		return frequency
@@ -143,11 +148,11 @@ func (s *scoring) formula(frequency, idf float64, rec *record) float64 {
 	case BM25:
 		return idf * frequency / (frequency + float64(saturation*((1+s.averageLength)/2)))
 	}
-	length := 1.0
+	norm := 1.0
 	if s.averageLength > 0 {
-		length = 1 - lengthEffect + lengthEffect*float64(rec.length)/s.averageLength
+		norm = 1 - lengthEffect + lengthEffect*length/s.averageLength
 	}
-	return idf * frequency * ceiling / (frequency + float64(saturation*length))
+	return idf * frequency * ceiling / (frequency + float64(saturation*norm))
 }
 
 // idf returns the inverse document frequency of a term, over all TEXT fields.

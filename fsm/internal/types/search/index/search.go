@@ -21,6 +21,7 @@ const MaxMemory = 512 << 20
 type SearchOptions struct {
 	Scores  bool // if false, all scores are 0
 	Scorer  Scorer
+	Best    int      // if not 0, Search may leave out each document that has a lower score than this many others
 	Payload []byte   // what Hamming compares with
 	InKeys  [][]byte // nil for all keys
 }
@@ -59,36 +60,55 @@ type search struct {
 	distances []map[uint32]float64 // for each of Query.Distances, by id
 }
 
-// Search returns all documents that match a query, in an order that is the same on all nodes. The query must have been parsed with the
-// current definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before a KNN clause picks
-// the nearest ones. An error's text is the complete reply to the client.
-func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
+// Search returns the documents that match a query, in an order that is the same on all nodes. total also counts those that o.Best lets it
+// leave out. The query must have been parsed with the current definition, and ctx.DB must be the database of the index. Hidden and expired
+// documents are left out before a KNN clause picks the nearest ones. An error's text is the complete reply to the client.
+func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, total int, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
 	s.memory.OnPeak = func(from, to int64) { ctx.GrowWorkingMemory(from, to) }
-	err = quota.Run(func() { hits = s.hits(q, o) })
-	return hits, err
+	err = quota.Run(func() {
+		root, docs := s.find(q, s.keys(o.InKeys))
+		hits = s.hits(root, docs, o)
+		total = int(docs.GetCardinality())
+	})
+	return hits, total, err
 }
 
-func (s *search) hits(q *query.Query, o SearchOptions) []Hit {
-	root, docs := s.find(q, s.keys(o.InKeys))
+func (s *search) hits(root *match, docs *roaring.Bitmap, o SearchOptions) (hits []Hit) {
+	const perHit, perDistance = 56, 8
 	s.meter.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
-	if s.memory.OnPeak != nil { // report the memory of the hits too, although MaxMemory does not limit it
-		const perHit, perDistance = 56, 8
-		s.memory.OnPeak(s.memory.Used, s.memory.Used+int64(docs.GetCardinality())*int64(perHit+perDistance*len(s.distances)))
-	}
-	hits := make([]Hit, 0, docs.GetCardinality())
+	s.noteUnlimitedMemory(int64(docs.GetCardinality()) * int64(perHit+perDistance*len(s.distances)))
 	scoring := newScoring(s.view, o)
-	for id := range roaring.Values(docs) {
-		rec := s.record(id)
-		hit := Hit{Key: rec.key, Distances: s.distancesOf(id), record: rec}
-		if o.Scores {
-			hit.Score = scoring.score(root, candidate{s.view, id, rec})
-		}
-		hits = append(hits, hit)
+	var b *bounds
+	if s.saves && o.Scores && o.Best > 0 {
+		b = newBounds(scoring, root, docs)
+	}
+	if b != nil {
+		hits = s.bestHits(root, docs, o.Best, b)
+	} else {
+		hits = s.allHits(root, docs, scoring)
 	}
 	scoring.normalize(hits)
 	return hits
+}
+
+func (s *search) allHits(root *match, docs *roaring.Bitmap, scoring *scoring) []Hit {
+	hits := make([]Hit, 0, docs.GetCardinality())
+	for id := range roaring.Values(docs) {
+		hit := s.hit(id)
+		if scoring.Scores {
+			hit.Score = scoring.score(root, candidate{s.view, id, hit.record})
+		}
+		hits = append(hits, hit)
+	}
+	return hits
+}
+
+// hit returns the hit for a document, without a score.
+func (s *search) hit(id uint32) Hit {
+	rec := s.record(id)
+	return Hit{Key: rec.key, Distances: s.distancesOf(id), record: rec}
 }
 
 // keys returns the documents with the given keys, or nil (all documents) if keys is nil.

@@ -121,11 +121,16 @@ func splitTags(f *schema.Field, s string, add func(tag string)) {
 
 // textCell returns a cell with the words of a TEXT field and their positions, which begin at 1. Stop words do not take up a position.
 func (r *reader) textCell(f *schema.Field, texts []string, language text.Language) (c cell) {
-	v := vocabulary{reader: r, language: language, stems: !f.NoStem, known: map[string]knownTerm{}}
-	add := func(term string) {
-		c.words++
-		c.span++
-		v.add(term, c.span)
+	if r.vocabulary == nil {
+		r.vocabulary = new(vocabulary)
+	}
+	r.vocabulary.begin(r, language, !f.NoStem)
+	add := func(word string) {
+		added := r.vocabulary.add(word, c.span+1)
+		if added {
+			c.words++
+			c.span++
+		}
 	}
 	for i, s := range texts {
 		if i > 0 {
@@ -133,11 +138,11 @@ func (r *reader) textCell(f *schema.Field, texts []string, language text.Languag
 		}
 		r.eachWord(f, s, add)
 	}
-	c.terms = posting.NewList(v.items)
+	c.terms = r.vocabulary.list()
 	return c
 }
 
-// eachWord calls add for each word of s that is not a stop word. With INDEXEMPTY, an empty s counts as the word "".
+// eachWord calls add for each word of s, including stop words. With INDEXEMPTY, an empty s counts as the word "".
 func (r *reader) eachWord(f *schema.Field, s string, add func(word string)) {
 	r.work += int64(len(s))
 	if s == "" && f.IndexEmpty {
@@ -145,10 +150,13 @@ func (r *reader) eachWord(f *schema.Field, s string, add func(word string)) {
 	}
 	for w := range text.Words(s) {
 		r.work += workWord
-		if !r.def.StopWords.Has(w.Term) {
-			add(w.Term)
-		}
+		add(w.Term)
 	}
+}
+
+// isStopWord reports whether an index leaves out a word. The empty word of INDEXEMPTY is never left out.
+func isStopWord(def *schema.Definition, word string) bool {
+	return word != "" && def.StopWords.Has(word)
 }
 
 // countWords counts the same terms as textCell. It keeps only their hashes, which take about 4 MiB for MaxTerms.
@@ -166,6 +174,9 @@ func (r *reader) countWords(f *schema.Field, texts []string, language text.Langu
 		return true
 	}
 	add := func(word string) {
+		if isStopWord(r.def, word) {
+			return
+		}
 		isNew := count(word)
 		if !isNew || f.NoStem {
 			return
@@ -178,44 +189,4 @@ func (r *reader) countWords(f *schema.Field, texts []string, language text.Langu
 	for _, s := range texts {
 		r.eachWord(f, s, add)
 	}
-}
-
-// A vocabulary collects the terms of a text. It stems each distinct word once.
-type vocabulary struct {
-	reader   *reader
-	language text.Language
-	stems    bool
-	items    []posting.Item
-	known    map[string]knownTerm
-}
-
-// A knownTerm says where in vocabulary.items a term is, and where its stem is. The two are equal if the term has no separate stem.
-type knownTerm struct{ item, stem int }
-
-func (v *vocabulary) add(word string, position int32) {
-	k := v.intern(word, v.stems)
-	v.items[k.item].Positions = append(v.items[k.item].Positions, position)
-	if k.stem != k.item {
-		v.items[k.stem].Positions = append(v.items[k.stem].Positions, position)
-	}
-}
-
-func (v *vocabulary) intern(term string, withStem bool) knownTerm {
-	k, ok := v.known[term]
-	if ok {
-		return k
-	}
-	v.reader.quota.terms.Spend(1)
-	v.reader.quota.keptTerms.Spend(1)
-	v.reader.work += workTerm
-	k = knownTerm{len(v.items), len(v.items)}
-	v.items = append(v.items, posting.Item{Term: term})
-	if withStem {
-		v.reader.work += text.WorkStem
-		if stem := v.language.IndexedStem(term); stem != term {
-			k.stem = v.intern(text.StemMark+stem, false).item
-		}
-	}
-	v.known[term] = k
-	return k
 }

@@ -18,8 +18,12 @@ import (
 // not deleted yet.
 type view struct {
 	*Index
-	meter  *call.Meter
-	memory quota.Quota // limits a search's memory, which the meter cannot do: a long read may be granted more work indefinitely
+	meter           *call.Meter
+	memory          quota.Quota // limits a search's memory, which the meter cannot do: a long read may be granted more work indefinitely
+	unlimitedMemory int64       // bytes; see noteUnlimitedMemory
+	// saves allows the shortcuts that change the counted work. All nodes must count the same, so an entry takes them only from
+	// call.LevelProduction on.
+	saves bool
 
 	hidden        *slots.Set              // nil for none
 	expired       *roaring.Bitmap         // the documents that have expired as a whole
@@ -31,6 +35,7 @@ type view struct {
 // deadline has passed. ctx.DB must be the database of the index.
 func (x *Index) view(ctx *call.Context) *view {
 	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
+	v.saves = !ctx.Writing || ctx.State.Level >= call.LevelProduction
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
 		return v
 	}
@@ -71,6 +76,13 @@ func (v *view) expireFields(ctx *call.Context, id uint32, ref keyspace.Ref) {
 		rec.cells[i] = cell{state: absent}
 	}
 	v.reduced[id] = &rec
+}
+
+// noteUnlimitedMemory reports memory that MaxMemory does not limit. It counts toward the limit of the node.
+func (v *view) noteUnlimitedMemory(bytes int64) {
+	from := v.memory.Used + v.unlimitedMemory
+	v.unlimitedMemory += bytes
+	v.memory.OnPeak(from, from+bytes)
 }
 
 func (v *view) record(id uint32) *record {
@@ -116,7 +128,11 @@ func (v *view) restrict(docs, within *roaring.Bitmap) *roaring.Bitmap {
 	if within == nil || docs.IsEmpty() {
 		return docs
 	}
-	v.spendSets(docs, within)
+	if v.saves && docs.GetCardinality() < within.GetCardinality() { // the time depends on the smaller set
+		v.spendSets(docs, docs)
+	} else {
+		v.spendSets(docs, within)
+	}
 	return roaring.And(docs, within)
 }
 

@@ -34,6 +34,18 @@ func Best(n int, b *Budget, keys ...SortKey) *Selection {
 	return &Selection{budget: b, keys: keys, needed: n}
 }
 
+// BestByScore returns n if s needs only the n rows with the highest scores, and those that tie with them. Otherwise it returns 0. columns
+// are the input of the plan.
+func (s *Selection) BestByScore(columns []Column) int {
+	if len(s.formulas) > 0 || len(s.keys) == 0 {
+		return 0
+	}
+	if first := s.keys[0]; first.Descending && columns[first.Column].Origin == Score {
+		return s.needed
+	}
+	return 0
+}
+
 // Add offers a row, whose memory the caller has reserved. If Add does not keep the row, it releases that memory. In either case the
 // caller may reuse r.Values.
 func (s *Selection) Add(r Row) error {

@@ -1,6 +1,7 @@
 package posting
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -12,6 +13,9 @@ import (
 
 // maxFew is the number of documents that a block stores without a bitmap. Most terms, and nearly all numbers, fit.
 const maxFew = 6
+
+// BlockIDs is the number of consecutive ids that a block covers.
+const BlockIDs = 1 << 16
 
 // A Block holds the documents that have a given term and whose ids share the same upper 16 bits.
 type Block struct {
@@ -25,7 +29,8 @@ type Block struct {
 
 type bitmap struct {
 	docs       roaring.Bitmap
-	generation uint64 // the table's generation when it created the bitmap
+	repeats    *roaring.Bitmap // the documents that have the term more than once (repeatOf); nil for none
+	generation uint64          // the table's generation when it created the bitmap
 }
 
 // emptyBlock returns an empty block for term and the upper 16 bits of doc. It also serves as a search key in the tree.
@@ -39,9 +44,18 @@ func less(a, b Block) bool {
 	if a.head != b.head {
 		return a.head < b.head
 	}
-	order := strings.Compare(a.Term, b.Term)
-	return order < 0 || (order == 0 && a.high < b.high)
+	return compare(a, b) < 0
 }
+
+func compare(a, b Block) int {
+	if a.head != b.head {
+		return cmp.Compare(a.head, b.head)
+	}
+	return cmp.Or(strings.Compare(a.Term, b.Term), cmp.Compare(a.high, b.high))
+}
+
+// First returns the lowest id that the block covers.
+func (b *Block) First() uint32 { return uint32(b.high) << 16 }
 
 // Len returns the number of documents.
 func (b *Block) Len() int {
@@ -68,45 +82,67 @@ func (b *Block) AddTo(set *roaring.Bitmap, m module.Meter) {
 
 func (b *Block) addFewTo(set *roaring.Bitmap) {
 	for _, low := range b.few[:b.count] {
-		set.Add(uint32(b.high)<<16 | uint32(low))
+		set.Add(b.First() | uint32(low))
 	}
 }
 
-func (b *Block) add(doc uint32, generation uint64) {
+// add adds a document that has the term count times. listOf is as for Table.Replace.
+func (b *Block) add(doc uint32, count int, listOf func(doc uint32) List, generation uint64) {
 	if b.many == nil && b.count < maxFew {
 		b.few[b.count] = uint16(doc)
 		b.count++
 		return
 	}
-	b.writable(generation).Add(doc)
+	if b.many == nil {
+		b.moveToBitmap(listOf, generation)
+	}
+	m := b.writable(generation)
+	m.docs.Add(doc)
+	m.addRepeat(doc, count)
 }
 
-func (b *Block) remove(doc uint32, generation uint64) {
+func (b *Block) moveToBitmap(listOf func(doc uint32) List, generation uint64) {
+	b.many = &bitmap{generation: generation}
+	b.addFewTo(&b.many.docs)
+	if listOf == nil {
+		return
+	}
+	for _, low := range b.few {
+		doc := b.First() | uint32(low)
+		terms := listOf(doc)
+		i, _ := terms.Find(b.Term)
+		b.many.addRepeat(doc, terms.Count(i))
+	}
+}
+
+// remove removes a document that has the term count times.
+func (b *Block) remove(doc uint32, count int, generation uint64) {
 	if b.many == nil {
 		b.few[slices.Index(b.few[:b.count], uint16(doc))] = b.few[b.count-1]
 		b.count--
 		return
 	}
-	docs := b.writable(generation)
-	docs.Remove(doc)
+	m := b.writable(generation)
+	m.docs.Remove(doc)
+	m.removeRepeat(doc, count)
 	if b.Len() == maxFew {
 		b.many = nil
-		b.count = 0
-		for _, remaining := range docs.ToArray() {
-			b.add(remaining, generation)
+		b.count = maxFew
+		for i, remaining := range m.docs.ToArray() {
+			b.few[i] = uint16(remaining)
 		}
 	}
 }
 
-// writable gives the block a bitmap that no frozen table shares, and returns it.
-func (b *Block) writable(generation uint64) *roaring.Bitmap {
-	if b.many == nil {
-		b.many = &bitmap{generation: generation}
-		b.addFewTo(&b.many.docs)
-	} else if b.many.generation != generation {
-		b.many = &bitmap{*b.many.docs.Clone(), generation}
+// writable gives a block with a bitmap one that no frozen table shares, and returns it.
+func (b *Block) writable(generation uint64) *bitmap {
+	if old := b.many; old.generation != generation {
+		b.many = &bitmap{docs: *old.docs.Clone(), generation: generation}
+		if old.repeats != nil {
+			b.many.repeats = old.repeats.Clone()
+		}
 	}
-	return &b.many.docs
+	return b.many
 }
 
 // bytes estimates the memory of the block, including the unused capacity of tree nodes and arrays.

@@ -62,6 +62,55 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// counts returns the sums of what EachCount reports.
+func counts(t *Table) map[pair]int {
+	sums := map[pair]int{}
+	for b := range t.From("") {
+		b.EachCount(func(low uint16, count int) { sums[pair{b.Term, b.First() | uint32(low)}] += count })
+	}
+	return sums
+}
+
+// TestCounts compares frozen copies of a table with the lists, and with the tables that a Builder makes of them.
+func TestCounts(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	table, lists := NewTable(), map[uint32]List{}
+	frozen := map[*Table]map[uint32]List{}
+	for i := range 3000 {
+		var items []Item
+		for range r.IntN(5) {
+			count := 1 + r.IntN([]int{1, 3, 20, 200}[r.IntN(4)])
+			if r.IntN(100) == 0 {
+				count = maxLevel - 10_000 + r.IntN(20_000)
+			}
+			items = append(items, Item{strconv.Itoa(r.IntN(8)), make([]int32, count)})
+		}
+		doc, list := r.Uint32N(2)<<16|r.Uint32N(30), NewList(items)
+		table.Replace(doc, lists[doc], list, func(other uint32) List { return lists[other] })
+		lists[doc] = list
+		if i%100 == 0 {
+			frozen[table.Freeze()] = maps.Clone(lists)
+		}
+	}
+	for table, lists := range frozen {
+		got := counts(table)
+		var b Builder
+		for _, doc := range slices.Sorted(maps.Keys(lists)) {
+			list := lists[doc]
+			b.Add(doc, list)
+			for i := range list.Len() {
+				bound, count := got[pair{list.Term(i), doc}], list.Count(i)
+				if bound < count || (bound > count+count/4 && bound != AnyCount) {
+					t.Fatalf("a count of %d has the bound %d", count, bound)
+				}
+			}
+		}
+		if built := b.Table(); !maps.Equal(got, counts(built)) || table.Size() != built.Size() {
+			t.Fatalf("got %v, %+v; the Builder has %v, %+v", got, table.Size(), counts(built), built.Size())
+		}
+	}
+}
+
 func TestList(t *testing.T) {
 	long := strings.Repeat("b", 300)
 	l := NewList([]Item{{Term: "c"}, {long, []int32{1, 200, 70_000}}, {Term: ""}, {Term: "c"}})

@@ -2,7 +2,8 @@
 // terms of one document.
 //
 // A term is any string: a word, a tag, or a number in a form that sorts as numbers do ([FloatTerm]). Documents are small integers. When
-// a document changes, [Table.Replace] compares its old and new list, and touches only the terms that differ.
+// a document changes, [Table.Replace] compares its old and new list, and touches only the terms that differ. A [Builder] fills a new
+// table with many documents at once.
 //
 // Counted work and bytes depend only on which documents have which terms, never on the order in which they were added.
 package posting
@@ -51,8 +52,10 @@ func (t *Table) Freeze() *Table {
 // Size returns the size of the table.
 func (t *Table) Size() Size { return t.size }
 
-// Add records that a document has a term. The document must not have the term yet.
-func (t *Table) Add(term string, doc uint32) {
+// Add records that a document has a term without positions. The document must not have the term yet.
+func (t *Table) Add(term string, doc uint32) { t.add(term, doc, 1, nil) }
+
+func (t *Table) add(term string, doc uint32, count int, listOf func(doc uint32) List) {
 	b, found := t.blocks.Get(emptyBlock(term, doc))
 	if !found {
 		if !t.Has(term) {
@@ -62,7 +65,7 @@ func (t *Table) Add(term string, doc uint32) {
 	}
 	old := b
 	bytes := b.bytes()
-	b.add(doc, t.generation)
+	b.add(doc, count, listOf, t.generation)
 	if b != old {
 		t.blocks.Set(b)
 	}
@@ -71,11 +74,13 @@ func (t *Table) Add(term string, doc uint32) {
 }
 
 // Remove undoes Add.
-func (t *Table) Remove(term string, doc uint32) {
+func (t *Table) Remove(term string, doc uint32) { t.remove(term, doc, 1) }
+
+func (t *Table) remove(term string, doc uint32, count int) {
 	b, _ := t.blocks.Get(emptyBlock(term, doc))
 	old := b
 	bytes := b.bytes()
-	b.remove(doc, t.generation)
+	b.remove(doc, count, t.generation)
 	if b.Len() == 0 {
 		t.blocks.Delete(b)
 		if !t.Has(term) {
@@ -88,22 +93,41 @@ func (t *Table) Remove(term string, doc uint32) {
 	t.size.Bytes += b.bytes() - bytes
 }
 
-// Replace changes the terms of a document from one list to another, and returns the work.
-func (t *Table) Replace(doc uint32, from, to List) (work int64) {
+// recount records that the number of positions of a term has changed in a document.
+func (t *Table) recount(term string, doc uint32, from, to int) {
+	b, _ := t.blocks.Get(emptyBlock(term, doc))
+	if b.many == nil {
+		return
+	}
+	old := b
+	m := b.writable(t.generation)
+	m.removeRepeat(doc, from)
+	m.addRepeat(doc, to)
+	if b != old {
+		t.blocks.Set(b)
+	}
+}
+
+// Replace changes the terms of a document from one list to another, and returns the work. listOf returns the list of any other document in
+// the table. It may be nil if the lists have no positions.
+func (t *Table) Replace(doc uint32, from, to List, listOf func(doc uint32) List) (work int64) {
 	if from == to {
 		return 0
 	}
 	for i, j := 0, 0; i < from.Len() || j < to.Len(); {
 		switch {
 		case j == to.Len() || (i < from.Len() && from.Term(i) < to.Term(j)):
-			t.Remove(from.Term(i), doc)
+			t.remove(from.Term(i), doc, from.Count(i))
 			i++
 			work += WorkChange
 		case i == from.Len() || from.Term(i) > to.Term(j):
-			t.Add(to.Term(j), doc)
+			t.add(to.Term(j), doc, to.Count(j), listOf)
 			j++
 			work += WorkChange
 		default:
+			if from.Count(i) != to.Count(j) {
+				t.recount(to.Term(j), doc, from.Count(i), to.Count(j))
+			}
 			i++
 			j++
 			work += 2

@@ -134,7 +134,8 @@ type union struct {
 // addBest runs the query of a ranking, and adds its best hits with the values by which they are ranked.
 func (u *union) addBest(q *query.Query, o index.SearchOptions, r ranking) error {
 	l := u.loader
-	hits, err := l.index.Search(u.ctx, q, o)
+	o.Best = r.size
+	hits, _, err := l.index.Search(u.ctx, q, o)
 	if err != nil {
 		return err
 	}

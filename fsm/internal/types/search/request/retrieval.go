@@ -51,16 +51,17 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 		return err
 	}
 	r.matching.Scores = r.plan.Reads(pipeline.Score)
-	hits, err := t.Index.Search(ctx, q, r.matching)
-	if err != nil {
-		return err
-	}
-	r.matches = len(hits)
 	selection := r.plan.Select(r.budget)
 	if k, _, knn := q.KNN(); knn && !whole {
 		r.nearest = min(k, pipeline.MaxLimit)
 		selection = pipeline.Best(r.nearest, r.budget)
 	}
+	r.matching.Best = selection.BestByScore(r.plan.Input())
+	hits, total, err := t.Index.Search(ctx, q, r.matching)
+	if err != nil {
+		return err
+	}
+	r.matches = total
 	values := make([]expr.Value, len(r.plan.Input()))
 	for _, hit := range hits {
 		row, err := l.begin(hit, values)
@@ -72,6 +73,7 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 		}
 	}
 	r.gathered = selection.Table()
+	r.gathered.Total += total - len(hits)
 	if whole {
 		r.loader = l
 		return nil

@@ -110,14 +110,14 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 	w := newCheckedWord(term)
 	s.words = append(s.words, w)
 	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
-	hits, err := t.Index.Search(ctx, exact, index.SearchOptions{})
+	hits, _, err := t.Index.Search(ctx, exact, index.SearchOptions{})
 	w.known = len(hits) > 0
 	if w.known || err != nil {
 		return err
 	}
 	pattern := text.Pattern{Form: text.Fuzzy, Text: term, Edits: s.edits}
 	similar := s.queryFor(query.Node{Op: query.Words, Fields: fields, Patterns: []text.Pattern{pattern}})
-	hits, err = t.Index.Search(ctx, similar, index.SearchOptions{})
+	hits, _, err = t.Index.Search(ctx, similar, index.SearchOptions{})
 	if err != nil {
 		return err
 	}

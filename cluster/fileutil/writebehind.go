@@ -1,0 +1,58 @@
+package fileutil
+
+import (
+	"errors"
+	"io"
+	"os"
+)
+
+// writeBehindBytes is how much a writer from WriteBehind collects before it sends it to the disk. Redis uses the same amount.
+const writeBehindBytes = 4 << 20
+
+// A Syncer is a file that is open for writing, such as a File or an os.File.
+type Syncer interface {
+	io.Writer
+	Sync() error
+}
+
+// WriteBehind returns a writer that fills an empty file, and sends the bytes to the disk as it goes. If a large file reached the disk only
+// with its final sync, the syncs of the log would have to wait behind all of it. The caller must still sync the file at the end.
+func WriteBehind(f Syncer) io.Writer {
+	if file, ok := f.(*os.File); ok {
+		f = systemFile{file}
+	}
+	return &writeBehind{file: f}
+}
+
+type writeBehind struct {
+	file          Syncer
+	written, sent int64 // bytes
+}
+
+// Write implements io.Writer.
+func (w *writeBehind) Write(p []byte) (total int, err error) {
+	for len(p) > 0 && err == nil {
+		var n int
+		n, err = w.file.Write(p[:min(int64(len(p)), w.sent+writeBehindBytes-w.written)])
+		p = p[n:]
+		total += n
+		w.written += int64(n)
+		if err == nil && w.written == w.sent+writeBehindBytes {
+			err = w.send()
+		}
+	}
+	return total, err
+}
+
+// send passes the latest bytes to the disk.
+func (w *writeBehind) send() error {
+	from := w.sent
+	w.sent = w.written
+	if f, ok := w.file.(systemFile); ok {
+		err := f.startWriting(from, w.written-from)
+		if !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	return w.file.Sync()
+}
