@@ -36,8 +36,10 @@ func (r *Reader) Uvarint() uint64 {
 }
 
 // Bytes reads a byte string.
-func (r *Reader) Bytes() []byte {
-	n := r.Uvarint()
+func (r *Reader) Bytes() []byte { return r.Next(r.Uvarint()) }
+
+// Next reads n bytes.
+func (r *Reader) Next(n uint64) []byte {
 	if n > uint64(len(r.rest)) {
 		r.fail()
 		return nil

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -17,6 +18,7 @@ import (
 const (
 	FieldIndexes = "redraft-indexes"       // the definitions; see catalog.Catalog.Encode
 	fieldContent = "redraft-index-content" // a piece of catalog.Catalog.SaveContents
+	fieldCache   = "redraft-index-cache"   // a piece of catalog.Catalog.SaveCache
 )
 
 // Component returns the declaration of the search component. The component has no keys of its own.
@@ -34,8 +36,12 @@ func Component() machine.Component {
 		},
 		Commands: indexCommands,
 		Section: state.Section{
-			New:            func(*state.State) any { return new(store) },
-			Fields:         []state.Field{{Name: FieldIndexes, Load: loadDefinitions}, {Name: fieldContent, Load: loadContent}},
+			New: func(*state.State) any { return new(store) },
+			Fields: []state.Field{
+				{Name: FieldIndexes, Load: loadDefinitions},
+				{Name: fieldContent, Load: loadContent},
+				{Name: fieldCache, Load: loadCache},
+			},
 			Freeze:         freeze,
 			Loaded:         fillIndexes,
 			Cleared:        Rebuild,
@@ -49,8 +55,11 @@ func Component() machine.Component {
 
 // store is the replicated state of the component.
 type store struct {
-	indexes  catalog.Catalog // the indexes over database 0
-	contents [][]byte        // pieces of saved index contents; set only while a snapshot is being read
+	indexes catalog.Catalog // the indexes over database 0
+
+	// These are set only while a snapshot is being read.
+	contents [][]byte // pieces of saved index contents
+	cache    *catalog.Cache
 }
 
 func indexesOf(st *state.State) *catalog.Catalog { return &state.Of[store](st).indexes }
@@ -79,16 +88,37 @@ func DropAll(st *state.State) {
 
 func freeze(st *state.State) state.Frozen {
 	indexes := indexesOf(st).Freeze()
+	hasCache := st.Level >= call.LevelProduction && HasIndexes(st) // nodes of all versions write the same bytes at an earlier level
+	name := stateName(st)
 	return state.Frozen{Save: func(out *snapshot.Writer) {
 		if definitions := indexes.Encode(); len(definitions) > 0 {
 			out.Aux(FieldIndexes, definitions)
 			indexes.SaveContents(func(piece []byte) { out.Aux(fieldContent, piece) })
 		}
+		if hasCache {
+			indexes.SaveCache(name, func(piece []byte) { out.Aux(fieldCache, piece) })
+		}
 	}}
 }
 
+// stateName distinguishes a state from the other states of its group, and from those of other groups and clusters.
+func stateName(st *state.State) []byte {
+	return fmt.Appendf(nil, "%d %d %d %d", st.Seed, st.Term, st.Index, st.Clock)
+}
+
+func loadCache(st *state.State, piece []byte) error {
+	s := state.Of[store](st)
+	if s.cache == nil {
+		s.cache = s.indexes.NewCache(stateName(st))
+	}
+	s.cache.Add(piece)
+	return nil
+}
+
 func loadDefinitions(st *state.State, value []byte) (err error) {
-	*indexesOf(st), err = catalog.Decode(value)
+	s := state.Of[store](st)
+	s.cache = nil // it is for other definitions, if any
+	s.indexes, err = catalog.Decode(value)
 	return err
 }
 
@@ -102,13 +132,13 @@ func loadContent(st *state.State, piece []byte) error {
 // definitions, so its indexes are built anew.
 func fillIndexes(st *state.State) error {
 	s := state.Of[store](st)
-	if len(s.contents) == 0 && HasIndexes(st) {
+	contents, cache := s.contents, s.cache
+	s.contents, s.cache = nil, nil
+	if len(contents) == 0 && HasIndexes(st) {
 		Rebuild(st)
 		return nil
 	}
-	contents := s.contents
-	s.contents = nil
-	return s.indexes.LoadContents(st.Databases[0], contents)
+	return s.indexes.LoadContents(st.Databases[0], contents, cache)
 }
 
 func allBytes(st *state.State) int64 { return indexesOf(st).Bytes() + indexesOf(st).DefinitionBytes() }

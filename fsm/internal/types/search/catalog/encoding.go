@@ -130,8 +130,8 @@ func (c *Catalog) SaveContents(emit func(piece []byte)) {
 }
 
 // LoadContents loads the pieces from SaveContents into c, which must come from Decode. db must hold the same keys as when the pieces were
-// saved.
-func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
+// saved. cache may be nil.
+func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte, cache *Cache) error {
 	byIndex := make([][][]byte, len(c.indexes))
 	for _, piece := range pieces {
 		i, n := binary.Uvarint(piece)
@@ -141,7 +141,7 @@ func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 		byIndex[i] = append(byIndex[i], piece[n:])
 	}
 	for i, x := range c.indexes {
-		if err := x.load(db, byIndex[i]); err != nil {
+		if err := x.load(db, byIndex[i], cache.of(i)); err != nil {
 			return err
 		}
 		c.resized(x)
@@ -150,7 +150,7 @@ func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 	return nil
 }
 
-func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
+func (x *Index) load(db *keyspace.Database, pieces [][]byte, cache *index.Cache) error {
 	if len(pieces) == 0 {
 		return errFormat
 	}
@@ -162,7 +162,10 @@ func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
 	if !r.Done() {
 		return errFormat
 	}
-	loaded, err := index.Load(x.Definition(), db, pieces[1:])
+	loaded, err := index.Load(x.Definition(), db, pieces[1:], cache)
+	if err != nil && cache != nil { // the cache may be at fault
+		loaded, err = index.Load(x.Definition(), db, pieces[1:], nil)
+	}
 	if err == nil {
 		x.Index = loaded
 	}

@@ -36,4 +36,3 @@ func (s *search) bestHits(root *match, docs *roaring.Bitmap, n int, b *bounds) (
 	}
 	return hits
 }
-

@@ -156,9 +156,13 @@ func BenchmarkSearch(b *testing.B) {
 func BenchmarkLoad(b *testing.B) {
 	f, keys := products(b, productSchema, 100_000)
 	f.build(keys)
-	pieces := f.pieces()
-	for b.Loop() {
-		must(Load(f.def, f.db, pieces))
+	pieces, cachePieces := f.pieces(), f.cachePieces()
+	for name, cache := range map[string]func() *Cache{"keys": func() *Cache { return nil }, "cache": func() *Cache { return f.cacheOf(cachePieces) }} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				must(Load(f.def, f.db, pieces, cache()))
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(keys)), "ns/document")
+		})
 	}
-	b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(keys)), "ns/document")
 }

@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -101,7 +102,30 @@ func (f *fixture) pieces() (all [][]byte) {
 	return all
 }
 
-// reloaded returns the fixture of a node that has loaded a snapshot.
+func (f *fixture) cachePieces() (all [][]byte) {
+	f.SaveCache(func(piece []byte) { all = append(all, bytes.Clone(piece)) })
+	return all
+}
+
+func (f *fixture) cacheOf(pieces [][]byte) *Cache {
+	c := NewCache(f.def)
+	for _, piece := range pieces {
+		if !c.Add(piece) {
+			f.t.Fatalf("the cache refuses the piece %.100q", piece)
+		}
+	}
+	return c
+}
+
+// reloaded returns the fixture of a node that has loaded a snapshot with a cache. It checks that the index is the same without the cache.
 func (f *fixture) reloaded() *fixture {
-	return &fixture{must(Load(must(schema.Parse(f.def.Args())), f.db, f.pieces())), f.t, f.db, f.now}
+	def, want := must(schema.Parse(f.def.Args())), f.cachePieces()
+	rebuilt := &fixture{must(Load(def, f.db, f.pieces(), nil)), f.t, f.db, f.now}
+	cached := &fixture{must(Load(def, f.db, f.pieces(), f.cacheOf(want))), f.t, f.db, f.now}
+	for _, loaded := range []*fixture{rebuilt, cached} {
+		if !reflect.DeepEqual(loaded.cachePieces(), want) || loaded.sizes() != f.sizes() {
+			f.t.Fatalf("the index differs after a load (with a cache: %t)", loaded == cached)
+		}
+	}
+	return cached
 }

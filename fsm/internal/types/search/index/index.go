@@ -8,8 +8,9 @@
 // [Index.Search] gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions
 // (positions.go) and scores (score.go). If only the best hits are needed, it skips the documents that cannot be among them (best.go).
 //
-// An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go). An
-// index that is loaded from a snapshot gives the same results, counts the same work and reports the same Bytes as the original.
+// An index is replicated state. A record depends only on its key's content, so a snapshot needs little more than the ids (save.go). It
+// stores the rest only to save time (cache.go). An index that is loaded from a snapshot gives the same results, counts the same work and
+// reports the same Bytes as the original.
 package index
 
 import (

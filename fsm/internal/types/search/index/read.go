@@ -131,6 +131,22 @@ func (r *reader) record(key string, fieldCount int, old *record) (complete *reco
 	return complete, err
 }
 
+// readVectors sets r.vectors for a record that is complete otherwise.
+func (r *reader) readVectors(rec *record) error {
+	return r.limited(func() {
+		for i := range rec.cells {
+			f := &r.def.Fields[i]
+			if f.Kind != schema.Vector || rec.cells[i].state != present {
+				continue
+			}
+			if r.vectors == nil {
+				r.vectors = map[int][]vector.Vector{}
+			}
+			r.vectors[i] = r.values(f).vectors
+		}
+	})
+}
+
 // readProperties sets the language, score and payload of a record. As in Redis, an invalid value is replaced with the default. But a
 // language that Redis knows and redraft does not support makes the key fail.
 func (r *reader) readProperties(rec *record) {

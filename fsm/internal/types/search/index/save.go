@@ -66,9 +66,9 @@ func (x *Index) Save(emit func(piece []byte)) {
 }
 
 // Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must contain all documents as they were at the
-// time of Save. Load does not keep the pieces.
-func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Index, error) {
-	l := loader{Index: New(def), db: db, fields: make([]loadedField, len(def.Fields))}
+// time of Save. Load does not keep the pieces. cache may be nil. Otherwise it must be complete, and Load uses it up.
+func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte, cache *Cache) (*Index, error) {
+	l := loader{Index: New(def), db: db, cache: cache, fields: make([]loadedField, len(def.Fields))}
 	if err := l.load(pieces); err != nil {
 		return nil, fmt.Errorf("search index %q: %w", def.Name, err)
 	}
@@ -78,13 +78,14 @@ func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Inde
 type loader struct {
 	*Index
 	db         *keyspace.Database
+	cache      *Cache // nil if the documents have to be read
 	fields     []loadedField
 	vocabulary vocabulary // shared by all documents
 }
 
 // A loadedField collects what a column is built from.
 type loadedField struct {
-	terms posting.Builder
+	terms posting.Builder // unless there is a cache
 
 	// For vector.Load.
 	pieces [][]byte
@@ -109,7 +110,11 @@ func (l *loader) load(pieces [][]byte) error {
 	}
 	for i := range l.fields {
 		f := &l.fields[i]
-		l.columns[i].terms = f.terms.Table()
+		if l.cache != nil {
+			l.columns[i].terms = l.cache.columns[i].Table()
+		} else {
+			l.columns[i].terms = f.terms.Table()
+		}
 		if l.columns[i].vectors == nil {
 			continue
 		}
@@ -163,23 +168,24 @@ func (l *loader) document(piece *wire.Reader) error {
 		return nil
 	}
 	key := piece.Bytes()
-	if piece.Failed() || fields > uint64(len(l.columns)) || l.Has(key) || !l.def.Covers(key) {
+	if piece.Failed() || fields > uint64(len(l.columns)) || !l.def.Covers(key) {
 		return errDamaged
 	}
 	r, ok := newReader(l.def, l.db, key)
 	if !ok {
 		return fmt.Errorf("key %.100q is missing or has another type", key)
 	}
-	r.vocabulary = &l.vocabulary
-	rec, err := r.record(string(key), int(fields), nil)
+	rec, err := l.record(r, id, string(key), int(fields))
 	if err != nil {
 		return fmt.Errorf("key %.100q: %w", key, err)
 	}
+	before := l.Len()
 	l.replaceRecord(id, nil, rec)
+	if l.Len() == before { // the key has two ids
+		return errDamaged
+	}
 	for i := range l.fields {
-		f := &l.fields[i]
-		f.terms.Add(id, rec.cell(i).terms)
-		if r.vectors[i] != nil {
+		if f := &l.fields[i]; r.vectors[i] != nil {
 			if f.byID == nil {
 				f.byID = map[uint32][]vector.Vector{}
 			}
@@ -187,4 +193,17 @@ func (l *loader) document(piece *wire.Reader) error {
 		}
 	}
 	return nil
+}
+
+// record returns the record of the key that r reads, and sets r.vectors.
+func (l *loader) record(r *reader, id uint32, key string, fieldCount int) (*record, error) {
+	if l.cache != nil {
+		return l.cache.nextRecord(r, key, fieldCount)
+	}
+	r.vocabulary = &l.vocabulary
+	rec, err := r.record(key, fieldCount, nil)
+	for i := range l.fields {
+		l.fields[i].terms.Add(id, rec.cell(i).terms)
+	}
+	return rec, err
 }

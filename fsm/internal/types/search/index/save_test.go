@@ -52,12 +52,12 @@ func TestLoadManyPieces(t *testing.T) {
 func TestLoadNoticesLosses(t *testing.T) {
 	f := halfBuilt(t)
 	for i := range f.pieces() {
-		if _, err := Load(f.def, f.db, slices.Delete(f.pieces(), i, i+1)); err == nil {
+		if _, err := Load(f.def, f.db, slices.Delete(f.pieces(), i, i+1), nil); err == nil {
 			t.Errorf("no error without piece %d", i)
 		}
 	}
 	f.db.PutString([]byte("a"), nil, 0)
-	if _, err := Load(f.def, f.db, f.pieces()); err == nil {
+	if _, err := Load(f.def, f.db, f.pieces(), nil); err == nil {
 		t.Error("no error without a key")
 	}
 }
@@ -69,7 +69,7 @@ func FuzzLoad(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		x := halfBuilt(t)
 		var err error
-		x.Index, err = Load(x.def, x.db, bytes.Split(data, separator))
+		x.Index, err = Load(x.def, x.db, bytes.Split(data, separator), nil)
 		if err != nil {
 			return
 		}

@@ -3,8 +3,6 @@ package posting
 import (
 	"slices"
 	"strings"
-
-	"github.com/RoaringBitmap/roaring/v2"
 )
 
 // A Builder makes a Table from documents that arrive in the order of their ids. It visits the tree once for each block, whereas
@@ -59,19 +57,14 @@ func (b *Builder) closeBlocks() {
 	var docs []uint32
 	for _, open := range b.open {
 		block := emptyBlock(open.term, uint32(b.high)<<16)
-		if len(open.lows) <= maxFew {
-			block.count = uint16(copy(block.few[:], open.lows))
-		} else {
-			docs = docs[:0]
-			for _, low := range open.lows {
-				docs = append(docs, block.First()|uint32(low))
-			}
-			block.many = new(bitmap)
-			block.many.docs.AddMany(docs)
-			if open.repeats != nil {
-				slices.Sort(open.repeats)
-				block.many.repeats = roaring.BitmapOf(open.repeats...)
-			}
+		docs = docs[:0]
+		for _, low := range open.lows {
+			docs = append(docs, block.First()|uint32(low))
+		}
+		block.fill(docs)
+		if block.many != nil {
+			slices.Sort(open.repeats)
+			block.many.fillRepeats(open.repeats)
 		}
 		b.blocks = append(b.blocks, block)
 	}
@@ -83,15 +76,10 @@ func (b *Builder) closeBlocks() {
 func (b *Builder) Table() *Table {
 	b.closeBlocks()
 	slices.SortFunc(b.blocks, compare)
-	t := NewTable()
-	for i, block := range b.blocks {
-		t.blocks.Load(block)
-		if i == 0 || block.Term != b.blocks[i-1].Term {
-			t.size.Terms++
-		}
-		t.size.Postings += int64(block.Len())
-		t.size.Bytes += block.bytes()
+	var l Loader
+	for _, block := range b.blocks {
+		l.add(block)
 	}
 	*b = Builder{}
-	return t
+	return l.Table()
 }
